@@ -133,7 +133,7 @@ endif()
 # ros2 run finds executables in lib/<package>. Each is the same few lines around another main().
 include(cmake/install_executable.cmake)
 install_executable(inference_node ${PROJECT_NAME}.inference.node.inference_node)
-install_executable(consensus_node ${PROJECT_NAME}.nodes.consensus_node)
+install_executable(consensus_node ${PROJECT_NAME}.core.node.consensus_node)
 install_executable(sim_node ${PROJECT_NAME}.simulation.node.sim_node)
 install_executable(gazebo_node ${PROJECT_NAME}.simulation.gazebo.gazebo_node)
 install_executable(view_node ${PROJECT_NAME}.views.live.view_node)

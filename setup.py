@@ -230,7 +230,7 @@ setup(
     entry_points={
         'console_scripts': [
             f'inference_node = {PACKAGE}.inference.node.inference_node:main',
-            f'consensus_node = {PACKAGE}.nodes.consensus_node:main',
+            f'consensus_node = {PACKAGE}.core.node.consensus_node:main',
             f'sim_node = {PACKAGE}.simulation.node.sim_node:main',
             f'gazebo_node = {PACKAGE}.simulation.gazebo.gazebo_node:main',
             f'view_node = {PACKAGE}.views.live.view_node:main',

@@ -10,7 +10,7 @@ import sys
 import tempfile
 from typing import TYPE_CHECKING
 
-from swarm_consensus.composition.domains import reserve_domain_id
+from swarm_consensus.core.processes.domains import reserve_domain_id
 
 if TYPE_CHECKING:
     from swarm_testing.processes import ProcessGroup

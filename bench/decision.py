@@ -67,9 +67,9 @@ class Probe:
         from rclpy.node import Node
         from rclpy.qos import DurabilityPolicy, QoSProfile
 
+        from swarm_consensus.core.ros.executor import make_executor
+        from swarm_consensus.core.transport.hashes import labels_hash
         from swarm_consensus.msg import Belief, Decision, SwarmStatus
-        from swarm_consensus.nodes.executor import make_executor
-        from swarm_consensus.transport.hashes import labels_hash
 
         self._names = names
         self._hash = labels_hash(LABELS)
@@ -192,8 +192,8 @@ def ping_pong(size: int = 200) -> tuple[float, float]:
     import rclpy
     from rclpy.node import Node
 
+    from swarm_consensus.core.ros.executor import make_executor
     from swarm_consensus.msg import Frame
-    from swarm_consensus.nodes.executor import make_executor
 
     echo = subprocess.Popen([sys.executable, '-m', 'bench.echo'], stdin=subprocess.PIPE)
     try:

@@ -8,9 +8,9 @@ import threading
 import rclpy
 from rclpy.node import Node
 
+from swarm_consensus.core.ros.executor import make_executor
+from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.msg import Frame
-from swarm_consensus.nodes.executor import make_executor
-from swarm_consensus.nodes.participant import destroy_last_node
 
 
 def main() -> None:

@@ -11,9 +11,9 @@ import time
 from typing import Any
 
 from bench.rows import row
-from swarm_consensus.composition.swarm_file import parse_swarm
-from swarm_consensus.nodes.robot_settings import resized, settings_of
-from swarm_consensus.runtime.garbage import tamed_garbage_collector
+from swarm_consensus.core.base.garbage import tamed_garbage_collector
+from swarm_consensus.core.node.robot_settings import resized, settings_of
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.synthetic_beliefs import SyntheticBeliefs
 

@@ -210,8 +210,8 @@ class _Probe:
         from rclpy.qos import QoSProfile, ReliabilityPolicy
         from sensor_msgs.msg import Image
 
+        from swarm_consensus.core.ros.executor import make_executor
         from swarm_consensus.msg import Belief
-        from swarm_consensus.nodes.executor import make_executor
 
         self._message = message
         self._node = Node('camera', start_parameter_services=False, enable_rosout=False)

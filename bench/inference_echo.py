@@ -14,9 +14,9 @@ from rclpy.node import Node
 from rclpy.qos import QoSProfile, ReliabilityPolicy
 from sensor_msgs.msg import Image
 
+from swarm_consensus.core.ros.executor import make_executor
+from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.msg import Belief
-from swarm_consensus.nodes.executor import make_executor
-from swarm_consensus.nodes.participant import destroy_last_node
 
 
 def main() -> None:

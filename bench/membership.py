@@ -1,9 +1,9 @@
 """
 How soon 100 robots know that one of them died, and how seldom they take one for dead that lives.
 
-The real membership of each robot (protocols/gossip/swim) on virtual time, as it is published: every
-robot is asked, also where it was just heard. Bytes are those of the codec, of whole batches without
-the headers of frames, of what a robot sends; on DDS every other robot hears it.
+The real membership of each robot (core/membership/protocol) on virtual time, as it is published:
+every robot is asked, also where it was just heard. Bytes are those of the codec, of whole batches
+without the headers of frames, of what a robot sends; on DDS every other robot hears it.
 
 Without Lifeguard there is no local health, a suspect has the shortest time from the beginning, and
 it is not told by who asks it. Robots that stall do nothing for 1 to 8 s, then wake for up to 0.1 s,
@@ -24,8 +24,8 @@ from typing import Any
 from swarm_testing.simulations.membership.air import Air, Radio
 
 from bench.rows import percentile, row
-from swarm_consensus.protocols.gossip.swim.config import SwimConfig
-from swarm_consensus.protocols.gossip.swim.effects import MemberEvent, News
+from swarm_consensus.core.membership.protocol.config import SwimConfig
+from swarm_consensus.core.membership.protocol.effects import MemberEvent, News
 
 PLOT = Path('build/membership.png')
 ROBOTS = 100

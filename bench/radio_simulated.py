@@ -5,13 +5,13 @@ from __future__ import annotations
 from random import Random
 from typing import NamedTuple
 
-from swarm_consensus.composition.swarm_file import parse_swarm
-from swarm_consensus.decision.types import ANY_REVISION
-from swarm_consensus.nodes.robot_settings import settings_of
-from swarm_consensus.runtime.config import MILLISECOND, SECOND
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.garbage import tamed_garbage_collector
-from swarm_consensus.runtime.subject_events import DecisionMade, ProposeRequest
+from swarm_consensus.core.base.garbage import tamed_garbage_collector
+from swarm_consensus.core.decisions.messages import DecisionMade, ProposeRequest
+from swarm_consensus.core.decisions.types import ANY_REVISION
+from swarm_consensus.core.node.robot_settings import settings_of
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.simulation.in_process import BootSettings, InProcessSwarm
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.probe import Probe

@@ -14,12 +14,12 @@ import time
 from typing import Any
 
 from bench.rows import percentile, row
-from swarm_consensus.protocols.raft.config import RaftConfig
-from swarm_consensus.protocols.raft.effects import ProposalOutcome
-from swarm_consensus.protocols.raft.entry import Restored
-from swarm_consensus.protocols.raft.messages import Message
-from swarm_consensus.protocols.raft.raft import Raft
-from swarm_consensus.protocols.raft.status import Role
+from swarm_consensus.core.raft.config import RaftConfig
+from swarm_consensus.core.raft.effects import ProposalOutcome
+from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.raft.messages import Message
+from swarm_consensus.core.raft.raft import Raft
+from swarm_consensus.core.raft.status import Role
 
 ROBOTS = ('robot_1', 'robot_2', 'robot_3')
 ENTRY = bytes(100)

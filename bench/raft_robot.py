@@ -16,15 +16,15 @@ import sys
 import threading
 
 from bench.load import KEYS, VALUE, Load, serve
+from swarm_consensus.core.node.consensus_node import ConsensusNode
+from swarm_consensus.core.raft.status import Role
+from swarm_consensus.core.ros.executor import run
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.events import Output, RobotStatus, StatusReport
+from swarm_consensus.core.storage.memory import MemoryDisk
+from swarm_consensus.core.storage.recovery import StorageLocation
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
-from swarm_consensus.nodes.consensus_node import ConsensusNode
-from swarm_consensus.nodes.executor import run
-from swarm_consensus.protocols.raft.status import Role
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Output, RobotStatus, StatusReport
-from swarm_consensus.storage.memory import MemoryDisk
-from swarm_consensus.storage.recovery import StorageLocation
 
 TIMEOUT_NS = 10 * SECOND
 # The keys of the load's requests are below this: those of services count up from 1, and the runtime

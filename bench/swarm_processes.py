@@ -12,9 +12,9 @@ import sys
 import tempfile
 from types import TracebackType
 
-from swarm_consensus.composition.domains import reserve_domain_id
-from swarm_consensus.composition.middleware import FASTDDS_PROFILES, environment, files
-from swarm_consensus.composition.swarm import NetworkSettings
+from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES, environment, files
+from swarm_consensus.core.settings.swarm import NetworkSettings
 
 
 @contextmanager
@@ -66,7 +66,7 @@ class Robots:
             arguments = ['--ros-args', '-r', f'__ns:=/{name}', '--log-level', 'warn']
             for key, value in settings.items():
                 arguments += ['-p', f'{key}:={value}']
-            self.start('swarm_consensus.nodes.consensus_node', arguments)
+            self.start('swarm_consensus.core.node.consensus_node', arguments)
 
     def start(self, module: str, arguments: Sequence[str]) -> subprocess.Popen[bytes]:
         """Start one more process of this swarm."""

@@ -18,15 +18,15 @@ from typing import Any
 import numpy as np
 
 from bench.rows import percentile, row
-from swarm_consensus.decision.types import ANY_REVISION, Command, RobotEvidence, Status
-from swarm_consensus.protocols.raft.entry import Entry, EntryKind, Membership
-from swarm_consensus.protocols.raft.messages import AppendEntries, AppendReply, SnapshotChunk
-from swarm_consensus.runtime.feature_table import COMMANDS
-from swarm_consensus.runtime.wire import MESSAGES
-from swarm_consensus.transport.budget import Budget, wire_bytes
-from swarm_consensus.transport.compression import Compressor, Expander
-from swarm_consensus.transport.frame import FrameCounters, TrafficClass
-from swarm_consensus.transport.outbox import Outbox
+from swarm_consensus.core.decisions.types import ANY_REVISION, Command, RobotEvidence, Status
+from swarm_consensus.core.raft.entry import Entry, EntryKind, Membership
+from swarm_consensus.core.raft.messages import AppendEntries, AppendReply, SnapshotChunk
+from swarm_consensus.core.runtime.feature_table import COMMANDS
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.transport.budget import Budget, wire_bytes
+from swarm_consensus.core.transport.compression import Compressor, Expander
+from swarm_consensus.core.transport.frame import FrameCounters, TrafficClass
+from swarm_consensus.core.transport.outbox import Outbox
 
 REPEAT = 2_000
 ROBOT = 'robot_1'

@@ -17,7 +17,7 @@ from launch.substitutions import PathJoinSubstitution
 from launch_ros.substitutions import FindPackageShare
 
 from swarm_consensus.cli._launch import actions_of, argument, load
-from swarm_consensus.composition.compose import compose
+from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.simulation.node.simulated import simulated
 
 

@@ -17,8 +17,8 @@ from swarm_testing import long_tests, skips
 from swarm_testing.environment import UNWANTED, loopback_variables, process_environment
 from swarm_testing.processes import ProcessGroup, heed_interrupts
 
-from swarm_consensus.composition.domains import reserve_domain_id
-from swarm_consensus.runtime.garbage import GARBAGE_THRESHOLDS
+from swarm_consensus.core.base.garbage import GARBAGE_THRESHOLDS
+from swarm_consensus.core.processes.domains import reserve_domain_id
 
 FIGURE = 'figure'
 

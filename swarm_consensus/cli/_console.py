@@ -9,7 +9,7 @@ import sys
 import threading
 from typing import TextIO
 
-from swarm_consensus.cli._printing import unescaped, without_controls
+from swarm_consensus.core.cli.printing import unescaped, without_controls
 
 # Distinguishable on dark and light backgrounds; red is reserved for errors.
 _COLORS = (36, 33, 35, 32, 34, 96, 93, 95, 92, 94)

@@ -16,20 +16,20 @@ from launch.events.process import ProcessExited, ShutdownProcess
 from launch.substitutions import LaunchConfiguration
 from launch_ros.actions import Node
 
-from swarm_consensus.composition import middleware
-from swarm_consensus.composition.child_process import ProcessCommand
-from swarm_consensus.composition.compose import compose_view
-from swarm_consensus.composition.node_spec import NodeSpec
-from swarm_consensus.composition.parameter_file import (
+from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.processes.child_process import ProcessCommand
+from swarm_consensus.core.processes.node_spec import NodeSpec
+from swarm_consensus.core.processes.parameter_file import (
     Prepared,
     logger_name,
     prepare,
     tool_environment,
 )
-from swarm_consensus.composition.rule_warnings import rule_warnings
-from swarm_consensus.composition.supervision import EXIT_CONFIGURATION
-from swarm_consensus.composition.swarm import Swarm
-from swarm_consensus.composition.swarm_file import load_swarm
+from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION
+from swarm_consensus.core.settings.compose import compose_view
+from swarm_consensus.core.settings.rule_warnings import rule_warnings
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.views.settings import VIEW_PARAMETERS
 
 RESPAWN_DELAY = 2.0  # s

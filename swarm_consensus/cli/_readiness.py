@@ -13,10 +13,10 @@ from rclpy.executors import SingleThreadedExecutor
 from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.ros.executor import make_context
+from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.msg import SwarmStatus
-from swarm_consensus.nodes.executor import make_context
-from swarm_consensus.nodes.participant import destroy_last_node
-from swarm_consensus.protocols.values import value
 
 _STEP = 0.1  # s
 

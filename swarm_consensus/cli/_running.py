@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
-from swarm_consensus.composition.node_names import CONSENSUS_NODE
-from swarm_consensus.composition.node_spec import NodeSpec
-from swarm_consensus.composition.swarm import Swarm
-from swarm_consensus.storage.errors import StorageError
-from swarm_consensus.storage.folder import default_folder, holder_of, robot_folder
+from swarm_consensus.core.graph.node_names import CONSENSUS_NODE
+from swarm_consensus.core.processes.node_spec import NodeSpec
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.storage.errors import StorageError
+from swarm_consensus.core.storage.folder import default_folder, holder_of, robot_folder
 
 
 def already_running(swarm: Swarm, specs: Iterable[NodeSpec]) -> str:

@@ -9,7 +9,7 @@ import os
 import sys
 from typing import Any
 
-from swarm_consensus.composition.node_names import (
+from swarm_consensus.core.graph.node_names import (
     AGENT_NODE,
     CONSENSUS_NODE,
     INFERENCE_NODE,
@@ -17,8 +17,10 @@ from swarm_consensus.composition.node_names import (
     SIM_NODE,
     VELOCITY_GATE,
 )
-from swarm_consensus.composition.node_spec import NodeSpec
-from swarm_consensus.composition.topic_names import resolve_topic
+from swarm_consensus.core.graph.topic_names import resolve_topic
+from swarm_consensus.core.node.consensus_settings import with_defaults
+from swarm_consensus.core.node.consensus_validation import validate_consensus
+from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS
 from swarm_consensus.features.agents.judge.validation import validate_judge
 from swarm_consensus.features.missions.engine.registry import Registry, RegistryError, named_entry
@@ -28,8 +30,6 @@ from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS
 from swarm_consensus.features.tasks.worker.validation import validate_worker
 from swarm_consensus.inference.node.validation import validate_inference
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
-from swarm_consensus.nodes.consensus_settings import with_defaults
-from swarm_consensus.nodes.consensus_validation import validate_consensus
 from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
 from swarm_consensus.simulation.node.settings import starts_from
 

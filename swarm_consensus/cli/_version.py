@@ -8,9 +8,9 @@ import os
 from pathlib import Path
 from xml.etree import ElementTree
 
-from swarm_consensus.composition.commit import commit
-from swarm_consensus.composition.swarm_paths import package_share
-from swarm_consensus.runtime.formats import NEWEST_FORMAT
+from swarm_consensus.core.base.commit import commit
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
+from swarm_consensus.core.settings.swarm_paths import package_share
 
 # The ROS wheels do not set ROS_DISTRO; the major version of rclpy identifies them.
 _WHEEL_DISTRIBUTIONS = {'7': 'jazzy', '9': 'kilted'}

@@ -6,19 +6,19 @@ import argparse
 from pathlib import Path
 import sys
 
-from swarm_consensus.cli._arguments import file_name
-from swarm_consensus.cli._input import PICTURE_FILE, read_file
 from swarm_consensus.cli._models import try_models
 from swarm_consensus.cli._validation import validate_nodes
-from swarm_consensus.composition import middleware
-from swarm_consensus.composition.compose import compose
-from swarm_consensus.composition.domains import domain_for
-from swarm_consensus.composition.node_spec import NodeSpec
-from swarm_consensus.composition.parameter_file import parameter_yaml
-from swarm_consensus.composition.problems import SwarmFileError
-from swarm_consensus.composition.rule_warnings import custom_kinds, rule_warnings
-from swarm_consensus.composition.swarm import Swarm
-from swarm_consensus.composition.swarm_file import load_swarm
+from swarm_consensus.core.cli.arguments import file_name
+from swarm_consensus.core.cli.input import PICTURE_FILE, read_file
+from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.processes.domains import domain_for
+from swarm_consensus.core.processes.node_spec import NodeSpec
+from swarm_consensus.core.processes.parameter_file import parameter_yaml
+from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.rule_warnings import custom_kinds, rule_warnings
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.simulation.node.simulated import simulated
 

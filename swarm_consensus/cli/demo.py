@@ -8,7 +8,7 @@ import signal
 import sys
 import time
 
-from swarm_consensus.cli._arguments import seconds
+from swarm_consensus.core.cli.arguments import seconds
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

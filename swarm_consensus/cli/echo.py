@@ -10,21 +10,21 @@ from typing import Any
 
 import msgspec
 
-from swarm_consensus.cli._printing import escaped
-from swarm_consensus.cli._silence import warn_of_silence
-from swarm_consensus.decision.replicated_type import OperationCommand
-from swarm_consensus.decision.types import Command, TimeCommand
-from swarm_consensus.protocols.raft.changes import decode_membership
-from swarm_consensus.protocols.raft.entry import Entry, EntryKind
-from swarm_consensus.protocols.raft.messages import AppendEntries
-from swarm_consensus.runtime.feature_table import COMMANDS
-from swarm_consensus.runtime.wire import MESSAGES
-from swarm_consensus.transport.codec import Buffer, Codec
-from swarm_consensus.transport.compression import Expander
-from swarm_consensus.transport.errors import MalformedError
-from swarm_consensus.transport.frame import FrameHeader, TrafficClass, direct_receiver
-from swarm_consensus.transport.hashes import swarm_hash
-from swarm_consensus.transport.pieces import BatchPiece, IncomingLane
+from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.cli.silence import warn_of_silence
+from swarm_consensus.core.decisions.types import Command, TimeCommand
+from swarm_consensus.core.raft.changes import decode_membership
+from swarm_consensus.core.raft.entry import Entry, EntryKind
+from swarm_consensus.core.raft.messages import AppendEntries
+from swarm_consensus.core.runtime.feature_table import COMMANDS
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.state.replicated_type import OperationCommand
+from swarm_consensus.core.transport.codec import Buffer, Codec
+from swarm_consensus.core.transport.compression import Expander
+from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.transport.frame import FrameHeader, TrafficClass, direct_receiver
+from swarm_consensus.core.transport.hashes import swarm_hash
+from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane
 
 _EXPANDER = Expander()
 # Interval for polling the ROS graph for the inbox topics of new robots.
@@ -38,7 +38,7 @@ Lanes = dict[tuple[str, int, str, int], IncomingLane]
 
 
 class _Envelope(msgspec.Struct, array_like=True):
-    """Layout of a message or command, common to all releases (transport/codec.py)."""
+    """Layout of a message or command, common to all releases (core/transport/codec.py)."""
 
     kind: int
     fields: msgspec.Raw
@@ -168,10 +168,10 @@ def run(arguments: argparse.Namespace) -> int:
     from rclpy.node import Node
     from rclpy.qos import QoSProfile, ReliabilityPolicy
 
+    from swarm_consensus.core.ros.convert import FRAME_TOPICS, frame_from_message
+    from swarm_consensus.core.ros.executor import begin, make_executor
+    from swarm_consensus.core.ros.participant import destroy_last_node
     from swarm_consensus.msg import Frame
-    from swarm_consensus.nodes.convert import FRAME_TOPICS, frame_from_message
-    from swarm_consensus.nodes.executor import begin, make_executor
-    from swarm_consensus.nodes.participant import destroy_last_node
 
     wanted_swarm = None if arguments.swarm is None else swarm_hash(arguments.swarm)
     heard = False

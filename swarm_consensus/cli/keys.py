@@ -7,19 +7,19 @@ import os
 from pathlib import Path
 import sys
 
-from swarm_consensus.cli._arguments import file_name
-from swarm_consensus.composition.problems import SwarmFileError
-from swarm_consensus.composition.swarm import Swarm
-from swarm_consensus.composition.swarm_file import load_swarm
-from swarm_consensus.features.agreed.protocol.quorum import faults_most
-from swarm_consensus.transport.dealing import deal
-from swarm_consensus.transport.key_files import (
+from swarm_consensus.core.cli.arguments import file_name
+from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.core.transport.dealing import deal
+from swarm_consensus.core.transport.key_files import (
     PUBLIC_FILE,
     KeysError,
     existing_files,
     key_file,
     write_keys,
 )
+from swarm_consensus.features.agreed.protocol.quorum import faults_most
 
 DEFAULT_FOLDER = 'keys'
 

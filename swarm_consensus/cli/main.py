@@ -9,9 +9,9 @@ import os
 from pathlib import Path
 import sys
 
-from swarm_consensus.cli._arguments import Parser
-from swarm_consensus.cli._printing import escape_unencodable, escaped_output
-from swarm_consensus.composition.ros_home import NoLogFolderError
+from swarm_consensus.core.cli.arguments import Parser
+from swarm_consensus.core.cli.printing import escape_unencodable, escaped_output
+from swarm_consensus.core.processes.ros_home import NoLogFolderError
 
 _NO_VERBS = ('main',)
 

@@ -6,8 +6,8 @@ import argparse
 from pathlib import Path
 import sys
 
-from swarm_consensus.composition.default_yaml import default_yaml
-from swarm_consensus.composition.parameter_tables import parameter_tables, replace_tables
+from swarm_consensus.core.settings.default_yaml import default_yaml
+from swarm_consensus.core.settings.parameter_tables import parameter_tables, replace_tables
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

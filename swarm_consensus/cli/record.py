@@ -9,7 +9,7 @@ import signal
 import sys
 import threading
 
-from swarm_consensus.cli._arguments import seconds
+from swarm_consensus.core.cli.arguments import seconds
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -38,8 +38,8 @@ def run(arguments: argparse.Namespace) -> int:
         return 2
     if arguments.mend is not None:
         return _mend(arguments.mend)
-    from swarm_consensus.cli._silence import warn_of_silence
     from swarm_consensus.cli.echo import Lanes, describe
+    from swarm_consensus.core.cli.silence import warn_of_silence
     from swarm_consensus.views.live.bag import Bag, record
 
     stop = threading.Event()
@@ -86,7 +86,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _mend(path: Path) -> int:
-    from swarm_consensus.recording.mending import mend
+    from swarm_consensus.core.recording.mending import mend
 
     try:
         rest = mend(path)

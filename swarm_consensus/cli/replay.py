@@ -9,12 +9,12 @@ from pathlib import Path
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli._arguments import file_name
 from swarm_consensus.cli._feed.formats import format_of
-from swarm_consensus.cli._printing import escaped
+from swarm_consensus.core.cli.arguments import file_name
+from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:
-    from swarm_consensus.recording.replay import Replayed
+    from swarm_consensus.core.recording.replay import Replayed
 
 SHOWN_CHARACTERS_MAX = 1_000
 # Characters shown before the first difference.
@@ -122,9 +122,9 @@ def run(arguments: argparse.Namespace) -> int:
     except ImportError:
         print('replay needs mcap: pip install mcap', file=sys.stderr)
         return 2
-    from swarm_consensus.nodes.recording import runtime_maker
-    from swarm_consensus.recording.replay import replay
-    from swarm_consensus.transport.key_files import KeysError
+    from swarm_consensus.core.node.recording import runtime_maker
+    from swarm_consensus.core.recording.replay import replay
+    from swarm_consensus.core.transport.key_files import KeysError
 
     worst = 0
     for path in _files(arguments.file):

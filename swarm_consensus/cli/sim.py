@@ -10,10 +10,10 @@ import sys
 import tempfile
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli._arguments import file_name, seconds
+from swarm_consensus.core.cli.arguments import file_name, seconds
 
 if TYPE_CHECKING:
-    from swarm_consensus.composition.swarm import Swarm
+    from swarm_consensus.core.settings.swarm import Swarm
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -83,8 +83,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb; return 0 unless the robots contradict each other or fail to finish."""
-    from swarm_consensus.composition.problems import SwarmFileError
-    from swarm_consensus.transport.key_files import KeysError
+    from swarm_consensus.core.settings.problems import SwarmFileError
+    from swarm_consensus.core.transport.key_files import KeysError
 
     limit_s = arguments.seconds
     if limit_s is not None and not 0.0 < limit_s <= 86_400.0:
@@ -123,9 +123,9 @@ def _refuse(arguments: argparse.Namespace, names: str, reason: str) -> None:
 
 def _swarm(arguments: argparse.Namespace, file: str | Path) -> Swarm:
     """Load a swarm file and apply the command-line overrides."""
-    from swarm_consensus.composition.swarm_file import load_swarm
-    from swarm_consensus.composition.value_check import check_value
-    from swarm_consensus.nodes.robot_settings import resized
+    from swarm_consensus.core.node.robot_settings import resized
+    from swarm_consensus.core.settings.swarm_file import load_swarm
+    from swarm_consensus.core.settings.value_check import check_value
     from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
 
     swarm = load_swarm(file)
@@ -224,9 +224,9 @@ def _search(arguments: argparse.Namespace) -> int:
 
 
 def _file(arguments: argparse.Namespace) -> int:
-    from swarm_consensus.composition.swarm_file import load_swarm
-    from swarm_consensus.nodes.robot_settings import resized, settings_of
-    from swarm_consensus.runtime.garbage import tamed_garbage_collector
+    from swarm_consensus.core.base.garbage import tamed_garbage_collector
+    from swarm_consensus.core.node.robot_settings import resized, settings_of
+    from swarm_consensus.core.settings.swarm_file import load_swarm
     from swarm_consensus.simulation.in_process import InProcessSwarm
     from swarm_consensus.simulation.synthetic_beliefs import watch
 

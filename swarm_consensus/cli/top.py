@@ -8,7 +8,7 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli._arguments import seconds
+from swarm_consensus.core.cli.arguments import seconds
 from swarm_consensus.views.text import NO_ROBOT, render
 from swarm_consensus.views.values import SwarmView
 

@@ -16,28 +16,28 @@ import tempfile
 import threading
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli._arguments import file_name, seconds
 from swarm_consensus.cli._console import Console, wants_color
 from swarm_consensus.cli._running import already_running
-from swarm_consensus.composition import middleware
-from swarm_consensus.composition.child_process import ProcessCommand
-from swarm_consensus.composition.compose import compose, compose_view, members_command
-from swarm_consensus.composition.node_commands import node_commands
-from swarm_consensus.composition.node_names import CONSENSUS_NODE, INFERENCE_NODE
-from swarm_consensus.composition.node_spec import NodeSpec
-from swarm_consensus.composition.problems import SwarmFileError
-from swarm_consensus.composition.renaming import resolved
-from swarm_consensus.composition.rule_warnings import rule_warnings
-from swarm_consensus.composition.supervision import (
+from swarm_consensus.core.cli.arguments import file_name, seconds
+from swarm_consensus.core.graph.node_names import CONSENSUS_NODE, INFERENCE_NODE
+from swarm_consensus.core.graph.renaming import resolved
+from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.processes.child_process import ProcessCommand
+from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.processes.node_spec import NodeSpec
+from swarm_consensus.core.processes.supervision import (
     Patience,
     Phase,
     ProcessEvent,
     ProcessEventKind,
     Respawn,
 )
-from swarm_consensus.composition.supervisor import Supervisor
-from swarm_consensus.composition.swarm import Swarm
-from swarm_consensus.composition.swarm_file import load_swarm
+from swarm_consensus.core.processes.supervisor import Supervisor
+from swarm_consensus.core.settings.compose import compose, compose_view, members_command
+from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.rule_warnings import rule_warnings
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_file import load_swarm
 
 if TYPE_CHECKING:
     from swarm_consensus.cli._readiness import ReadinessState

@@ -13,9 +13,10 @@ version, and `features.py` lists the features that both clients have as attribut
 several requests are coroutines that run in either client (`loops.py`).
 """
 
-from swarm_consensus.client.administration import Member
 from swarm_consensus.client.asyncio_client import AsyncioSwarmClient
-from swarm_consensus.client.errors import (
+from swarm_consensus.client.swarm_client import SwarmClient
+from swarm_consensus.core.client.administration import Member
+from swarm_consensus.core.client.errors import (
     ClientClosedError,
     LockLostError,
     NoAnswerError,
@@ -24,9 +25,10 @@ from swarm_consensus.client.errors import (
     RobotNotFoundError,
     SwarmClientError,
 )
-from swarm_consensus.client.swarm_client import SwarmClient
-from swarm_consensus.client.values import Decision, Leadership, Members, Progress, Reading
-from swarm_consensus.decision.types import ANY_REVISION, Level, Status
+from swarm_consensus.core.client.values import Decision, Leadership, Members, Progress, Reading
+from swarm_consensus.core.decisions.types import ANY_REVISION, Level, Status
+from swarm_consensus.core.raft.status import Role
+from swarm_consensus.core.runtime.events import RobotStatus
 from swarm_consensus.features.event_log.client.values import (
     AppendedRecords,
     LogPage,
@@ -72,8 +74,6 @@ from swarm_consensus.features.tasks.client.methods import TaskList, TaskOutcome,
 from swarm_consensus.features.tasks.client.worker import AssignedTask, TaskEnd
 from swarm_consensus.features.tasks.protocol.operations import ReportKind, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
-from swarm_consensus.protocols.raft.status import Role
-from swarm_consensus.runtime.events import RobotStatus
 
 __all__ = [
     'ANY_REVISION',

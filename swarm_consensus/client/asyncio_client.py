@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 import uuid
 
-from swarm_consensus.client.administration import AsyncioAdministrationMethods
-from swarm_consensus.client.asyncio_bridge import Bridge
-from swarm_consensus.client.calls import DISCOVERY_TIMEOUT_S
-from swarm_consensus.client.decisions import AsyncioDecisionMethods
 from swarm_consensus.client.features import Features
 from swarm_consensus.client.robot_client import RobotClient
+from swarm_consensus.core.client.administration import AsyncioAdministrationMethods
+from swarm_consensus.core.client.asyncio_bridge import Bridge
+from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
+from swarm_consensus.core.client.decisions import AsyncioDecisionMethods
 from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods
 from swarm_consensus.features.missions.client.methods import AsyncioMissionMethods
 from swarm_consensus.features.models.client import AsyncioModelMethods

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Generic, TypeVar, overload
 
-from swarm_consensus.client.asyncio_bridge import Bridge
-from swarm_consensus.client.connection import RobotConnection
-from swarm_consensus.client.methods import ClientMethods
-from swarm_consensus.client.twins import Twin
+from swarm_consensus.core.client.asyncio_bridge import Bridge
+from swarm_consensus.core.client.connection import RobotConnection
+from swarm_consensus.core.client.methods import ClientMethods
+from swarm_consensus.core.client.twins import Twin
 from swarm_consensus.features.event_log.client.methods import AsyncioEventLog, EventLog
 from swarm_consensus.features.objects.client import AsyncioObjects, Objects
 from swarm_consensus.features.recall.client import AsyncioMemories, Memories

@@ -15,8 +15,8 @@ import textwrap
 from typing import Any
 
 from swarm_consensus import client
-from swarm_consensus.client.administration import AdministrationMethods
-from swarm_consensus.client.decisions import DecisionMethods
+from swarm_consensus.core.client.administration import AdministrationMethods
+from swarm_consensus.core.client.decisions import DecisionMethods
 from swarm_consensus.features.event_log.client.methods import EventLog
 from swarm_consensus.features.event_log.client.shared_log import SharedLog
 from swarm_consensus.features.keyvalue.client.locks import Election, Lock

@@ -7,12 +7,12 @@ from typing import Self
 
 from rclpy.node import Node
 
-from swarm_consensus.client.administration import AdministrationMethods
-from swarm_consensus.client.calls import DISCOVERY_TIMEOUT_S
-from swarm_consensus.client.connection import RobotConnection
-from swarm_consensus.client.decisions import DecisionMethods
 from swarm_consensus.client.features import Features
-from swarm_consensus.client.polling_future import PollingFuture
+from swarm_consensus.core.client.administration import AdministrationMethods
+from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
+from swarm_consensus.core.client.connection import RobotConnection
+from swarm_consensus.core.client.decisions import DecisionMethods
+from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
 from swarm_consensus.features.missions.client.methods import MissionMethods
 from swarm_consensus.features.models.client import ModelMethods

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from typing import Any
 
 from swarm_consensus.client.asyncio_client import AsyncioSwarmClient
-from swarm_consensus.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.client.robot_client import RobotClient
+from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 
 
 class SwarmClient(RobotClient):

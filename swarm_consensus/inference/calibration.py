@@ -13,8 +13,8 @@ import math
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.likelihood import log_softmax
-from swarm_consensus.protocols.values import value
 
 # Beyond these limits a model is effectively uniform or certain, and the examples are too few or too
 # well separated to refine the estimate.

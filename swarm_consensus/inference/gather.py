@@ -10,6 +10,7 @@ from __future__ import annotations
 import numpy as np
 from PIL import Image
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.pixels import Geometry
 from swarm_consensus.inference.samplers import (
     Antialiased,
@@ -21,7 +22,6 @@ from swarm_consensus.inference.samplers import (
     WindowSampler,
 )
 from swarm_consensus.inference.spec import Color, Fit, Layout, ModelTask, Resize, Spec
-from swarm_consensus.protocols.values import value
 
 # Weights of red, green and blue in the brightness of a pixel (ITU-R BT.601, 2.5.1).
 LUMA = {Color.RGB: (0.299, 0.587, 0.114), Color.BGR: (0.114, 0.587, 0.299)}

@@ -9,8 +9,8 @@ from pathlib import Path
 import re
 from typing import Any
 
+from swarm_consensus.core.base.typed_text import decoded, plain
 from swarm_consensus.inference.errors import ModelError
-from swarm_consensus.protocols.typed_text import decoded, plain
 
 FILE_BYTES_MAX = 1_000_000
 # Label of a class number that the model does not use.

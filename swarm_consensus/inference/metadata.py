@@ -9,11 +9,11 @@ import json
 import math
 from typing import Any
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import UNUSED, labels_of
 from swarm_consensus.inference.shapes import Sides
 from swarm_consensus.inference.spec import Activation, CentreCrop, Color, Fit, OutputKind, Resize
-from swarm_consensus.protocols.values import value
 
 # Exporters give this task name to networks with oriented bounding boxes.
 TURNED_TASK = 'obb'

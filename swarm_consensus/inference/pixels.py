@@ -13,10 +13,10 @@ from typing import Any, Union
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.inference.raw_colors import RAW_ENCODINGS
 from swarm_consensus.inference.spec import Color
-from swarm_consensus.protocols.values import value
 
 Buffer = Union[bytes, bytearray, memoryview, 'array[int]']
 

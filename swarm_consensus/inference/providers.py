@@ -7,8 +7,8 @@ import difflib
 from pathlib import Path
 import re
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.errors import ModelError
-from swarm_consensus.protocols.values import value
 
 CPU, TENSORRT = 'CPUExecutionProvider', 'TensorrtExecutionProvider'
 OPENVINO = 'OpenVINOExecutionProvider'

@@ -16,7 +16,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 Items = NDArray[Any]
 

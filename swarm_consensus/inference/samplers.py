@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 Floats = NDArray[np.float32]
 Indices = NDArray[np.intp]

@@ -15,6 +15,7 @@ from typing import Any
 
 import numpy as np
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.errors import ModelError, describe_error
 from swarm_consensus.inference.providers import (
     CPU,
@@ -26,7 +27,6 @@ from swarm_consensus.inference.providers import (
 )
 from swarm_consensus.inference.shapes import Axis, show
 from swarm_consensus.inference.spec import ModelTask, Spec
-from swarm_consensus.protocols.values import value
 
 try:
     import onnxruntime

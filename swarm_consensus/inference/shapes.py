@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 import math
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.spec import Layout, Spec
-from swarm_consensus.protocols.values import value
 
 # An axis as onnxruntime reports it.
 Axis = int | str | None

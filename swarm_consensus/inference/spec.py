@@ -13,9 +13,9 @@ from enum import Enum
 import math
 from typing import Any
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import distinct
-from swarm_consensus.protocols.values import value
 
 # Lets the model determine a value: the default here, or the convention of its detector family.
 AUTO = 'auto'

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 
 @dataclass(slots=True)

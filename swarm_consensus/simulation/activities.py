@@ -10,6 +10,8 @@ from __future__ import annotations
 
 import threading
 
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.events import Input
 from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.missions.messages import (
     ActivityEnded,
@@ -19,8 +21,6 @@ from swarm_consensus.features.missions.messages import (
     StoppedNotification,
 )
 from swarm_consensus.features.missions.runtime.activity_context import ActivityContext
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Input
 from swarm_consensus.simulation.world import World
 
 

@@ -11,7 +11,15 @@ from __future__ import annotations
 from dataclasses import dataclass
 from random import Random
 
-from swarm_consensus.decision.types import ANY_REVISION, Decision, Status
+from swarm_consensus.core.decisions.messages import (
+    DecisionReadRequest,
+    DecisionReadResponse,
+    ProposeRequest,
+    ProposeResponse,
+)
+from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Status
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
     KeyValueResponse,
@@ -19,14 +27,6 @@ from swarm_consensus.features.keyvalue.messages import (
     RangeResponse,
 )
 from swarm_consensus.features.keyvalue.protocol.operations import Expected, Put, key_after
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.subject_events import (
-    DecisionReadRequest,
-    DecisionReadResponse,
-    ProposeRequest,
-    ProposeResponse,
-)
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.checks.history import History, HistoryEvent
 from swarm_consensus.simulation.checks.invariant_checker import InvariantChecker

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 import sys
 from typing import Any
 
-from swarm_consensus.runtime.wire import MESSAGES
-from swarm_consensus.transport.compression import Expander
-from swarm_consensus.transport.frame import Frame, TrafficClass, direct_receiver
-from swarm_consensus.transport.pieces import BatchPiece, IncomingLane
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.transport.compression import Expander
+from swarm_consensus.core.transport.frame import Frame, TrafficClass, direct_receiver
+from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane
 
 _EXPANDER = Expander()
 

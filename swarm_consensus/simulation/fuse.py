@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import Enum
 
-from swarm_consensus.storage.memory import DurabilityPoint
+from swarm_consensus.core.storage.memory import DurabilityPoint
 
 
 class CrashPoint(Enum):

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Protocol
 
-from swarm_consensus.protocols.raft.effects import Persist
-from swarm_consensus.runtime.config import RuntimeConfig
-from swarm_consensus.runtime.events import Input
-from swarm_consensus.runtime.robot import RobotRuntime
+from swarm_consensus.core.raft.effects import Persist
+from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime.events import Input
+from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.storage.chunks import MemoryChunks
+from swarm_consensus.core.storage.memory import DurabilityPoint, MemoryDisk, SimulatedCrash
+from swarm_consensus.core.transport.frame import Frame
+from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.simulation.fuse import CrashPoint, Fuse
 from swarm_consensus.simulation.observer import Observer
-from swarm_consensus.storage.chunks import MemoryChunks
-from swarm_consensus.storage.memory import DurabilityPoint, MemoryDisk, SimulatedCrash
-from swarm_consensus.transport.frame import Frame
-from swarm_consensus.transport.keys import Keys
 
 PERMILLE = 1_000
 

@@ -12,21 +12,21 @@ from collections.abc import Callable, Sequence
 from random import Random
 from typing import Protocol
 
+from swarm_consensus.core.decisions.messages import DecisionMade
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime.events import Input, Output, StatusReport
+from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.missions.messages import (
     ActivityJob,
     ActivityStop,
     StoppedNotification,
 )
-from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.runtime.events import Input, Output, StatusReport
-from swarm_consensus.runtime.subject_events import DecisionMade
 from swarm_consensus.simulation.activities import VirtualActivities
 from swarm_consensus.simulation.network import Faults, Network
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.shared_reading import CachingCodec
 from swarm_consensus.simulation.world import World
-from swarm_consensus.transport.keys import Keys
 
 # Typical queueing delay for the frames of 100 robots that share a radio.
 SLOT_NS = 10 * MILLISECOND

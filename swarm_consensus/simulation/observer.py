@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarm_consensus.protocols.raft.effects import Persist
-from swarm_consensus.protocols.raft.entry import Restored
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.robot import RobotRuntime
-from swarm_consensus.transport.frame import Frame
+from swarm_consensus.core.raft.effects import Persist
+from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.transport.frame import Frame
 
 
 class Observer:

@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import replace
 from random import Random
 
-from swarm_consensus.decision.policy import Policy
-from swarm_consensus.decision.types import Level
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.transport.dealing import deal
-from swarm_consensus.transport.keys import Keys
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.transport.dealing import deal
+from swarm_consensus.core.transport.keys import Keys
 
 
 @value

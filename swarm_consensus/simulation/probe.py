@@ -10,14 +10,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
+from swarm_consensus.core.raft.entry import Membership
+from swarm_consensus.core.raft.errors import InvariantError
+from swarm_consensus.core.raft.status import Role
+from swarm_consensus.core.runtime.robot import RobotRuntime
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
 from swarm_consensus.features.shared_state.protocol.operations import SharedItem, items_at
 from swarm_consensus.features.shared_state.runtime.feature import SharedFeature
 from swarm_consensus.features.stop.protocol.releases import StopReleases
-from swarm_consensus.protocols.raft.entry import Membership
-from swarm_consensus.protocols.raft.errors import InvariantError
-from swarm_consensus.protocols.raft.status import Role
-from swarm_consensus.runtime.robot import RobotRuntime
 
 
 class Probe:

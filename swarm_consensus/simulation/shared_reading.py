@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections import OrderedDict
 from typing import Any
 
-from swarm_consensus.runtime.wire import MESSAGE_KINDS
-from swarm_consensus.transport.codec import BatchItem, Buffer, Codec
+from swarm_consensus.core.runtime.wire import MESSAGE_KINDS
+from swarm_consensus.core.transport.codec import BatchItem, Buffer, Codec
 
 # Cache size; larger than the number of batches that can be in flight.
 BATCHES_MAX = 1_000

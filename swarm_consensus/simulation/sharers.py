@@ -12,11 +12,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from random import Random
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.features.shared_state.messages import SharedRequest, SharedResponse
 from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Output
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.probe import Probe
 from swarm_consensus.simulation.world import World

@@ -8,8 +8,8 @@ from contextlib import contextmanager
 from dataclasses import field
 import multiprocessing
 
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.garbage import tamed_garbage_collector
+from swarm_consensus.core.base.garbage import tamed_garbage_collector
+from swarm_consensus.core.base.values import value
 from swarm_consensus.simulation.adversary import arena
 from swarm_consensus.simulation.storm import Storm
 

@@ -15,24 +15,24 @@ import heapq
 from random import Random
 from typing import Any
 
+from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime.events import BeginAgain, FrameArrived, Input, Output
+from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.storage.chunks import MemoryChunks
+from swarm_consensus.core.storage.errors import StorageFull
+from swarm_consensus.core.storage.memory import DiskCopy, MemoryDisk, SimulatedCrash
+from swarm_consensus.core.storage.recovery import open_recovering
+from swarm_consensus.core.transport.budget import wire_bytes
+from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.transport.frame import FORMAT_MARK, Frame, direct_receiver
+from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.models.runtime.setup import ModelSetup
-from swarm_consensus.runtime.config import RuntimeConfig
-from swarm_consensus.runtime.events import BeginAgain, FrameArrived, Input, Output
-from swarm_consensus.runtime.robot import RobotRuntime
-from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.simulation.fuse import Fuse
 from swarm_consensus.simulation.host import Host
 from swarm_consensus.simulation.network import Faults, Network
 from swarm_consensus.simulation.observer import Observer
-from swarm_consensus.storage.chunks import MemoryChunks
-from swarm_consensus.storage.errors import StorageFull
-from swarm_consensus.storage.memory import DiskCopy, MemoryDisk, SimulatedCrash
-from swarm_consensus.storage.recovery import open_recovering
-from swarm_consensus.transport.budget import wire_bytes
-from swarm_consensus.transport.codec import Codec
-from swarm_consensus.transport.frame import FORMAT_MARK, Frame, direct_receiver
-from swarm_consensus.transport.keys import Keys
 
 # Minimum sleep, so that a robot whose tick is due now is not woken forever at the same instant.
 SLEEP_NS_MIN = 1_000

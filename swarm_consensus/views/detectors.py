@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 import math
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 from swarm_consensus.views.values import DetectorRow, DetectorState
 
 # A node names each of its statuses `<node>: <stage>`.

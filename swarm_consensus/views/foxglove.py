@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from swarm_consensus.composition.parameter import Value
-from swarm_consensus.composition.renaming import resolved
-from swarm_consensus.composition.swarm import Swarm
-from swarm_consensus.protocols.json_text import json_text
+from swarm_consensus.core.base.json_text import json_text
+from swarm_consensus.core.graph.renaming import resolved
+from swarm_consensus.core.settings.parameter import Value
+from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.views.settings import VIEW_PARAMETERS
 
 Panel = dict[str, Any]

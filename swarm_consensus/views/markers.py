@@ -13,7 +13,7 @@ import math
 from types import MappingProxyType
 import zlib
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 from swarm_consensus.views.places import Place, places
 from swarm_consensus.views.text import headline, plain
 from swarm_consensus.views.values import LinkDirection, RobotRow, SubjectView, SwarmView, TaskLine

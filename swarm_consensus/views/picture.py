@@ -6,9 +6,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 import re
 
-from swarm_consensus.decision.types import Decision
-from swarm_consensus.runtime.events import RadioStatus, RobotStatus
-from swarm_consensus.runtime.sight import is_blind, listed
+from swarm_consensus.core.decisions.belief_health import is_blind, listed
+from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.runtime.events import RadioStatus, RobotStatus
 from swarm_consensus.views.decision_log import DecisionLog
 from swarm_consensus.views.links import (
     heard_peers,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.composition.parameter import Parameter
+from swarm_consensus.core.settings.parameter import Parameter
 
 # Relative to the node's namespace, since the markers show a single swarm.
 MARKERS_TOPIC = 'swarm_markers'

@@ -9,9 +9,9 @@ import math
 
 import numpy as np
 
-from swarm_consensus.decision.fusion import LOG_RATIO_MIN, fuse, normalise
-from swarm_consensus.decision.types import Decision
-from swarm_consensus.transport.hashes import labels_hash
+from swarm_consensus.core.decisions.fusion import LOG_RATIO_MIN, fuse, normalise
+from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.views.values import BeliefRow, RobotDecision, SubjectView
 
 SECOND = 1_000_000_000

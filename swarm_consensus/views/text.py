@@ -10,7 +10,7 @@ from rich.console import Group, RenderableType
 from rich.table import Table
 from rich.text import Text
 
-from swarm_consensus.runtime.sight import COMES, listed
+from swarm_consensus.core.decisions.belief_health import COMES, listed
 from swarm_consensus.views.values import (
     DetectorRow,
     DetectorState,

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import field
 from enum import Enum
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 
 class LinkDirection(Enum):

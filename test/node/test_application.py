@@ -22,8 +22,8 @@ from swarm_consensus.client import (
     SwarmClient,
     TaskStatus,
 )
-from swarm_consensus.nodes.executor import make_context
-from swarm_consensus.nodes.participant import destroy_last_node
+from swarm_consensus.core.ros.executor import make_context
+from swarm_consensus.core.ros.participant import destroy_last_node
 
 MODULE = 'swarm_consensus.examples.fetch_mission'
 YAML = f"""

@@ -19,21 +19,21 @@ from swarm_testing.seeds import seeds
 import yaml
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.composition import schema
-from swarm_consensus.composition.compose import compose
-from swarm_consensus.composition.node_spec import NodeSpec
-from swarm_consensus.composition.parameter import Parameter
-from swarm_consensus.composition.parameter_file import prepare
-from swarm_consensus.composition.problems import SwarmFileError
-from swarm_consensus.composition.swarm_file import load_swarm
-from swarm_consensus.composition.topic_names import resolve_topic, validate_topic
+from swarm_consensus.core.graph.topic_names import resolve_topic, validate_topic
+from swarm_consensus.core.node.consensus_node import ConsensusNode
+from swarm_consensus.core.processes.node_spec import NodeSpec
+from swarm_consensus.core.processes.parameter_file import prepare
+from swarm_consensus.core.ros.executor import begin
+from swarm_consensus.core.ros.managed import SUCCESS
+from swarm_consensus.core.settings import schema
+from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.parameter import Parameter
+from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.agents.node import AgentNode
 from swarm_consensus.features.stop.node.velocity_gate import VelocityGateNode
 from swarm_consensus.features.tasks.worker.nav_worker import NavWorker
 from swarm_consensus.inference.node.inference_node import InferenceNode
-from swarm_consensus.nodes.consensus_node import ConsensusNode
-from swarm_consensus.nodes.executor import begin
-from swarm_consensus.nodes.managed import SUCCESS
 
 NODES = {
     'consensus_node': ConsensusNode,

@@ -22,8 +22,8 @@ from swarm_consensus.client import (
     Status,
     SwarmClient,
 )
-from swarm_consensus.nodes.executor import make_executor
-from swarm_consensus.nodes.participant import destroy_last_node
+from swarm_consensus.core.ros.executor import make_executor
+from swarm_consensus.core.ros.participant import destroy_last_node
 
 YAML = """
 swarm: client_in_nodes_test

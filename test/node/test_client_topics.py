@@ -8,7 +8,7 @@ from std_msgs.msg import String
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.client.connection import RobotConnection
+from swarm_consensus.core.client.connection import RobotConnection
 
 
 @pytest.mark.parametrize('latched', [False, True])

@@ -17,12 +17,12 @@ from rclpy.signals import SignalHandlerOptions
 from swarm_testing.node_probe import AGAIN_S
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.composition.compose import compose
-from swarm_consensus.composition.node_commands import node_commands
-from swarm_consensus.composition.supervision import Phase
-from swarm_consensus.composition.supervisor import Supervisor
-from swarm_consensus.composition.swarm_file import parse_swarm
-from swarm_consensus.nodes.participant import destroy_last_node
+from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.processes.supervision import Phase
+from swarm_consensus.core.processes.supervisor import Supervisor
+from swarm_consensus.core.ros.participant import destroy_last_node
+from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 
 FILE = """\
 swarm: applied

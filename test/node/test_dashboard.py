@@ -30,8 +30,8 @@ from swarm_testing.swarm_probe import SwarmProbe
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus import msg
-from swarm_consensus.nodes.convert import radio_to_message, status_to_message
-from swarm_consensus.runtime.events import PeerLink, RadioStatus
+from swarm_consensus.core.ros.convert import radio_to_message, status_to_message
+from swarm_consensus.core.runtime.events import PeerLink, RadioStatus
 
 EVIL = '<img src=x onerror=alert(1)>'
 

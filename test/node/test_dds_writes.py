@@ -9,7 +9,7 @@ from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 GIVING_UP = """
 import itertools, sys
 from rclpy.impl.implementation_singleton import rclpy_implementation as native
-from swarm_consensus.nodes.consensus_node import main
+from swarm_consensus.core.node.consensus_node import main
 
 def giving_up(name, write):
     calls = itertools.count()

@@ -8,8 +8,8 @@ from swarm_testing.patience import WAIT_S
 NODE = """
 import atexit, ctypes, sys, time
 from swarm_consensus.nodes import exit_deadline
-from swarm_consensus.nodes.executor import run
-from swarm_consensus.nodes.managed import ManagedNode
+from swarm_consensus.core.ros.executor import run
+from swarm_consensus.core.ros.managed import ManagedNode
 
 def deadlock():
     mutex = ctypes.create_string_buffer(64)

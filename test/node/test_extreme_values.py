@@ -34,12 +34,12 @@ from swarm_testing.swarm_probe import DECIDED
 from swarm_testing.topic_fuzzer import TopicFuzzer
 import yaml
 
-from swarm_consensus.composition.compose import compose, compose_view
-from swarm_consensus.composition.node_commands import node_commands
-from swarm_consensus.composition.node_names import GAZEBO_NODE
-from swarm_consensus.composition.node_spec import NodeSpec
-from swarm_consensus.composition.swarm import Swarm
-from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.graph.node_names import GAZEBO_NODE
+from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.processes.node_spec import NodeSpec
+from swarm_consensus.core.settings.compose import compose, compose_view
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.msg import Frame, ObjectMap, Task
 from swarm_consensus.simulation.gazebo import arena_sdf, bridge_config, robot_model, sdf
 from swarm_consensus.simulation.node import settings

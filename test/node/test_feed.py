@@ -29,7 +29,7 @@ from vision_msgs.msg import Detection3DArray
 from swarm_consensus.cli._feed import results
 from swarm_consensus.cli._feed.messages import converted, image_message
 from swarm_consensus.cli._feed.source import COMPRESSED_IMAGE
-from swarm_consensus.nodes.convert import stamp_to_ns
+from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.simulation.embedded.arena import Arena, Thing
 from swarm_consensus.simulation.embedded.physics import Physics, missing
 

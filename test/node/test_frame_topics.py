@@ -10,11 +10,11 @@ from rclpy.qos import QoSProfile
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 
+from swarm_consensus.core.node.frame_topics import FrameTopics
+from swarm_consensus.core.ros.convert import FRAME_TOPICS
+from swarm_consensus.core.ros.serialized import frame_to_serialized
+from swarm_consensus.core.transport.frame import VERSION, FrameHeader, TrafficClass
 from swarm_consensus.msg import Frame as FrameMessage
-from swarm_consensus.nodes.convert import FRAME_TOPICS
-from swarm_consensus.nodes.frame_topics import FrameTopics
-from swarm_consensus.nodes.serialized import frame_to_serialized
-from swarm_consensus.transport.frame import VERSION, FrameHeader, TrafficClass
 
 LOG, BELIEF, BULK = TrafficClass.LOG, TrafficClass.BELIEF, TrafficClass.BULK
 

@@ -15,7 +15,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.radio import Radio
 from swarm_testing.robot_processes import RobotProcesses
 
-from swarm_consensus.decision.fusion import fuse
+from swarm_consensus.core.decisions.fusion import fuse
 
 PARAMETERS = {
     'subjects': ['weather', 'wind'],

@@ -10,7 +10,7 @@ import pytest
 from swarm_testing.manual import examples
 from swarm_testing.processes import ProcessGroup
 
-from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 
 COMMAND = [sys.executable, '-m', 'swarm_consensus.cli.main']
 

@@ -19,12 +19,12 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.probe_process import ProbeProcess
 from swarm_testing.robot_processes import RobotProcesses
 
-from swarm_consensus.composition.middleware import FASTDDS_PROFILES, without_shared_memory
-from swarm_consensus.composition.swarm import NetworkSettings
-from swarm_consensus.nodes import host_addresses
-from swarm_consensus.nodes.host_addresses import LOOK_S, LOOKS, AddressWatch, reaches_out
-from swarm_consensus.nodes.managed import ManagedNode
-from swarm_consensus.nodes.participant import destroy_last_node
+from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES, without_shared_memory
+from swarm_consensus.core.ros import host_addresses
+from swarm_consensus.core.ros.host_addresses import LOOK_S, LOOKS, AddressWatch, reaches_out
+from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.participant import destroy_last_node
+from swarm_consensus.core.settings.swarm import NetworkSettings
 
 LATE, ELSEWHERE = 2, '10.77.0.33'
 BEGINS_ANEW = f'this host has come to {ELSEWHERE} and no other robot is heard'
@@ -34,7 +34,7 @@ FINDS = """
 import signal, sys, time
 from cyclonedds.builtin import BuiltinDataReader, BuiltinTopicDcpsParticipant
 from cyclonedds.domain import DomainParticipant
-from swarm_consensus.nodes.executor import run
+from swarm_consensus.core.ros.executor import run
 
 def find():
     signal.signal(signal.SIGTERM, signal.SIG_DFL)  # it never returns to the loop that heeds it

@@ -11,10 +11,16 @@ from rclpy.qos import QoSProfile, ReliabilityPolicy
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.nodes import inbox_topics
-from swarm_consensus.nodes.frame_topics import FrameTopics
-from swarm_consensus.runtime.overlay import ring_neighbours
-from swarm_consensus.transport.frame import DIRECT_MARK, VERSION, Frame, FrameHeader, TrafficClass
+from swarm_consensus.core.membership.overlay import ring_neighbours
+from swarm_consensus.core.node import inbox_topics
+from swarm_consensus.core.node.frame_topics import FrameTopics
+from swarm_consensus.core.transport.frame import (
+    DIRECT_MARK,
+    VERSION,
+    Frame,
+    FrameHeader,
+    TrafficClass,
+)
 
 LOG, BELIEF, BULK = TrafficClass.LOG, TrafficClass.BELIEF, TrafficClass.BULK
 

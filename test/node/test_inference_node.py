@@ -25,11 +25,11 @@ from swarm_testing.pace import stretched
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
 
+from swarm_consensus.core.ros.inference_status import update_from_message
+from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION
+from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.inference.session import hash_file
 from swarm_consensus.msg import Belief, FlowControl
-from swarm_consensus.nodes.inference_status import update_from_message
-from swarm_consensus.nodes.managed import EXIT_CONFIGURATION
-from swarm_consensus.transport.hashes import labels_hash
 
 NODE = 'inference_node'
 LABELS = ['red', 'green', 'blue']

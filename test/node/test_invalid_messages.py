@@ -11,10 +11,10 @@ from std_msgs.msg import Header
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.robot_processes import SWARM, RobotProcesses
 
+from swarm_consensus.core.ros.convert import ROLES, status_from_message
+from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.inference.node.sensors import stamp_and_frame
 from swarm_consensus.msg import Frame, PeerStatus, SwarmStatus
-from swarm_consensus.nodes.convert import ROLES, status_from_message
-from swarm_consensus.transport.hashes import swarm_hash
 
 
 def test_an_invalid_time_on_the_clock_is_ignored(processes):

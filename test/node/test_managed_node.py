@@ -14,11 +14,11 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.pace import stretched
 from swarm_testing.processes import Process, ProcessGroup
 
-from swarm_consensus.composition.middleware import FASTDDS_PROFILES
-from swarm_consensus.composition.schema import CONSENSUS, INFERENCE
-from swarm_consensus.nodes.managed import EXIT_CONFIGURATION
-from swarm_consensus.nodes.parameters import LISTS, NodeParameters
-from swarm_consensus.nodes.participant import destroy_last_node
+from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
+from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION
+from swarm_consensus.core.ros.parameters import LISTS, NodeParameters
+from swarm_consensus.core.ros.participant import destroy_last_node
+from swarm_consensus.core.settings.schema import CONSENSUS, INFERENCE
 
 NODE = 'sample'
 ACTIVE = 'now active'
@@ -27,10 +27,10 @@ ACTIVE = 'now active'
 SAMPLE = """
 import sys, time
 from std_msgs.msg import String
-from swarm_consensus.composition.parameter import Parameter
-from swarm_consensus.nodes.executor import run
-from swarm_consensus.nodes.managed import ManagedNode, StartError
-from swarm_consensus.nodes.parameters import NodeParameters
+from swarm_consensus.core.settings.parameter import Parameter
+from swarm_consensus.core.ros.executor import run
+from swarm_consensus.core.ros.managed import ManagedNode, StartError
+from swarm_consensus.core.ros.parameters import NodeParameters
 
 PARAMETERS = (
     Parameter('fail', '', 'Where to fail.', choices=('', 'configure', 'activate', 'bug', 'timer')),
@@ -115,7 +115,7 @@ def test_it_goes_to_active_by_itself_and_ends_on_a_signal(start):
 
 
 def test_fast_dds_asks_nobody_for_types(processes: ProcessGroup, start):
-    """Nor is there a thread that could crash with the answers (composition/middleware.py)."""
+    """Nor is there a thread that could crash with the answers (core/processes/middleware.py)."""
     for name in FASTDDS_PROFILES:
         (processes.environment or {}).pop(name, None)
     node = start()
@@ -268,8 +268,8 @@ PROGRAM = """
 from pathlib import Path
 import sys
 import time
-from swarm_consensus.nodes.consensus_node import ConsensusNode
-from swarm_consensus.nodes.executor import run
+from swarm_consensus.core.node.consensus_node import ConsensusNode
+from swarm_consensus.core.ros.executor import run
 
 def left():
     names = []

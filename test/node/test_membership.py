@@ -13,9 +13,9 @@ from swarm_testing.pace import stretched
 from swarm_testing.robot_processes import SWARM, RobotProcesses
 from swarm_testing.swarm_probe import DECIDED, LATCHED, SwarmProbe
 
+from swarm_consensus.core.transport.dealing import deal
+from swarm_consensus.core.transport.key_files import write_keys
 from swarm_consensus.msg import MemberEvent, PeerStatus
-from swarm_consensus.transport.dealing import deal
-from swarm_consensus.transport.key_files import write_keys
 
 COUNT = 6
 GUEST = 'scout'

@@ -16,7 +16,7 @@ import sys
 import pytest
 from swarm_testing.robot_processes import RobotProcesses
 
-from swarm_consensus.runtime.formats import NEWEST_FORMAT
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 
 SUPPORT = Path(__file__).parents[1] / 'support'
 PACKAGE = Path(__file__).parents[2] / 'swarm_consensus'
@@ -24,16 +24,16 @@ NEW = SUPPORT / 'new_feature'
 
 # Lines that are added outside of its own files, each with the line that it stands behind.
 LINES = {
-    'runtime/feature_table.py': (
+    'core/runtime/feature_table.py': (
         (
-            'from swarm_consensus.runtime.subject_requests import SubjectRequests',
-            'from swarm_consensus.runtime.tally_feature import TallyFeature',
+            'from swarm_consensus.core.decisions.requests import SubjectRequests',
+            'from swarm_consensus.core.runtime.tally_feature import TallyFeature',
         ),
         ('    ModelFeature,', '    TallyFeature,'),
     ),
-    'nodes/consensus_parts.py': (
+    'core/node/consensus_parts.py': (
         (
-            'from swarm_consensus.nodes.subject_services import SubjectServices',
+            'from swarm_consensus.core.node.subject_services import SubjectServices',
             'from swarm_consensus.nodes.tally_services import TallyServices',
         ),
         ('    model_services,', '    TallyServices,'),

@@ -11,7 +11,7 @@ import pytest
 from rclpy.utilities import get_rmw_implementation_identifier
 
 from swarm_consensus.client import Reading, RobotNotFoundError, Status, SwarmClient
-from swarm_consensus.client.in_force import PATIENCE_S
+from swarm_consensus.core.client.in_force import PATIENCE_S
 
 pytest.importorskip('cyclonedds')
 pytestmark = pytest.mark.skipif(

@@ -9,7 +9,7 @@ from __future__ import annotations
 import pytest
 from swarm_testing.overload import BUDGET, Overload
 
-from swarm_consensus.transport.frame import TrafficClass
+from swarm_consensus.core.transport.frame import TrafficClass
 
 
 @pytest.mark.alone

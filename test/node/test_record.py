@@ -13,8 +13,8 @@ from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.client import SwarmClient
-from swarm_consensus.nodes.recording import runtime_maker
-from swarm_consensus.recording.replay import Replayed, replay
+from swarm_consensus.core.node.recording import runtime_maker
+from swarm_consensus.core.recording.replay import Replayed, replay
 
 
 def recordings(folder: Path, robot: str) -> list[Path]:

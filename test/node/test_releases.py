@@ -15,7 +15,7 @@ from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.client import SwarmClient
-from swarm_consensus.runtime.formats import NEWEST_FORMAT
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 
 
 @pytest.mark.parametrize(('release', 'old_format'), [(FIRST_RELEASE, 1), (SECOND_RELEASE, 12)])

@@ -8,17 +8,17 @@ from random import Random
 import pytest
 from rclpy.serialization import serialize_message
 
-from swarm_consensus.msg import Belief
-from swarm_consensus.msg import Frame as FrameMessage
-from swarm_consensus.nodes.serialized import (
+from swarm_consensus.core.decisions.messages import BeliefSeen, BeliefUnreadable
+from swarm_consensus.core.ros.serialized import (
     belief_from_serialized,
     frame_from_serialized,
     frame_to_serialized,
 )
-from swarm_consensus.runtime.events import FrameArrived, FrameUnreadable
-from swarm_consensus.runtime.subject_events import BeliefSeen, BeliefUnreadable
-from swarm_consensus.transport.frame import Frame, FrameHeader
-from swarm_consensus.transport.hashes import labels_hash
+from swarm_consensus.core.runtime.events import FrameArrived, FrameUnreadable
+from swarm_consensus.core.transport.frame import Frame, FrameHeader
+from swarm_consensus.core.transport.hashes import labels_hash
+from swarm_consensus.msg import Belief
+from swarm_consensus.msg import Frame as FrameMessage
 
 NAMES = ('', 'a', 'bo', 'cat', 'dora', 'robot_1', 'robot_12', 'küche', 'x' * 200)
 

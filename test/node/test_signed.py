@@ -13,8 +13,8 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import LABELS, SWARM, RobotProcesses
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
-from swarm_consensus.transport.dealing import deal
-from swarm_consensus.transport.key_files import write_keys
+from swarm_consensus.core.transport.dealing import deal
+from swarm_consensus.core.transport.key_files import write_keys
 
 DROPS = (
     'not_for_us', 'foreign', 'stranger', 'oversize', 'malformed', 'replayed', 'impostor', 'forged',

@@ -19,7 +19,7 @@ from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.sim_world import start_world
 from tf2_msgs.msg import TFMessage
 
-from swarm_consensus.nodes.managed import EXIT_CONFIGURATION
+from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION
 from swarm_consensus.simulation.gazebo.bridge_config import RAW_CLOCK, expand
 
 pytestmark = pytest.mark.skipif(find_spec('mujoco') is None, reason='needs the extra `sim`')

@@ -14,7 +14,7 @@ from swarm_testing.processes import Process
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
-from swarm_consensus.composition.middleware import FASTDDS_PROFILES
+from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
 
 STALL_S = 0.8
 QUICK = f"""
@@ -23,8 +23,8 @@ stall_watch.LOOK_S, stall_watch.STALL_S = 0.05, {STALL_S}
 """
 SAMPLE = """
 import sys
-from swarm_consensus.nodes.executor import run
-from swarm_consensus.nodes.managed import ManagedNode
+from swarm_consensus.core.ros.executor import run
+from swarm_consensus.core.ros.managed import ManagedNode
 
 class Sample(ManagedNode):
     restartable = sys.argv[1] != 'with state'
@@ -44,7 +44,7 @@ sys.exit(run(Sample))
 """
 ROBOT = """
 import sys
-from swarm_consensus.nodes.consensus_node import main
+from swarm_consensus.core.node.consensus_node import main
 sys.exit(main())
 """
 

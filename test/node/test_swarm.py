@@ -11,8 +11,8 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import LABELS, RobotProcesses
 from swarm_testing.swarm_probe import DECIDED, FRAMES, SwarmProbe
 
+from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.msg import Decision, Frame, SwarmStatus
-from swarm_consensus.transport.hashes import swarm_hash
 
 
 @pytest.fixture

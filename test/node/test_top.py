@@ -21,8 +21,8 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.client import SwarmClient
+from swarm_consensus.core.ros.convert import status_to_message
 from swarm_consensus.msg import Decision, SwarmStatus
-from swarm_consensus.nodes.convert import status_to_message
 from swarm_consensus.views.live import swarm_observer
 from swarm_consensus.views.live.listener import Listener
 from swarm_consensus.views.values import SwarmView

@@ -13,10 +13,10 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from std_msgs.msg import Int32, String
 from swarm_testing.node_probe import NodeProbe
 
-from swarm_consensus.nodes import topic_mismatches
-from swarm_consensus.nodes.managed import ManagedNode
-from swarm_consensus.nodes.matched_subscription import MatchedSubscription
-from swarm_consensus.nodes.topic_mismatches import BUDGET_S, GRACE_S, TopicMismatches, mismatches
+from swarm_consensus.core.ros import topic_mismatches
+from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
+from swarm_consensus.core.ros.topic_mismatches import BUDGET_S, GRACE_S, TopicMismatches, mismatches
 
 LATCHED = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 WEAK = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)

@@ -22,8 +22,8 @@ from swarm_testing.seeds import BASE, TIMES
 from swarm_testing.unicode_robot import ROBOT, STREAM, unicode_robot
 from swarm_testing.unicode_texts import blank_texts, invalid_texts, mixed_text
 
-from swarm_consensus.cli._printing import escaped
 from swarm_consensus.cli.main import main, verbs
+from swarm_consensus.core.cli.printing import escaped
 
 NUMBERS = count()
 # Valid arguments by their `dest`. NEW becomes a name that no earlier command has used.

@@ -17,9 +17,9 @@ from visualization_msgs.msg import Marker, MarkerArray
 import yaml
 
 from swarm_consensus.client import SwarmClient
-from swarm_consensus.composition.compose import compose_view
-from swarm_consensus.composition.node_commands import node_commands
-from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.settings.compose import compose_view
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.msg import WorkerState
 
 TOPIC = '/swarm_markers'

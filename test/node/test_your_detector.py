@@ -12,7 +12,7 @@ import pytest
 from swarm_testing.manual import examples
 from swarm_testing.processes import ProcessGroup
 
-from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.simulation.embedded.arena import Arena, Thing
 from swarm_consensus.simulation.embedded.physics import Physics, missing
 

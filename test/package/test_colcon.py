@@ -128,7 +128,7 @@ def test_generated_interfaces_and_our_modules_come_from_the_workspace(
     workspace: Path, environment: dict[str, str]
 ) -> None:
     program = (
-        'import swarm_consensus.msg, swarm_consensus.nodes.convert as convert;'
+        'import swarm_consensus.msg, swarm_consensus.core.ros.convert as convert;'
         'print(swarm_consensus.msg.__file__); print(convert.__file__)'
     )
     for line in sourced(workspace, f'python -c "{program}"', environment).split():

@@ -19,7 +19,7 @@ import pytest
 from swarm_testing.scratch_environment import run, scratch_python
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.composition.swarm_file import load_swarm
+from swarm_consensus.core.settings.swarm_file import load_swarm
 
 pytestmark = [pytest.mark.network, pytest.mark.timeout(3600)]
 

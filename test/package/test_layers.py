@@ -176,7 +176,7 @@ def test_a_room_imports_only_what_the_design_lets_it(room: str) -> None:
         ('protocols', 'from swarm_consensus import storage'),
         ('protocols', 'from ..storage import port'),
         ('protocols', 'import rclpy.node'),
-        ('decision', 'def late():\n    import swarm_consensus.nodes.convert'),
+        ('decision', 'def late():\n    import swarm_consensus.core.ros.convert'),
         ('runtime', 'from swarm_consensus.msg import Frame'),
         ('runtime', 'from swarm_consensus.simulation import world'),
         ('nodes', 'from swarm_consensus.cli import main'),
@@ -184,7 +184,7 @@ def test_a_room_imports_only_what_the_design_lets_it(room: str) -> None:
         ('inference', 'import torch'),
         ('nodes', 'from swarm_consensus.client import robot_client'),
         ('client', 'import swarm_consensus.cli.main'),
-        ('composition', 'import swarm_consensus.runtime.config'),
+        ('composition', 'import swarm_consensus.core.runtime.config'),
         ('views', 'from swarm_consensus.client import TaskState'),
         ('live', 'from swarm_consensus.simulation import world'),
         ('simulation', 'from swarm_consensus.simulation.node import world'),
@@ -229,17 +229,17 @@ def test_no_modules_import_each_other_in_a_circle() -> None:
 @pytest.mark.parametrize(
     'line',
     [
-        'from swarm_consensus.runtime.b import x',
-        'from swarm_consensus.runtime import b',
+        'from swarm_consensus.core.runtime.b import x',
+        'from swarm_consensus.core.runtime import b',
         'from . import b',
-        'import swarm_consensus.runtime.b',
-        'if TYPE_CHECKING:\n    from swarm_consensus.runtime.b import x',
-        'def late():\n    from swarm_consensus.runtime.b import x',
+        'import swarm_consensus.core.runtime.b',
+        'if TYPE_CHECKING:\n    from swarm_consensus.core.runtime.b import x',
+        'def late():\n    from swarm_consensus.core.runtime.b import x',
     ],
 )
 def test_the_check_sees_a_circle(line: str) -> None:
     a, b = SOURCE / 'runtime' / 'a.py', SOURCE / 'runtime' / 'b.py'
-    back = 'from swarm_consensus.runtime.a import y'
+    back = 'from swarm_consensus.core.runtime.a import y'
     assert set(circle({a: line, b: back})) == {name_of(a), name_of(b)}
     assert not circle({a: '', b: back})
 

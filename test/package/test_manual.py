@@ -22,13 +22,13 @@ import pytest
 from swarm_testing.manual import FENCE, examples
 import yaml
 
-from swarm_consensus.cli._arguments import Parser
 from swarm_consensus.cli.main import main, verbs
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
-from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.cli.arguments import Parser
+from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.core.transport.dealing import deal
+from swarm_consensus.core.transport.key_files import write_keys
 from swarm_consensus.features.agents.judge.examples import read_examples
-from swarm_consensus.transport.dealing import deal
-from swarm_consensus.transport.key_files import write_keys
 
 ROOT = Path(__file__).resolve().parents[2]
 MANUAL = sorted((ROOT / 'docs').glob('*.md'))

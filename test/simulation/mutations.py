@@ -11,22 +11,22 @@ from dataclasses import replace
 
 import pytest
 
-from swarm_consensus.decision.replicated import ReplicatedState
-from swarm_consensus.decision.state_image import StateImage
+from swarm_consensus.core.raft.changes import begin, finish
+from swarm_consensus.core.raft.effects import Effects
+from swarm_consensus.core.raft.entry import HardState
+from swarm_consensus.core.raft.log import RaftLog
+from swarm_consensus.core.raft.messages import AppendReply
+from swarm_consensus.core.raft.raft import Raft
+from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.state.image import StateImage
+from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.sessions import SessionAdmission, Sessions
 from swarm_consensus.features.agreed.protocol.ballots import EpochOutcome
 from swarm_consensus.features.agreed.protocol.effects import CaughtUp, Decided
 from swarm_consensus.features.agreed.protocol.instance import Instance
 from swarm_consensus.features.agreed.runtime.subject import AgreedSubject
 from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
-from swarm_consensus.protocols.raft.changes import begin, finish
-from swarm_consensus.protocols.raft.effects import Effects
-from swarm_consensus.protocols.raft.entry import HardState
-from swarm_consensus.protocols.raft.log import RaftLog
-from swarm_consensus.protocols.raft.messages import AppendReply
-from swarm_consensus.protocols.raft.raft import Raft
-from swarm_consensus.protocols.sessions import SessionAdmission, Sessions
-from swarm_consensus.runtime.config import RuntimeConfig
-from swarm_consensus.runtime.robot import RobotRuntime
 
 Mutation = Callable[[pytest.MonkeyPatch], None]
 

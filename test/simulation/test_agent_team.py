@@ -8,13 +8,13 @@ from typing import Any
 from swarm_testing import agent_script
 from swarm_testing.mission_swarm import MissionSwarm
 
+from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.examples.agent_team import team
 from swarm_consensus.features.missions.engine.payload import unpack
 from swarm_consensus.features.missions.protocol.events import MissionCompleted, MissionStatus
 from swarm_consensus.features.tasks.messages import WorkerUpdate
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.missions import Registry
-from swarm_consensus.runtime.config import SECOND
 
 STEPS = ('drive', 'read_map', 'colour_ahead', 'think')
 MAP = [{'name': f'object_{n}', 'is': 'crate', 'x': 2.0 * n, 'y': 1.0} for n in range(1, 4)]

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 from swarm_testing.mission_swarm import MissionSwarm
 
+from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.examples.patterns.gather import gather
 from swarm_consensus.examples.patterns.patrol import LOW, patrol
 from swarm_consensus.examples.patterns.search_area import lanes, search
@@ -18,7 +19,6 @@ from swarm_consensus.features.missions.protocol.events import MissionCompleted, 
 from swarm_consensus.features.tasks.messages import WorkerUpdate
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.missions import Registry
-from swarm_consensus.runtime.config import SECOND
 
 MISSIONS = {'search': search, 'patrol': patrol, 'gather': gather}
 STEPS = ('drive', 'look', 'charge_left', 'recharge')

@@ -11,6 +11,7 @@ import pytest
 from swarm_testing.mission_swarm import MissionSwarm
 from swarm_testing.seeds import seeds
 
+from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.examples import warehouse
 from swarm_consensus.examples.warehouse import SHELVES, deliver
 from swarm_consensus.features.missions.messages import ActivityKey
@@ -18,7 +19,6 @@ from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.tasks.messages import WorkerUpdate
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.missions import Registry
-from swarm_consensus.runtime.config import SECOND
 
 ORDERS = 50
 STEPS = ('drive', 'pick', 'hand_over', 'put_back')

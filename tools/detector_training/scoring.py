@@ -10,11 +10,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from detector_training.views import IGNORED, NOTHING, Views
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.detection.detector import Detector, Thresholds
 from swarm_consensus.inference.pixels import pixels_of
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.inference.spec import Color, InputKind, ModelTask, Spec
-from swarm_consensus.protocols.values import value
 
 _DEFAULTS: dict[str, Any] = {each.name: each.default for each in INFERENCE_PARAMETERS}
 THRESHOLDS = Thresholds(*(_DEFAULTS[key] for key in ('score_min', 'overlap_max', 'detections_max')))

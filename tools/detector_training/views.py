@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from detector_training.scenes import random_image, random_scene
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 from swarm_consensus.simulation.embedded.arena import (
     HEIGHT_M,
     LABELS,

@@ -16,16 +16,16 @@ from typing import Any
 from bench.decision import LABELS, Probe, ping_pong
 from bench.rows import percentile, row
 from bench.swarm_processes import Robots, loopback
-from swarm_consensus.decision.policy import Policy
-from swarm_consensus.decision.types import ANY_REVISION, Level
-from swarm_consensus.nodes.serialized import frame_to_serialized
-from swarm_consensus.runtime.config import SECOND, RuntimeConfig
-from swarm_consensus.runtime.subject_events import ProposeRequest
+from swarm_consensus.core.decisions.messages import ProposeRequest
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.types import ANY_REVISION, Level
+from swarm_consensus.core.ros.serialized import frame_to_serialized
+from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
+from swarm_consensus.core.transport.dealing import deal
+from swarm_consensus.core.transport.frame import Frame, TrafficClass
+from swarm_consensus.core.transport.key_files import write_keys
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.world import World
-from swarm_consensus.transport.dealing import deal
-from swarm_consensus.transport.frame import Frame, TrafficClass
-from swarm_consensus.transport.key_files import write_keys
 
 ROBOTS = 4
 SUBJECTS = 200

@@ -17,9 +17,9 @@ import numpy as np
 
 from bench.rows import percentile, row
 from bench.swarm_processes import Robots, loopback
+from swarm_consensus.core.ros.cdr import ORDERS, CdrReader
+from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.features.objects.node.perception_messages import Things, things_to_serialized
-from swarm_consensus.nodes.cdr import ORDERS, CdrReader
-from swarm_consensus.nodes.participant import destroy_last_node
 
 ROBOTS, OBJECTS = 5, 50
 # No multiple of the period of any timer in the robots, so that each phase occurs.
@@ -76,7 +76,7 @@ class Camera:
         from tf2_msgs.msg import TFMessage
         from vision_msgs.msg import Detection3DArray
 
-        from swarm_consensus.nodes.executor import make_context, make_executor
+        from swarm_consensus.core.ros.executor import make_context, make_executor
 
         self._context = make_context()
         self._node = node = Node('camera', context=self._context, enable_rosout=False)

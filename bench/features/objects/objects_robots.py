@@ -15,16 +15,16 @@ from random import Random
 import numpy as np
 
 from bench.features.objects.objects_data import ROBOTS, Floats, Recording
+from swarm_consensus.core.fusion.protocol.messages import RelayItem
+from swarm_consensus.core.fusion.protocol.relay import FOR_EVER, KNOWN, Relay
+from swarm_consensus.core.fusion.protocol.relay_records import RelayConfig
+from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.objects.map.absences import Visibility
 from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
 from swarm_consensus.features.objects.map.pages import MapPage
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
 from swarm_consensus.features.objects.perception.motion import MotionModel
 from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings, Tracks
-from swarm_consensus.protocols.fusion.messages import RelayItem
-from swarm_consensus.protocols.fusion.relay import FOR_EVER, KNOWN, Relay
-from swarm_consensus.protocols.fusion.relay_records import RelayConfig
-from swarm_consensus.transport.codec import Codec
 
 SECOND = 1_000_000_000
 NAMES = {robot: f'robot_{robot}' for robot in ROBOTS}

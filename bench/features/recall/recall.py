@@ -30,6 +30,8 @@ import numpy as np
 from bench.features.recall.recall_robots import RememberingRobots, remembering_swarm
 from bench.rows import percentile, row
 from bench.swarm_processes import Robots, loopback
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.transport.frame import Frame
 from swarm_consensus.features.recall.protocol.messages import (
     MESSAGE_TYPES,
     Memory,
@@ -41,9 +43,7 @@ from swarm_consensus.features.recall.protocol.steps import Question
 from swarm_consensus.features.recall.store.database import BATCH, MemoryStore
 from swarm_consensus.features.recall.store.embedding import Embedder, model_folder
 from swarm_consensus.features.recall.store.worker import FILE
-from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.simulation.observer import Observer
-from swarm_consensus.transport.frame import Frame
 
 MODEL = 'Xenova/all-MiniLM-L6-v2'
 CACHE = Path('build/recall')

@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.node.robot_settings import settings_of
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.recall.messages import RecallRequest, RecallResponse, SketchUpdate
 from swarm_consensus.features.recall.node.jobs import MemoryJob, carry_out
 from swarm_consensus.features.recall.protocol.messages import Memory
@@ -13,9 +16,6 @@ from swarm_consensus.features.recall.protocol.steps import Question
 from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.sketcher import Sketcher
 from swarm_consensus.features.recall.store.stems import word_stems
-from swarm_consensus.nodes.robot_settings import settings_of
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Output
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.observer import Observer
 

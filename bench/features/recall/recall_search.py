@@ -22,6 +22,7 @@ from bench.features.recall.recall import MODEL
 from bench.features.recall.recall_questions import KINDS, Ask, TrueThing, questions
 from bench.features.recall.recall_robots import RememberingRobots
 from bench.rows import row
+from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.examples.demo.search.eyes import RANGE_M
 from swarm_consensus.examples.demo.search.mission import STEP_S, Search, SearchOptions
 from swarm_consensus.examples.demo.search.robot import LOOK_S
@@ -30,7 +31,6 @@ from swarm_consensus.features.objects.node.sightings import sightings_of
 from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.embedding import Embedder, model_folder
 from swarm_consensus.features.recall.store.sightings import ObjectSightings
-from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.simulation.embedded.physics import Physics
 
 GOAL = 45

@@ -16,9 +16,9 @@ from typing import Any
 from pycrdt import Doc, Map
 
 from bench.rows import percentile, row
+from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.features.shared_state.protocol.config import ReplicaConfig
 from swarm_consensus.features.shared_state.protocol.replica import Replica
-from swarm_consensus.runtime.wire import MESSAGES
 
 KEYS = 1_000
 VALUE = b'x' * 16

@@ -60,7 +60,7 @@ class Fleet:
 
     def wait_until_ready(self) -> None:
         """Wait until all drive, and know that all know what a stop is."""
-        from swarm_consensus.runtime.formats import NEWEST_FORMAT
+        from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 
         for robot in self.robots.names:
             self.robots[robot].wait_for_output(f'all robots know format {NEWEST_FORMAT}', START_S)

@@ -20,11 +20,11 @@ from typing import Any
 
 from bench.features.tasks.cbba_plain import run_plain
 from bench.rows import percentile, row
+from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.tasks.protocol.allocation.config import BidderConfig
 from swarm_consensus.features.tasks.protocol.allocation.scoring import RuleScoring, ScoringSetting
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.runtime.wire import MESSAGES
 
 ROBOTS, TASKS, BUNDLE, DISCOUNT = 50, 300, 5, 0.999
 INSTANCES = 3

@@ -12,12 +12,12 @@ from typing import Self
 import yaml
 
 from swarm_consensus.cli._feed.source import FeedError
-from swarm_consensus.composition.compose import compose
-from swarm_consensus.composition.node_commands import node_commands
-from swarm_consensus.composition.problems import SwarmFileError
-from swarm_consensus.composition.supervision import ProcessEvent, ProcessEventKind
-from swarm_consensus.composition.supervisor import Supervisor
-from swarm_consensus.composition.swarm_file import load_swarm
+from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.processes.supervision import ProcessEvent, ProcessEventKind
+from swarm_consensus.core.processes.supervisor import Supervisor
+from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.swarm_file import load_swarm
 
 LOG_LINES = 5
 LOG_FORMAT = {'RCUTILS_COLORIZED_OUTPUT': '0', 'RCUTILS_CONSOLE_OUTPUT_FORMAT': '{message}'}

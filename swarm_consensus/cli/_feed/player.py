@@ -26,8 +26,8 @@ from swarm_consensus.cli._feed.source import (
     SensorRole,
     SourceMessage,
 )
+from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.inference.errors import FrameError
-from swarm_consensus.nodes.convert import stamp_to_ns
 from swarm_consensus.views.detectors import DETECTION, OK
 from swarm_consensus.views.live.stage_statuses import stage_status
 

@@ -21,7 +21,7 @@ from swarm_consensus.cli._feed.source import (
     SourceMessage,
     SourceTopic,
 )
-from swarm_consensus.nodes.convert import stamp_to_ns
+from swarm_consensus.core.ros.convert import stamp_to_ns
 
 ROLES = {
     IMAGE: SensorRole.IMAGE,

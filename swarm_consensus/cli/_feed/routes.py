@@ -6,8 +6,8 @@ from collections.abc import Callable, Sequence
 from os.path import commonprefix
 
 from swarm_consensus.cli._feed.source import FeedError, SensorRole, SourceTopic
-from swarm_consensus.composition.picture_topics import beside
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.graph.image_topics import beside
 
 
 @value

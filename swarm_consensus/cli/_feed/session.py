@@ -8,8 +8,8 @@ from typing import Self
 
 from rclpy.node import Node
 
-from swarm_consensus.nodes.executor import make_context, make_executor
-from swarm_consensus.nodes.participant import destroy_last_node
+from swarm_consensus.core.ros.executor import make_context, make_executor
+from swarm_consensus.core.ros.participant import destroy_last_node
 
 NODE = 'swarm_feed'
 POLL_S = 0.05

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from enum import Enum
 from typing import Any, Protocol
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 SECOND = 1_000_000_000
 IMAGE, COMPRESSED_IMAGE = 'sensor_msgs/msg/Image', 'sensor_msgs/msg/CompressedImage'

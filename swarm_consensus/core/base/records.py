@@ -8,7 +8,7 @@ all instances it may have taken part in.
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 # Key of the marker for a storage that lost all other records; see `Recovered.records_lost`. It
 # survives reboots until it is removed, ideally in the same batch that writes its replacement. It

@@ -13,9 +13,9 @@ import time
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.examples.demo.views import SIDE, any_view, look, scene_of
 from swarm_consensus.inference.calibration import fit_temperature
-from swarm_consensus.protocols.values import value
 
 LABELS = tuple('0123456789')
 CALIBRATION = 200

@@ -8,7 +8,7 @@ import math
 
 import numpy as np
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 
 @value

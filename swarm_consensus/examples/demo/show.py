@@ -18,17 +18,17 @@ import time
 import numpy as np
 import yaml
 
-from swarm_consensus.composition.compose import compose
-from swarm_consensus.composition.domains import reserve_domain_id
-from swarm_consensus.composition.node_commands import node_commands
-from swarm_consensus.composition.supervisor import Supervisor
-from swarm_consensus.composition.swarm_file import load_swarm
-from swarm_consensus.decision.types import Decision
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.processes.supervisor import Supervisor
+from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.examples.demo.digits import LABELS, TrainedModel, train
 from swarm_consensus.examples.demo.score import Sign, SignScore, fuse_centrally, guess
 from swarm_consensus.examples.demo.stage import Stage
 from swarm_consensus.examples.demo.views import look, scene_of, view_of
-from swarm_consensus.protocols.values import value
 
 # Generous timeouts, since the machine may be busy.
 READY_S = 120.0

@@ -18,13 +18,13 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from sensor_msgs.msg import Image as ImageMessage
 
-from swarm_consensus.decision.types import Decision, Status
+from swarm_consensus.core.decisions.types import Decision, Status
+from swarm_consensus.core.ros.convert import decision_from_message
+from swarm_consensus.core.ros.executor import make_context, make_executor
+from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.examples.demo.views import Image
 from swarm_consensus.msg import Belief, SwarmStatus
 from swarm_consensus.msg import Decision as DecisionMessage
-from swarm_consensus.nodes.convert import decision_from_message
-from swarm_consensus.nodes.executor import make_context, make_executor
-from swarm_consensus.nodes.participant import destroy_last_node
 from swarm_consensus.srv import Read
 
 READ_TIMEOUT_S = 30.0

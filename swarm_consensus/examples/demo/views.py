@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy import ndimage
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 Image = NDArray[np.uint8]
 SIDE = 16  # side of the camera image in pixels

@@ -26,6 +26,15 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from sensor_msgs.msg import CompressedImage, Image
 
 from swarm_consensus.client import MemoryList, RecalledMemory, Status, SwarmClient
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.belief_health import seconds
+from swarm_consensus.core.ros.convert import stamp_to_ns
+from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.inference_status import inference_status
+from swarm_consensus.core.ros.managed import ManagedNode, StartError
+from swarm_consensus.core.ros.parameters import NodeParameters
+from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
+from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.features.agents.judge.endpoint import Endpoint
 from swarm_consensus.features.agents.judge.judge import EndpointError, Judge
 from swarm_consensus.features.agents.judge.learner import CalibratedJudge, UselessAnswersError
@@ -37,15 +46,6 @@ from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.inference.node.sensors import read_image, stamp_and_frame
 from swarm_consensus.inference.worker import InferenceWorker
 from swarm_consensus.msg import Belief
-from swarm_consensus.nodes.convert import stamp_to_ns
-from swarm_consensus.nodes.executor import program
-from swarm_consensus.nodes.inference_status import inference_status
-from swarm_consensus.nodes.managed import ManagedNode, StartError
-from swarm_consensus.nodes.parameters import NodeParameters
-from swarm_consensus.nodes.sensor_subscription import SensorSubscription
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.sight import seconds
-from swarm_consensus.transport.hashes import labels_hash
 
 LOOK_S = 0.1
 REPORT_S = 1.0

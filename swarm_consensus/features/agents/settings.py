@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from swarm_consensus.composition.parameter import Parameter
+from swarm_consensus.core.settings.parameter import Parameter
 
 # The tools that make changes, each with the argument that a grant restricts after its colon.
 CHANGES: Mapping[str, str] = {

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.json_text import json_text
+from swarm_consensus.core.base.json_text import json_text
 
 # Keep line breaks and tabs, and the two joiners that some languages require.
 KEPT = '\n\t\u200c\u200d'

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from swarm_consensus.composition.draft import SubjectDraft, SwarmDraft, text, texts
-from swarm_consensus.composition.problems import Problem, did_you_mean
-from swarm_consensus.decision.rule_names import (
+from swarm_consensus.core.decisions.rule_names import (
     AGREED_RULES,
     FUSION_RULES,
     POOLS,
     is_entry_point,
     rule_problem,
 )
-from swarm_consensus.decision.tolerance import tolerance, too_many
-from swarm_consensus.decision.types import Level
+from swarm_consensus.core.decisions.tolerance import tolerance, too_many
+from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.settings.draft import SubjectDraft, SwarmDraft, text, texts
+from swarm_consensus.core.settings.problems import Problem, did_you_mean
 
 
 def _level(draft: SwarmDraft, subject: SubjectDraft) -> Level | None:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from swarm_consensus.composition.parameter import Parameter
-from swarm_consensus.decision.tolerance import ASSUMPTIONS
+from swarm_consensus.core.decisions.tolerance import ASSUMPTIONS
+from swarm_consensus.core.settings.parameter import Parameter
 
 AGREED_PARAMETERS: tuple[Parameter, ...] = (
     Parameter(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from swarm_consensus.composition.parameter import Parameter, Value
+from swarm_consensus.core.settings.parameter import Parameter, Value
 
 STREAM_PARAMETERS: tuple[Parameter, ...] = (
     Parameter(

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.keyvalue.protocol.operations import (
     Item,
     Operation,
@@ -10,8 +12,6 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Transaction,
 )
 from swarm_consensus.features.keyvalue.protocol.watch import Event
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 
 
 @value

@@ -6,8 +6,17 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import get_args
 
-from swarm_consensus.decision.replicated import EXPIRED
-from swarm_consensus.decision.types import Status, TransactionCommand, keyvalue_command
+from swarm_consensus.core.decisions.types import Status, TransactionCommand, keyvalue_command
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.features import NEVER, Feature
+from swarm_consensus.core.runtime.proposals import (
+    TIMEOUT_NEEDED,
+    TOO_MANY_WAIT,
+    WAITING_MAX,
+    OperationKind,
+)
+from swarm_consensus.core.state.replicated import EXPIRED
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueInput,
     KeyValueRequest,
@@ -31,15 +40,6 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Transaction,
 )
 from swarm_consensus.features.keyvalue.protocol.watch import Event, Watches
-from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.features import NEVER, Feature
-from swarm_consensus.runtime.proposals import (
-    TIMEOUT_NEEDED,
-    TOO_MANY_WAIT,
-    WAITING_MAX,
-    OperationKind,
-)
 
 # Limits of one range response; the reader continues after the last key.
 RANGE_COUNT_MAX = 10_000

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.missions.protocol.events import MissionStatus, Recorded
 from swarm_consensus.features.missions.protocol.operations import (
     BeginMission,
@@ -12,8 +14,6 @@ from swarm_consensus.features.missions.protocol.operations import (
     MissionResult,
     Signal,
 )
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 
 UserOperation = BeginMission | Signal | CancelMission | ForgetMission
 

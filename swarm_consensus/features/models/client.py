@@ -9,14 +9,14 @@ from typing import Any
 
 from numpy.typing import ArrayLike, NDArray
 
-from swarm_consensus.client.given import carried
-from swarm_consensus.client.methods import ClientMethods
-from swarm_consensus.client.polling_future import PollingFuture
-from swarm_consensus.client.twins import Twin, awaited
-from swarm_consensus.client.values import Decision, decision_from, with_stamp
-from swarm_consensus.decision.types import Level, Status, no_answer
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.methods import ClientMethods
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.client.twins import Twin, awaited
+from swarm_consensus.core.client.values import Decision, decision_from, with_stamp
+from swarm_consensus.core.decisions.types import Level, Status, no_answer
 from swarm_consensus.inference.parameter_file import arrays_from_bytes, arrays_to_bytes
-from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import ContributeModel, MergeModel, ReadModel
 
 

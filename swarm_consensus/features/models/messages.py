@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.models.protocol.blobs import Blob
 from swarm_consensus.features.models.protocol.contributions import Manifest
 from swarm_consensus.features.models.protocol.effects import TransferCounters
 from swarm_consensus.features.models.protocol.exchange import Make, Ready
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 
 
 @value

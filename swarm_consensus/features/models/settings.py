@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.composition.parameter import Parameter
+from swarm_consensus.core.settings.parameter import Parameter
 
 MODEL_PARAMETERS: tuple[Parameter, ...] = (
     Parameter('models', [], 'Names of the models whose parameters the robots share.', element=str),

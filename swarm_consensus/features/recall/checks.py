@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from swarm_consensus.composition.draft import SwarmDraft, text
-from swarm_consensus.composition.problems import Problem, did_you_mean, listed
+from swarm_consensus.core.settings.draft import SwarmDraft, text
+from swarm_consensus.core.settings.problems import Problem, did_you_mean, listed
 
 
 def _somebody_remembers(draft: SwarmDraft) -> Iterator[Problem]:

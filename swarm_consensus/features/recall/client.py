@@ -6,16 +6,16 @@ from collections.abc import Sequence
 
 from builtin_interfaces.msg import Time
 
-from swarm_consensus.client.answers import Answer, Outcome
-from swarm_consensus.client.given import carried, octets
-from swarm_consensus.client.methods import ClientMethods
-from swarm_consensus.client.polling_future import PollingFuture
-from swarm_consensus.client.twins import Twin, awaited
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.client.given import carried, octets
+from swarm_consensus.core.client.methods import ClientMethods
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.client.twins import Twin, awaited
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.ros.convert import stamp_to_ns
+from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.msg import MemoryRelation
-from swarm_consensus.nodes.convert import stamp_to_ns
-from swarm_consensus.nodes.same_fields import from_message
-from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import Recall, Remember
 
 Place = tuple[float, float]

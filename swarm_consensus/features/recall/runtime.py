@@ -7,7 +7,13 @@ may.
 
 from __future__ import annotations
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.features import NEVER, Feature
+from swarm_consensus.core.runtime.wire import FORMATS
+from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.recall.messages import (
     MemoryCheck,
     MemoryChecked,
@@ -36,12 +42,6 @@ from swarm_consensus.features.recall.protocol.messages import (
 )
 from swarm_consensus.features.recall.protocol.team import TeamRecall
 from swarm_consensus.features.recall.protocol.words import analyzer_for
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.features import NEVER, Feature
-from swarm_consensus.runtime.wire import FORMATS
-from swarm_consensus.transport.guard import Receipt
 
 # Interval at which a question is resent to robots that have not answered.
 REPEAT_NS = SECOND // 10

@@ -6,7 +6,7 @@ The settings for one kind of memory are node parameters named `memory.<kind>.<ke
 
 from __future__ import annotations
 
-from swarm_consensus.composition.parameter import Parameter
+from swarm_consensus.core.settings.parameter import Parameter
 
 YEARS_100 = 3_153_600_000.0
 

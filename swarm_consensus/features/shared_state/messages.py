@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.shared_state.protocol.operations import SharedItem, SharedOperation
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 
 
 @value

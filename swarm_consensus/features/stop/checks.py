@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from swarm_consensus.composition.draft import SwarmDraft
-from swarm_consensus.composition.problems import Problem
+from swarm_consensus.core.settings.draft import SwarmDraft
+from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.features.stop.settings import GATE_ENABLED
 
 

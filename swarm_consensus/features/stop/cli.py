@@ -9,8 +9,8 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli._arguments import seconds
-from swarm_consensus.cli._printing import escaped
+from swarm_consensus.core.cli.arguments import seconds
+from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:
     from swarm_consensus.client import FleetMotion, RobotMotion
@@ -51,7 +51,7 @@ def run(arguments: argparse.Namespace) -> int:
     # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
     # Imported late, so that `swarm --help` does not wait for ROS.
-    from swarm_consensus.client.discovery import find_robots
+    from swarm_consensus.core.client.discovery import find_robots
 
     robots = arguments.robot or find_robots(max(FIND_S, arguments.timeout))
     if not robots:

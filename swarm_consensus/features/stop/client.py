@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarm_consensus.client.answers import Outcome
-from swarm_consensus.client.given import carried
-from swarm_consensus.client.methods import ClientMethods
-from swarm_consensus.client.polling_future import PollingFuture
-from swarm_consensus.client.twins import Twin, awaited
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.answers import Outcome
+from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.methods import ClientMethods
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.client.twins import Twin, awaited
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.stop.messages import RobotMotion
 from swarm_consensus.features.stop.protocol.messages import Motion
-from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import ReleaseStop, Stop
 
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.stop.protocol.gate import GateOrder
 from swarm_consensus.features.stop.protocol.messages import Motion, Stop
 from swarm_consensus.features.stop.protocol.releases import ReleaseOutcome
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 
 
 @value

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from swarm_consensus.composition.parameter import Parameter
+from swarm_consensus.core.settings.parameter import Parameter
 
 # A shorter timeout would mistake a busy computer for a dead node.
 SILENCE_S_MIN = 0.3

@@ -7,9 +7,9 @@ from collections.abc import Awaitable, Callable
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli._arguments import metres, quantity, seconds
-from swarm_consensus.cli._asking import ask, robot_actions
-from swarm_consensus.cli._printing import escaped
+from swarm_consensus.core.cli.arguments import metres, quantity, seconds
+from swarm_consensus.core.cli.asking import ask, robot_actions
+from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient, TaskOutcome, TaskState

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.runtime.feature_values import FeatureInput
 from swarm_consensus.features.tasks.protocol.operations import AddTaskAtObject
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.feature_values import FeatureInput
 
 
 @value

@@ -7,7 +7,7 @@ Robots compare bids or compute the whole assignment, so the inputs of those step
 
 from __future__ import annotations
 
-from swarm_consensus.composition.parameter import Parameter
+from swarm_consensus.core.settings.parameter import Parameter
 
 TASK_PARAMETERS: tuple[Parameter, ...] = (
     Parameter(

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 Floats = NDArray[np.float64]
 Indices = NDArray[np.intp]

@@ -11,6 +11,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.detection.boxes import Floats, Indices, corners_of, suppress
 from swarm_consensus.inference.detection.recognition import AnswerLayout, Output, recognise
 from swarm_consensus.inference.errors import ModelError, describe_error
@@ -26,7 +27,6 @@ from swarm_consensus.inference.preprocess import ImagePreprocessor
 from swarm_consensus.inference.session import MASK_INPUT, SIZE_INPUT, ModelInfo, OpenedModel
 from swarm_consensus.inference.shapes import Axis, input_shape, picture_size
 from swarm_consensus.inference.spec import Color, DetectorKind, Fit, Layout, Spec
-from swarm_consensus.protocols.values import value
 
 # More candidates are too slow to compare and suggest that the threshold is too low.
 CANDIDATES_MAX = 3000

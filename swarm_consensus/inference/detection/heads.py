@@ -14,10 +14,10 @@ from typing import Any, Protocol
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.detection.boxes import Indices
 from swarm_consensus.inference.errors import InvalidOutputError, NonFiniteOutputError
 from swarm_consensus.inference.spec import Activation
-from swarm_consensus.protocols.values import value
 
 Answers = Sequence[NDArray[Any]]
 

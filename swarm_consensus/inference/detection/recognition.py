@@ -13,6 +13,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.detection.boxes import (
     BoxEncoding,
     Form,
@@ -33,7 +34,6 @@ from swarm_consensus.inference.labels import background_classes
 from swarm_consensus.inference.metadata import TURNED_TASK, Metadata
 from swarm_consensus.inference.shapes import show
 from swarm_consensus.inference.spec import Activation, DetectorKind
-from swarm_consensus.protocols.values import value
 
 # An output with more boxes than this has not been suppressed yet.
 FINAL_MAX = 1000

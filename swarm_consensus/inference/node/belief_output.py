@@ -9,12 +9,12 @@ from typing import Any
 from rclpy.qos import HistoryPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
+from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.inference.likelihood import LikelihoodRule
 from swarm_consensus.inference.node.output import Arrival, Loaded
 from swarm_consensus.inference.spec import Spec
 from swarm_consensus.msg import Belief
-from swarm_consensus.nodes.managed import ManagedNode
-from swarm_consensus.transport.hashes import labels_hash
 
 # One image may show many objects.
 DEPTH = 100

@@ -13,8 +13,8 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
+from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.msg import FlowControl
-from swarm_consensus.nodes.managed import ManagedNode
 
 # If consensus_node is silent for this long, only the parameter applies.
 FLOW_TIMEOUT_S = 5.0

@@ -20,7 +20,14 @@ from rclpy.clock import Clock, ClockType
 from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.task import Future
 
-from swarm_consensus.composition.parameter import Value
+from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.host_addresses import AddressWatch
+from swarm_consensus.core.ros.inference_status import BLIND, inference_status
+from swarm_consensus.core.ros.managed import ManagedNode, StartError
+from swarm_consensus.core.ros.parameters import NodeParameters
+from swarm_consensus.core.ros.parking import YieldingFuture
+from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
+from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.features.models.node.adoption import AdoptionRequest, ModelAdoption
 from swarm_consensus.features.models.node.following import ModelFollowing, accuracy
 from swarm_consensus.inference.adoption import AdoptionAttempt
@@ -41,13 +48,6 @@ from swarm_consensus.inference.node.validation import TEXT_CHARACTERS_MAX, valid
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.inference.statistics import Counters, Window
 from swarm_consensus.inference.worker import InferenceWorker
-from swarm_consensus.nodes.executor import program
-from swarm_consensus.nodes.host_addresses import AddressWatch
-from swarm_consensus.nodes.inference_status import BLIND, inference_status
-from swarm_consensus.nodes.managed import ManagedNode, StartError
-from swarm_consensus.nodes.parameters import NodeParameters
-from swarm_consensus.nodes.parking import YieldingFuture
-from swarm_consensus.nodes.sensor_subscription import SensorSubscription
 from swarm_consensus.srv import AdoptModel
 
 if TYPE_CHECKING:

@@ -7,9 +7,9 @@ from typing import Any, Protocol
 
 from builtin_interfaces.msg import Time
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.node.sensors import Sensor
-from swarm_consensus.protocols.values import value
 
 
 @value

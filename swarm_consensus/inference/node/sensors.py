@@ -12,6 +12,7 @@ from typing import Any
 from builtin_interfaces.msg import Time
 import numpy as np
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.model import Preprocessor
@@ -22,7 +23,6 @@ from swarm_consensus.inference.preprocess import (
     TensorPreprocessor,
 )
 from swarm_consensus.inference.spec import InputKind, Spec
-from swarm_consensus.protocols.values import value
 
 
 @value

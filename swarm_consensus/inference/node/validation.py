@@ -11,9 +11,9 @@ import math
 from pathlib import Path
 from typing import Any
 
-from swarm_consensus.composition.label_files import read_labels
-from swarm_consensus.composition.picture_topics import camera_info_topic, places_topic
-from swarm_consensus.composition.topic_names import validate_topic
+from swarm_consensus.core.graph.image_topics import camera_info_topic, places_topic
+from swarm_consensus.core.graph.topic_names import validate_topic
+from swarm_consensus.core.settings.label_files import read_labels
 from swarm_consensus.inference.errors import ModelError, with_model
 from swarm_consensus.inference.spec import Spec, spec_from
 

@@ -11,12 +11,12 @@ from collections.abc import Iterable, Sequence
 from enum import Enum
 from random import Random
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
 from swarm_consensus.features.agreed.protocol.coin import coin_name
 from swarm_consensus.features.agreed.protocol.messages import InstanceMessage, Statement
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 from swarm_consensus.features.agreed.protocol.subset import SubsetRules
-from swarm_consensus.protocols.values import value
 from swarm_consensus.simulation.adversary.checks import (
     AgreementCheck,
     CheckedSwarm,

@@ -9,11 +9,11 @@ from __future__ import annotations
 
 from bisect import insort
 
-from swarm_consensus.runtime.config import MILLISECOND
+from swarm_consensus.core.runtime.config import MILLISECOND
+from swarm_consensus.core.transport.budget import wire_bytes
 from swarm_consensus.simulation.adversary.styles import Flight, Style
 from swarm_consensus.simulation.adversary.words import CODEC
 from swarm_consensus.simulation.network import MTU, Faults, Network, fragments
-from swarm_consensus.transport.budget import wire_bytes
 
 RADIO = 'radio'
 RESEND_NS = 100 * MILLISECOND

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from random import Random
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
 from swarm_consensus.features.agreed.protocol.messages import (
     InstanceMessage,
@@ -18,7 +19,6 @@ from swarm_consensus.features.agreed.protocol.messages import (
     StatementKind,
 )
 from swarm_consensus.features.agreed.protocol.voice import mask_of
-from swarm_consensus.protocols.values import value
 from swarm_consensus.simulation.adversary.coin import Mint
 from swarm_consensus.simulation.adversary.robot import SUBJECT
 from swarm_consensus.simulation.adversary.styles import Flight, Style

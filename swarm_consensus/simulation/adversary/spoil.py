@@ -6,9 +6,9 @@ from dataclasses import replace
 from random import Random
 from typing import Any
 
+from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.agreed.protocol.messages import InstanceMessage
 from swarm_consensus.simulation.adversary.words import CODEC, LOOSE, LoosePiece, LooseStatement
-from swarm_consensus.transport.errors import MalformedError
 
 LONG = 300
 MANY = 400

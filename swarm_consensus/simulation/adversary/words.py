@@ -11,6 +11,11 @@ from collections.abc import Container, Iterator
 from dataclasses import replace
 from typing import Annotated, Any
 
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.transport.schema import Limits
 from swarm_consensus.features.agreed.protocol.messages import (
     MESSAGE_TYPES,
     InstanceMessage,
@@ -21,11 +26,6 @@ from swarm_consensus.features.agreed.protocol.messages import (
     Vote,
 )
 from swarm_consensus.features.agreed.protocol.voice import mask_of, members
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
-from swarm_consensus.transport.codec import Codec
-from swarm_consensus.transport.errors import MalformedError
-from swarm_consensus.transport.schema import Limits
 
 KINDS_FROM = 64
 CODEC: Codec[Any] = Codec(dict(enumerate(MESSAGE_TYPES, start=KINDS_FROM)))

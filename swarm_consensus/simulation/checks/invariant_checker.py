@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarm_consensus.protocols.raft.effects import Persist
-from swarm_consensus.protocols.raft.entry import Restored
-from swarm_consensus.protocols.raft.status import Role
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.robot import RobotRuntime
+from swarm_consensus.core.raft.effects import Persist
+from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.raft.status import Role
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.transport.frame import Frame, TrafficClass
 from swarm_consensus.simulation.checks.facts import Facts, InvariantBroken, RobotFacts
 from swarm_consensus.simulation.checks.oracle import Oracle
 from swarm_consensus.simulation.frame_reader import FrameReader
@@ -28,7 +29,6 @@ from swarm_consensus.simulation.invariants import (
 )
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.probe import Probe
-from swarm_consensus.transport.frame import Frame, TrafficClass
 
 
 class InvariantChecker(Observer):

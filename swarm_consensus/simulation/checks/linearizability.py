@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterable, Sequence
 from typing import Generic, Protocol, TypeVar
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 StateT = TypeVar('StateT', bound=Hashable)
 InputT = TypeVar('InputT', bound=Hashable)

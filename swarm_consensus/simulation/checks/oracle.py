@@ -6,17 +6,17 @@ It favours clarity over speed, and uses only the command formats from decision/.
 
 from __future__ import annotations
 
-from swarm_consensus.decision.types import (
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import (
     ANY_REVISION,
     AnyCommand,
     Command,
     KeyValueCommand,
     TimeCommand,
 )
-from swarm_consensus.protocols.raft.entry import Entry, EntryKind
-from swarm_consensus.protocols.sessions import parse_request_id
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.feature_table import COMMANDS
+from swarm_consensus.core.raft.entry import Entry, EntryKind
+from swarm_consensus.core.runtime.feature_table import COMMANDS
+from swarm_consensus.core.state.sessions import parse_request_id
 from swarm_consensus.simulation.checks.register import UNDECIDED, Register
 
 # Prefix that distinguishes a key from a subject.

@@ -10,8 +10,8 @@ from collections.abc import Iterable
 from dataclasses import replace
 from enum import Enum
 
-from swarm_consensus.decision.types import ANY_REVISION
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import ANY_REVISION
 from swarm_consensus.simulation.checks.linearizability import TimedOperation
 
 # Revision and choice; (0, '') while undecided.

@@ -14,7 +14,7 @@ from random import Random
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 LABELS = ('crate', 'barrel', 'ball', 'cone')
 WIDTH_M, HEIGHT_M = 10.0, 8.0

@@ -16,11 +16,11 @@ from typing import Any
 from rclpy.qos import QoSProfile, ReliabilityPolicy, qos_profile_sensor_data
 import yaml
 
-from swarm_consensus.composition.node_names import GAZEBO_BRIDGE
-from swarm_consensus.composition.parameter import Parameter
-from swarm_consensus.nodes.executor import program
-from swarm_consensus.nodes.managed import ManagedNode, StartError
-from swarm_consensus.nodes.parameters import NodeParameters
+from swarm_consensus.core.graph.node_names import GAZEBO_BRIDGE
+from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.managed import ManagedNode, StartError
+from swarm_consensus.core.ros.parameters import NodeParameters
+from swarm_consensus.core.settings.parameter import Parameter
 from swarm_consensus.simulation.gazebo.bindings import Bindings
 from swarm_consensus.simulation.gazebo.bridge_config import GZ_TO_ROS, Entry
 from swarm_consensus.simulation.gazebo.conversions import CONVERSIONS

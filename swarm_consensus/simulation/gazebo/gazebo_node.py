@@ -23,8 +23,11 @@ from sensor_msgs.msg import LaserScan
 from std_msgs.msg import String
 from tf2_msgs.msg import TFMessage
 
-from swarm_consensus.composition.node_names import GAZEBO_NODE
-from swarm_consensus.composition.parameter import Parameter
+from swarm_consensus.core.graph.node_names import GAZEBO_NODE
+from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.managed import StartError
+from swarm_consensus.core.ros.parameters import NodeParameters
+from swarm_consensus.core.settings.parameter import Parameter
 from swarm_consensus.features.objects.node.perception_messages import (
     header_from_serialized,
     scan_from_serialized,
@@ -33,9 +36,6 @@ from swarm_consensus.features.objects.node.perception_messages import (
 from swarm_consensus.features.objects.node.transform_topics import MOVING
 from swarm_consensus.features.objects.perception.errors import PerceptionError
 from swarm_consensus.features.objects.perception.rigid import Transform, quaternion
-from swarm_consensus.nodes.executor import program
-from swarm_consensus.nodes.managed import StartError
-from swarm_consensus.nodes.parameters import NodeParameters
 from swarm_consensus.simulation.gazebo import robot_model, sdf
 from swarm_consensus.simulation.gazebo.bodies import GazeboBodies
 from swarm_consensus.simulation.gazebo.bridge_config import RAW_CLOCK

@@ -12,8 +12,8 @@ import socket
 import subprocess
 import sys
 
-from swarm_consensus.composition.swarm import NetworkSettings
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.settings.swarm import NetworkSettings
 from swarm_consensus.simulation.gazebo import sdf
 
 VARIABLE = 'SWARM_GAZEBO'

@@ -10,14 +10,14 @@ from xml.etree.ElementTree import Element, SubElement
 
 import yaml
 
-from swarm_consensus.composition.child_process import ProcessCommand
-from swarm_consensus.composition.compose import PACKAGE
-from swarm_consensus.composition.node_names import GAZEBO_BRIDGE, GAZEBO_NODE
-from swarm_consensus.composition.node_spec import NodeSpec
-from swarm_consensus.composition.parameter import Value
-from swarm_consensus.composition.swarm import Swarm
-from swarm_consensus.composition.swarm_paths import package_share
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.graph.node_names import GAZEBO_BRIDGE, GAZEBO_NODE
+from swarm_consensus.core.processes.child_process import ProcessCommand
+from swarm_consensus.core.processes.node_spec import NodeSpec
+from swarm_consensus.core.settings.compose import PACKAGE
+from swarm_consensus.core.settings.parameter import Value
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_paths import package_share
 from swarm_consensus.simulation.embedded.arena import Arena
 from swarm_consensus.simulation.gazebo import arena_sdf, bridge_config, floor_plan, robot_model, sdf
 from swarm_consensus.simulation.gazebo.bodies import AGE_MAX_S

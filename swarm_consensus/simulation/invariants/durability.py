@@ -7,7 +7,7 @@ The check therefore detects premature acknowledgements immediately.
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.raft.entry import Entry, Membership
+from swarm_consensus.core.raft.entry import Entry, Membership
 from swarm_consensus.simulation.checks.facts import Facts, RobotFacts
 from swarm_consensus.simulation.invariants.invariant import Invariant
 

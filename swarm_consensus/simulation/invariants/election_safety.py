@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.raft.messages import Message, VoteReply
+from swarm_consensus.core.raft.messages import Message, VoteReply
 from swarm_consensus.simulation.checks.facts import Facts, RobotFacts
 from swarm_consensus.simulation.invariants.invariant import Invariant
 
@@ -27,7 +27,8 @@ class ElectionSafety(Invariant):
     def told(self, robot: RobotFacts, receiver: str, message: Message) -> None:
         """Check that a robot votes for only one candidate per term, across reboots."""
         if not isinstance(message, VoteReply) or message.voter != robot.name:
-            # Peers echo a booting robot's own earlier messages back to it (runtime/past.py).
+            # Peers echo a booting robot's own earlier messages back to it
+            # (core/membership/past.py).
             return
         if message.granted and not message.pre:
             other = self._votes.setdefault((robot.name, message.term), receiver)

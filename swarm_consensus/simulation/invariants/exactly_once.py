@@ -6,7 +6,7 @@ A refusal is final; a response with an unknown outcome guarantees nothing.
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.raft.entry import Entry
+from swarm_consensus.core.raft.entry import Entry
 from swarm_consensus.simulation.checks.facts import Facts, RobotFacts
 from swarm_consensus.simulation.checks.oracle import Oracle
 from swarm_consensus.simulation.checks.register import Register

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import NoReturn
 
-from swarm_consensus.protocols.raft.effects import Persist
-from swarm_consensus.protocols.raft.entry import Entry
-from swarm_consensus.protocols.raft.messages import Message
+from swarm_consensus.core.raft.effects import Persist
+from swarm_consensus.core.raft.entry import Entry
+from swarm_consensus.core.raft.messages import Message
 from swarm_consensus.simulation.checks.facts import Facts, InvariantBroken, RobotFacts
 
 

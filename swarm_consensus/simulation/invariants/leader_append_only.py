@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.raft.effects import Persist
-from swarm_consensus.protocols.raft.status import Role
+from swarm_consensus.core.raft.effects import Persist
+from swarm_consensus.core.raft.status import Role
 from swarm_consensus.simulation.checks.facts import RobotFacts
 from swarm_consensus.simulation.invariants.invariant import Invariant
 

@@ -7,8 +7,8 @@ of the previous entry; the rest follows by induction.
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.raft.effects import Persist
-from swarm_consensus.protocols.raft.entry import Entry
+from swarm_consensus.core.raft.effects import Persist
+from swarm_consensus.core.raft.entry import Entry
 from swarm_consensus.simulation.checks.facts import Facts, RobotFacts
 from swarm_consensus.simulation.invariants.invariant import Invariant
 

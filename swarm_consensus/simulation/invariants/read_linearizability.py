@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarm_consensus.decision.types import Decision
-from swarm_consensus.runtime.subject_requests import READ_VALUE_BYTES_MAX
+from swarm_consensus.core.decisions.requests import READ_VALUE_BYTES_MAX
+from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.simulation.checks.facts import Facts
 from swarm_consensus.simulation.checks.oracle import KEY, Oracle
 from swarm_consensus.simulation.checks.register import UNDECIDED, Register

@@ -7,7 +7,7 @@ same index.
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.raft.entry import Entry
+from swarm_consensus.core.raft.entry import Entry
 from swarm_consensus.simulation.checks.facts import Facts, RobotFacts
 from swarm_consensus.simulation.invariants.invariant import Invariant
 

@@ -13,10 +13,10 @@ from __future__ import annotations
 
 from random import Random
 
+from swarm_consensus.core.storage.memory import DiskCopy
 from swarm_consensus.simulation.nemesis.trouble import Trouble
 from swarm_consensus.simulation.probe import Probe
 from swarm_consensus.simulation.world import World
-from swarm_consensus.storage.memory import DiskCopy
 
 
 class Rollbacks(Trouble):

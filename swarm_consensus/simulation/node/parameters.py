@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.composition.parameter import Parameter
+from swarm_consensus.core.settings.parameter import Parameter
 
 SIMULATION_PARAMETERS: tuple[Parameter, ...] = (
     Parameter('robots', [], 'Names of the robots in the world, up to 20.', required=True),

@@ -12,10 +12,10 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rosgraph_msgs.msg import Clock
 from tf2_msgs.msg import TFMessage
 
-from swarm_consensus.composition.parameter import Value
+from swarm_consensus.core.node.simulated_radio import LINKS_QOS
+from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.msg import RadioLinks
-from swarm_consensus.nodes.managed import ManagedNode
-from swarm_consensus.nodes.simulated_radio import LINKS_QOS
 from swarm_consensus.simulation.embedded.arena import Arena, Place
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 from swarm_consensus.simulation.node import messages

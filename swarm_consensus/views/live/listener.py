@@ -9,8 +9,8 @@ from typing import Self
 
 from rclpy.node import Node
 
-from swarm_consensus.nodes.executor import SPIN_PERIOD, make_context, make_executor
-from swarm_consensus.nodes.participant import destroy_last_node
+from swarm_consensus.core.ros.executor import SPIN_PERIOD, make_context, make_executor
+from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.views.live.swarm_observer import SwarmObserver
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.values import SwarmView

@@ -25,9 +25,9 @@ from swarm_consensus.client import (
     Motion,
     SwarmClientError,
 )
+from swarm_consensus.core.base.json_text import json_text
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.agents.assistant.approvals import TOO_LATE, answer, questions_now
-from swarm_consensus.protocols.json_text import json_text
-from swarm_consensus.protocols.values import value
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.client_pool import ClientPool
 from swarm_consensus.views.live.listener import Listener

@@ -24,14 +24,14 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.task import Future
 
 from swarm_consensus.client import MissionList, ObjectList, SwarmClient, TaskList
-from swarm_consensus.msg import Belief, Decision, RadioStatus, StopState, SwarmStatus, WorkerState
-from swarm_consensus.nodes.consensus_diagnostics import Sighted, sighted
-from swarm_consensus.nodes.convert import (
+from swarm_consensus.core.node.consensus_diagnostics import Sighted, sighted
+from swarm_consensus.core.ros.convert import (
     decision_from_message,
     radio_from_message,
     stamp_to_ns,
     status_from_message,
 )
+from swarm_consensus.msg import Belief, Decision, RadioStatus, StopState, SwarmStatus, WorkerState
 from swarm_consensus.views.detectors import Detectors
 from swarm_consensus.views.holds import hold_alarms
 from swarm_consensus.views.live.graph import topics_of

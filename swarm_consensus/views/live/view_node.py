@@ -20,9 +20,9 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.validate_topic_name import validate_topic_name
 from visualization_msgs.msg import MarkerArray
 
-from swarm_consensus.nodes.executor import program
-from swarm_consensus.nodes.managed import ManagedNode, StartError
-from swarm_consensus.nodes.parameters import NodeParameters
+from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.managed import ManagedNode, StartError
+from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.views.live.marker_messages import marker_array
 from swarm_consensus.views.live.swarm_observer import SwarmObserver
 from swarm_consensus.views.markers import Marker, markers

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from swarm_testing.virtual_swarm import Swarm
 
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.proposals import NOT_ALL_KNOW
+from swarm_consensus.core.runtime.tally_feature import TallyRequest, TallyResponse
 from swarm_consensus.decision.tally import Tally
-from swarm_consensus.decision.types import Status
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.proposals import NOT_ALL_KNOW
-from swarm_consensus.runtime.tally_feature import TallyRequest, TallyResponse
 
 swarm = Swarm(3, snapshot_entries=4, trailing_entries=0)
 swarm.elect()

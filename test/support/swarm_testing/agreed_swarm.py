@@ -7,15 +7,15 @@ from collections.abc import Sequence
 from dataclasses import replace
 from random import Random
 
-from swarm_consensus.decision.policy import Policy
-from swarm_consensus.decision.types import Decision, Level
-from swarm_consensus.runtime.robot import RobotRuntime
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.types import Decision, Level
+from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.transport.dealing import deal
+from swarm_consensus.core.transport.frame import Frame, TrafficClass
+from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.simulation.checks.invariant_checker import InvariantChecker
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.observer import Observer, Observers
-from swarm_consensus.transport.dealing import deal
-from swarm_consensus.transport.frame import Frame, TrafficClass
-from swarm_consensus.transport.keys import Keys
 from swarm_testing.virtual_swarm import Swarm, names, policy
 
 

@@ -17,7 +17,7 @@ import subprocess
 import sys
 import threading
 
-from swarm_consensus.composition.fork_server import ForkedProcess, ForkServer, can_be_forked
+from swarm_consensus.core.processes.fork_server import ForkedProcess, ForkServer, can_be_forked
 
 # What Python or the loader of libraries look at before a program can.
 _EARLY = ('LD_', 'PYTHON')

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from swarm_consensus.core.runtime.events import FrameArrived
+from swarm_consensus.core.runtime.wire import BALLOTS, MESSAGES, traffic_class
+from swarm_consensus.core.transport.frame import VERSION, Frame, FrameHeader, TrafficClass
+from swarm_consensus.core.transport.hashes import swarm_hash
+from swarm_consensus.core.transport.signing import SignedFrame, Signer
 from swarm_consensus.features.agreed.protocol.ballots import Ballot
 from swarm_consensus.features.agreed.protocol.messages import Piece
 from swarm_consensus.features.agreed.runtime.accusations import Accusation
-from swarm_consensus.runtime.events import FrameArrived
-from swarm_consensus.runtime.wire import BALLOTS, MESSAGES, traffic_class
-from swarm_consensus.transport.frame import VERSION, Frame, FrameHeader, TrafficClass
-from swarm_consensus.transport.hashes import swarm_hash
-from swarm_consensus.transport.signing import SignedFrame, Signer
 from swarm_testing.agreed_swarm import AgreedSwarm
 
 

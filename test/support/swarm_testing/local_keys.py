@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Mapping
 
-from swarm_consensus.client.loops import AsyncioLoop, Job
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.client.loops import AsyncioLoop, Job
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.keyvalue.client.locks import Lock, Renewal
 from swarm_consensus.features.keyvalue.client.values import (
     KeyChange,

@@ -37,7 +37,7 @@ class MissionRobots(RobotProcesses):
         robot: str,
         parameters: Mapping[str, Any] | None = None,
         environment: Mapping[str, str] | None = None,
-        module: str = 'swarm_consensus.nodes.consensus_node',
+        module: str = 'swarm_consensus.core.node.consensus_node',
     ) -> Process:
         environment = {'PYTHONPATH': str(SUPPORT), 'ROBOT': robot, **(environment or {})}
         return super().start(robot, parameters, environment, module)

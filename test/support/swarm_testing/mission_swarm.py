@@ -6,7 +6,9 @@ from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.features.missions.engine.payload import pack, unpack
 from swarm_consensus.features.missions.messages import (
     ActivityEnded,
@@ -28,8 +30,6 @@ from swarm_consensus.features.missions.protocol.operations import (
 )
 from swarm_consensus.features.missions.protocol.rows import MissionRow
 from swarm_consensus.missions import Registry
-from swarm_consensus.runtime.config import MILLISECOND, SECOND
-from swarm_consensus.runtime.events import Output
 from swarm_consensus.simulation.network import Faults
 from swarm_testing.virtual_swarm import Swarm
 

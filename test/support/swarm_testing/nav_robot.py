@@ -17,7 +17,7 @@ from rclpy.action import ActionServer, CancelResponse, GoalResponse
 from rclpy.node import Node
 from tf2_msgs.msg import TFMessage
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.msg import KeyValueItem, Task, TaskOrder, WorkerState
 from swarm_consensus.srv import Range, ReportTask
 

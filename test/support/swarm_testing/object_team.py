@@ -7,13 +7,13 @@ from random import Random
 
 import numpy as np
 
+from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.objects.map.identities import Remembered
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
 from swarm_consensus.features.objects.map.pages import MapPage
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
 from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings
-from swarm_consensus.transport.codec import Codec
 from swarm_testing.things import SECOND, Floats
 
 PAGES: Codec[MapPage] = Codec({1: MapPage})

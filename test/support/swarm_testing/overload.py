@@ -18,8 +18,8 @@ from typing import Any, Self
 
 import numpy as np
 
-from swarm_consensus.transport.budget import wire_bytes
-from swarm_consensus.transport.frame import TrafficClass
+from swarm_consensus.core.transport.budget import wire_bytes
+from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_testing.belief_flood import BELIEF_BYTES, LABELS, RUNNING, SUBJECT
 from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses

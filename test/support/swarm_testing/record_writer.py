@@ -12,10 +12,10 @@ import random
 import sys
 
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.protocols.raft.effects import Persist
-from swarm_consensus.protocols.raft.entry import Entry, EntryKind, HardState
-from swarm_consensus.storage.port import Recovered, Storage
-from swarm_consensus.storage.sqlite import SqliteStorage
+from swarm_consensus.core.raft.effects import Persist
+from swarm_consensus.core.raft.entry import Entry, EntryKind, HardState
+from swarm_consensus.core.storage.port import Recovered, Storage
+from swarm_consensus.core.storage.sqlite import SqliteStorage
 
 _NUMBER = 'number'
 _LOG_ENTRIES_MAX = 200

@@ -6,6 +6,9 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.transport.frame import Frame
 from swarm_consensus.features.recall.messages import RecallRequest, RecallResponse, SketchUpdate
 from swarm_consensus.features.recall.node.jobs import MemoryJob, carry_out
 from swarm_consensus.features.recall.protocol.messages import Memory, Query, Relation
@@ -14,11 +17,8 @@ from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.sharing import KindRules
 from swarm_consensus.features.recall.store.sketcher import Sketcher
 from swarm_consensus.features.recall.store.stems import word_stems
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.observer import Observer
-from swarm_consensus.transport.frame import Frame
 from swarm_testing.virtual_swarm import Swarm
 
 

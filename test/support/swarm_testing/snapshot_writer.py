@@ -11,8 +11,8 @@ from pathlib import Path
 import random
 import sys
 
-from swarm_consensus.protocols.raft.effects import Persist
-from swarm_consensus.protocols.raft.entry import (
+from swarm_consensus.core.raft.effects import Persist
+from swarm_consensus.core.raft.entry import (
     Entry,
     EntryKind,
     HardState,
@@ -20,8 +20,8 @@ from swarm_consensus.protocols.raft.entry import (
     Snapshot,
     SnapshotMark,
 )
-from swarm_consensus.storage.port import Recovered
-from swarm_consensus.storage.sqlite import SqliteStorage
+from swarm_consensus.core.storage.port import Recovered
+from swarm_consensus.core.storage.sqlite import SqliteStorage
 
 SNAPSHOT_BYTES_MAX = 400_000
 

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from swarm_consensus.composition.compose import compose
-from swarm_consensus.composition.domains import reserve_domain_id
-from swarm_consensus.composition.node_commands import node_commands
-from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_testing.environment import UNWANTED, loopback_variables, process_environment
 from swarm_testing.processes import Process, ProcessGroup
 

@@ -9,8 +9,29 @@ import math
 from types import MappingProxyType
 from typing import TypeVar
 
-from swarm_consensus.decision.policy import Policy, quorum_of
-from swarm_consensus.decision.types import ANY_REVISION, Decision, Level
+from swarm_consensus.core.decisions.messages import (
+    BeliefSeen,
+    DecideRequest,
+    DecideResponse,
+    DecisionMade,
+    DecisionReadRequest,
+    DecisionReadResponse,
+    ProposeRequest,
+    ProposeResponse,
+)
+from swarm_consensus.core.decisions.policy import Policy, quorum_of
+from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level
+from swarm_consensus.core.membership.messages import (
+    TransferRequest,
+    TransferResponse,
+    VoterChangeRequest,
+    VoterChangeResponse,
+)
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime.events import Output, StatusReport
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.transport.hashes import labels_hash
+from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
     KeyValueResponse,
@@ -23,32 +44,11 @@ from swarm_consensus.features.keyvalue.protocol.operations import Operation
 from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.features.models.runtime.setup import ModelSetup
 from swarm_consensus.missions import Registry
-from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.runtime.events import Output, StatusReport
-from swarm_consensus.runtime.membership_events import (
-    TransferRequest,
-    TransferResponse,
-    VoterChangeRequest,
-    VoterChangeResponse,
-)
-from swarm_consensus.runtime.subject_events import (
-    BeliefSeen,
-    DecideRequest,
-    DecideResponse,
-    DecisionMade,
-    DecisionReadRequest,
-    DecisionReadResponse,
-    ProposeRequest,
-    ProposeResponse,
-)
-from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.simulation.in_process import SLOT_NS
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.shared_reading import CachingCodec
 from swarm_consensus.simulation.world import World
-from swarm_consensus.transport.hashes import labels_hash
-from swarm_consensus.transport.keys import Keys
 
 LABELS = ('cat', 'dog', 'fox')
 OutputT = TypeVar('OutputT')

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.cli import _silence
 from swarm_consensus.cli.echo import describe
-from swarm_consensus.decision.types import (
+from swarm_consensus.core.cli import silence as _silence
+from swarm_consensus.core.decisions.types import (
     ANY_REVISION,
     Command,
     KeyValueCommand,
@@ -17,17 +17,17 @@ from swarm_consensus.decision.types import (
     TimeCommand,
     TransactionCommand,
 )
+from swarm_consensus.core.raft.changes import encode_membership
+from swarm_consensus.core.raft.entry import Entry, EntryKind, Membership
+from swarm_consensus.core.raft.messages import AppendEntries, Heartbeat
+from swarm_consensus.core.runtime.feature_table import COMMANDS
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.transport.frame import FrameHeader, TrafficClass
+from swarm_consensus.core.transport.pieces import BatchPiece, OutgoingLane
 from swarm_consensus.features.keyvalue.protocol.operations import Put, Transaction
 from swarm_consensus.features.missions.protocol.operations import CancelMission
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskWithData, CancelTask
-from swarm_consensus.protocols.raft.changes import encode_membership
-from swarm_consensus.protocols.raft.entry import Entry, EntryKind, Membership
-from swarm_consensus.protocols.raft.messages import AppendEntries, Heartbeat
-from swarm_consensus.runtime.feature_table import COMMANDS
-from swarm_consensus.runtime.wire import MESSAGES
-from swarm_consensus.transport.frame import FrameHeader, TrafficClass
-from swarm_consensus.transport.pieces import BatchPiece, OutgoingLane
 
 
 def header(traffic_class: int = TrafficClass.LOG, to: str = '') -> FrameHeader:

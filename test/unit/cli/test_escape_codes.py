@@ -10,8 +10,8 @@ import pytest
 import rich.console
 
 from swarm_consensus.cli._console import Console
-from swarm_consensus.cli._printing import escaped_output, print_bytes
 from swarm_consensus.cli.main import main
+from swarm_consensus.core.cli.printing import escaped_output, print_bytes
 
 
 class Terminal(io.StringIO):

@@ -11,10 +11,10 @@ import pytest
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.cli.replay import describe
-from swarm_consensus.decision.types import Decision, Level, Status
+from swarm_consensus.core.decisions.types import Decision, Level, Status
+from swarm_consensus.core.recording.replay import Divergence, ObjectPage, Replayed
+from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.objects.map.pages import MapPage, TrackReport
-from swarm_consensus.recording.replay import Divergence, ObjectPage, Replayed
-from swarm_consensus.transport.codec import Codec
 
 DECIDED = Decision(
     'goal', 1, 'dock', b'', 1.0, Level.COMMITTED, Status.DECIDED, 7, 1, 'a', (), 0.0, ''

@@ -11,8 +11,8 @@ import sys
 import pytest
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.composition.commit import commit
-from swarm_consensus.runtime.formats import NEWEST_FORMAT
+from swarm_consensus.core.base.commit import commit
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 
 
 def printed(capsys: pytest.CaptureFixture[str]) -> list[str]:

@@ -5,10 +5,10 @@ from random import Random
 import pytest
 from swarm_testing.virtual_swarm import Swarm, names
 
-from swarm_consensus.protocols.raft.messages import AppendEntries
+from swarm_consensus.core.raft.messages import AppendEntries
+from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.simulation.frame_reader import FrameReader
 from swarm_consensus.simulation.observer import Observer
-from swarm_consensus.transport.dealing import deal
 
 
 @pytest.mark.parametrize('signed', [False, True])

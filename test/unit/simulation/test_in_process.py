@@ -7,7 +7,10 @@ from typing import Any
 
 import pytest
 
-from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.node.robot_settings import RobotSettings, settings_of
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.missions.messages import (
     MissionNotification,
     MissionRequest,
@@ -20,9 +23,6 @@ from swarm_consensus.features.tasks.messages import TaskGo, TaskRequest, WorkerU
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.missions import Delivery, Mission, Registry
-from swarm_consensus.nodes.robot_settings import RobotSettings, settings_of
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Output
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.synthetic_beliefs import watch
 

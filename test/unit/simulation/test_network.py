@@ -2,11 +2,11 @@
 
 import pytest
 
-from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.transport.budget import wire_bytes
+from swarm_consensus.core.transport.frame import Frame, FrameHeader
 from swarm_consensus.simulation.network import Faults, fragments
 from swarm_consensus.simulation.world import World
-from swarm_consensus.transport.budget import wire_bytes
-from swarm_consensus.transport.frame import Frame, FrameHeader
 
 ROBOTS = ('r1', 'r2', 'r3', 'r4')
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 from swarm_testing.sim_geometry import AROUND_A_WALL, BEHIND_M, RANGE_M, WALL_M
 
-from swarm_consensus.composition.swarm_file import parse_swarm
-from swarm_consensus.nodes.robot_settings import settings_of
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Output, RobotStatus
-from swarm_consensus.runtime.subject_events import ProposeRequest, ProposeResponse
+from swarm_consensus.core.decisions.messages import ProposeRequest, ProposeResponse
+from swarm_consensus.core.node.robot_settings import settings_of
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.events import Output, RobotStatus
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.simulation.embedded.arena import draw
 from swarm_consensus.simulation.embedded.physics import Physics, missing
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.protocols.raft.messages import Heartbeat
-from swarm_consensus.runtime.peer_tracker import Presence
-from swarm_consensus.runtime.wire import MESSAGES
+from swarm_consensus.core.membership.peer_tracker import Presence
+from swarm_consensus.core.raft.messages import Heartbeat
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.simulation import shared_reading
 from swarm_consensus.simulation.shared_reading import CachingCodec
-from swarm_consensus.transport.errors import MalformedError
 
 
 def batch(number: int) -> bytes:

@@ -9,8 +9,8 @@ from rclpy.executors import MultiThreadedExecutor
 from rclpy.node import Node
 from swarm_testing.executors import shut_down
 
-from swarm_consensus.nodes.executor import make_context
-from swarm_consensus.nodes.participant import destroy_last_node
+from swarm_consensus.core.ros.executor import make_context
+from swarm_consensus.core.ros.participant import destroy_last_node
 
 
 def test_a_callback_that_waits_for_a_thread_runs_before_the_end(ros_environment):

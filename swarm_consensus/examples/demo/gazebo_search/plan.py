@@ -6,10 +6,10 @@ from dataclasses import replace
 from pathlib import Path
 import sys
 
-from swarm_consensus.composition.child_process import ProcessCommand
-from swarm_consensus.composition.compose import PACKAGE
-from swarm_consensus.composition.swarm import Swarm
-from swarm_consensus.composition.swarm_paths import package_share
+from swarm_consensus.core.processes.child_process import ProcessCommand
+from swarm_consensus.core.settings.compose import PACKAGE
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_paths import package_share
 from swarm_consensus.simulation.gazebo.installation import Gazebo
 from swarm_consensus.simulation.gazebo.plan import GazeboOptions, GazeboPlan, prepare
 from swarm_consensus.simulation.node.settings import ARENA_FILE

@@ -23,18 +23,18 @@ from rich.console import Console
 from sensor_msgs.msg import Image
 
 from swarm_consensus.client import AsyncioSwarmClient, MapObject, SwarmClient, TaskStatus
-from swarm_consensus.composition.swarm import Swarm
-from swarm_consensus.composition.swarm_file import load_swarm
+from swarm_consensus.core.ros.executor import make_executor, spin
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.core.storage.folder import holder_of, robot_folder
 from swarm_consensus.examples.demo.gazebo_search import scoring
 from swarm_consensus.examples.demo.gazebo_search.animation import Animation
 from swarm_consensus.examples.demo.gazebo_search.observer import CENTRE, Baselines
 from swarm_consensus.examples.demo.gazebo_search.plan import STORAGE
 from swarm_consensus.examples.demo.object_tour import DISCOVERY_S, LOOK_S, Tour, described
 from swarm_consensus.examples.demo.search.report import score_table
-from swarm_consensus.nodes.executor import make_executor, spin
 from swarm_consensus.simulation.gazebo.arena_sdf import OVERVIEW_TOPIC
 from swarm_consensus.simulation.node.settings import ARENA_FILE, read_arena
-from swarm_consensus.storage.folder import holder_of, robot_folder
 
 # After the last task, the maps get this much simulated time to converge.
 SETTLE_S = 15.0

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import numpy as np
 
-from swarm_consensus.composition.swarm_paths import resolve
+from swarm_consensus.core.settings.swarm_paths import resolve
 from swarm_consensus.features.objects.perception.camera import Camera, CameraCalibration
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
 from swarm_consensus.features.objects.perception.own_pose import spread

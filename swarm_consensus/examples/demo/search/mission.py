@@ -15,8 +15,13 @@ import time
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.composition.swarm_file import parse_swarm
-from swarm_consensus.decision.policy import Policies
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.messages import DecisionMade
+from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.node.robot_settings import settings_of
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.examples.demo.search.eyes import Eyes, load_detector
 from swarm_consensus.examples.demo.search.movers import Movers
 from swarm_consensus.examples.demo.search.robot import DETECTED, SearchRobot
@@ -24,11 +29,6 @@ from swarm_consensus.features.objects.node.convert import object_name
 from swarm_consensus.features.objects.perception.assignment import assign
 from swarm_consensus.features.objects.perception.detections import Detections
 from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings, Tracks
-from swarm_consensus.nodes.robot_settings import settings_of
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.subject_events import DecisionMade
 from swarm_consensus.simulation.embedded.arena import LABELS, Arena, draw
 from swarm_consensus.simulation.embedded.physics import Physics
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio

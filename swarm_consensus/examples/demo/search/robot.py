@@ -15,7 +15,11 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.decision.policy import Policy
+from swarm_consensus.core.decisions.messages import DecisionMade
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.events import Input, Output
+from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.examples.demo.search.eyes import Eyes
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
@@ -39,12 +43,8 @@ from swarm_consensus.features.tasks.object_messages import TaskAtObjectRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskAtObject, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Input, Output
-from swarm_consensus.runtime.subject_events import DecisionMade
 from swarm_consensus.simulation.embedded.physics import Physics
 from swarm_consensus.simulation.node.pilot import SPEED_MPS, Map, Pilot
-from swarm_consensus.transport.codec import Codec
 
 PAGES: Codec[MapPage] = Codec({1: MapPage})
 INSPECT, SEARCH = 'inspect/', 'search/'

@@ -18,9 +18,9 @@ from typing import Any
 import uuid
 
 from swarm_consensus.client import AsyncioSwarmClient, KeyChange, KeyRange, Status, SwarmClientError
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.agents.texts import visible
 from swarm_consensus.features.keyvalue.protocol.operations import Item, ResultStatus
-from swarm_consensus.protocols.values import value
 
 PREFIX = 'swarm_approvals/'
 YES = b'yes '

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from swarm_consensus.core.base.names import folded
 from swarm_consensus.features.agents.texts import quoted
-from swarm_consensus.protocols.names import folded
 
 
 class Grants:

@@ -15,8 +15,8 @@ from typing import Any, TypeVar
 
 from mcp.server.mcpserver.exceptions import ToolError
 
+from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.features.agents.assistant.answers import Result
-from swarm_consensus.protocols.json_text import json_text
 
 # Assistants refuse answers above about 25,000 tokens, and JSON has 2 to 4 bytes per token.
 ANSWER_BYTES_MAX = 40_000

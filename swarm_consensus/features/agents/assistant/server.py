@@ -12,7 +12,8 @@ from mcp.server.mcpserver.exceptions import ToolError
 from mcp.types import CallToolResult, InputRequiredResult, ToolAnnotations
 
 from swarm_consensus.client import AsyncioSwarmClient
-from swarm_consensus.composition.problems import did_you_mean, listed
+from swarm_consensus.core.ros.message_fields import check_text
+from swarm_consensus.core.settings.problems import did_you_mean, listed
 from swarm_consensus.features.agents.assistant.answers import Result
 from swarm_consensus.features.agents.assistant.approvals import Approvals
 from swarm_consensus.features.agents.assistant.grants import Grants
@@ -23,7 +24,6 @@ from swarm_consensus.features.agents.assistant.usage import unknown, usage
 from swarm_consensus.features.agents.settings import CHANGES
 from swarm_consensus.features.agents.texts import quoted
 from swarm_consensus.features.recall.store.sharing import stored_kind
-from swarm_consensus.nodes.message_fields import check_text
 
 READS = (
     *('swarm_status', 'read_decisions', 'read_objects', 'read_tasks', 'read_missions'),

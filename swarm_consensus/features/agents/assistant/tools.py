@@ -17,6 +17,7 @@ from mcp.server.mcpserver import Image
 from mcp.server.mcpserver.exceptions import ToolError
 
 from swarm_consensus.client import AsyncioSwarmClient, Decision, LogRecord
+from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.features.agents.assistant.answers import (
     Result,
     answered,
@@ -37,7 +38,6 @@ from swarm_consensus.features.agents.images import jpeg
 from swarm_consensus.features.agents.texts import quoted, visible
 from swarm_consensus.features.missions.client.pages import MissionPages
 from swarm_consensus.inference.errors import FrameError
-from swarm_consensus.protocols.json_text import json_text
 
 # Time spent collecting the current decisions.
 GATHER_S = 1.0

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from swarm_consensus.composition.problems import did_you_mean
+from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.features.agents.texts import quoted
 
 

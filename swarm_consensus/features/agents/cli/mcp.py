@@ -8,10 +8,10 @@ from pathlib import Path
 import sys
 from typing import Any
 
-from swarm_consensus.cli._asking import add_robot_arguments
-from swarm_consensus.composition.problems import SwarmFileError
-from swarm_consensus.composition.rule_warnings import rule_warnings
-from swarm_consensus.composition.swarm_file import load_swarm
+from swarm_consensus.core.cli.asking import add_robot_arguments
+from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.rule_warnings import rule_warnings
+from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.agents.settings import AGENT_PARAMETERS
 
 MISSING = 'swarm mcp needs the MCP SDK: pip install mcp~=2.4'

@@ -18,8 +18,8 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.likelihood import log_softmax
-from swarm_consensus.protocols.values import value
 
 Floats = NDArray[np.float64]
 

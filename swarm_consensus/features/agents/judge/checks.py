@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from swarm_consensus.composition.draft import (
+from swarm_consensus.core.decisions.settings import SUBJECT_PARAMETERS, serving
+from swarm_consensus.core.settings.draft import (
     InferenceDraft,
     Setting,
     SubjectDraft,
     SwarmDraft,
     text,
 )
-from swarm_consensus.composition.problems import Problem
-from swarm_consensus.composition.subject_parameters import SUBJECT_PARAMETERS, serving
-from swarm_consensus.composition.value_check import format_number
+from swarm_consensus.core.settings.problems import Problem
+from swarm_consensus.core.settings.value_check import format_number
 from swarm_consensus.features.agents.judge.endpoint_settings import (
     chat_url,
     request_fields,

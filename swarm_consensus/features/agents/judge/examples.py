@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
-from swarm_consensus.composition.problems import Problem, SwarmFileError, did_you_mean, listed
-from swarm_consensus.composition.swarm_paths import missing
-from swarm_consensus.composition.yaml_tree import Fields, Text, Tree, YamlList, parse, read_text
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.settings.problems import Problem, SwarmFileError, did_you_mean, listed
+from swarm_consensus.core.settings.swarm_paths import missing
+from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlList, parse, read_text
 
 KIND = 'list of examples'
 KEYS = ('notes', 'picture', 'answer')

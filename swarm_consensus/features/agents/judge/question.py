@@ -15,7 +15,7 @@ import json
 from string import ascii_uppercase, digits
 from typing import Any
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 ALPHABETS = (ascii_uppercase, digits[1:])
 # Maximum number of tokens for which endpoints return log-probabilities.

@@ -12,7 +12,7 @@ import re
 
 import msgspec
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 # Maximum length of a reply quoted in an error message.
 SHOWN_CHARACTERS_MAX = 100

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.composition.parameter import Parameter
+from swarm_consensus.core.settings.parameter import Parameter
 
 JUDGE_PARAMETERS: tuple[Parameter, ...] = (
     Parameter('autostart', True, 'Configure and activate at start, without a lifecycle manager.'),

@@ -10,8 +10,9 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from swarm_consensus.composition.problems import SwarmFileError
-from swarm_consensus.composition.topic_names import validate_topic
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.graph.topic_names import validate_topic
+from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.features.agents.judge.endpoint import read_key
 from swarm_consensus.features.agents.judge.endpoint_settings import (
     chat_url,
@@ -21,7 +22,6 @@ from swarm_consensus.features.agents.judge.endpoint_settings import (
 from swarm_consensus.features.agents.judge.examples import Example, read_examples
 from swarm_consensus.features.agents.judge.question import Case, LabelQuestion
 from swarm_consensus.inference.errors import FrameError
-from swarm_consensus.protocols.values import value
 
 PIXELS_MAX = 16_777_216
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from swarm_consensus.decision.types import ANY_REVISION, Decision, Level, Status
-from swarm_consensus.protocols.bounds import SIGNED, Bounds
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.bounds import SIGNED, Bounds
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level, Status
 
 REASON_CHARACTERS_MAX = 1024
 _REASON = Bounds(length_max=REASON_CHARACTERS_MAX)

@@ -21,10 +21,10 @@ from __future__ import annotations
 
 from hashlib import blake2b
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.agreed.protocol.messages import DIGEST_BYTES, PIECES_MAX, Piece
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 from swarm_consensus.features.agreed.protocol.voice import Voice
-from swarm_consensus.protocols.values import value
 
 
 def digest(data: bytes) -> bytes:

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from collections import Counter
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.agreed.protocol.broadcast import digest
 from swarm_consensus.features.agreed.protocol.config import BACKOFF_MAX, AgreementConfig
 from swarm_consensus.features.agreed.protocol.messages import (
@@ -28,7 +29,6 @@ from swarm_consensus.features.agreed.protocol.messages import (
 )
 from swarm_consensus.features.agreed.protocol.subject import SubjectTable
 from swarm_consensus.features.agreed.protocol.telling import Post
-from swarm_consensus.protocols.values import value
 
 # Maximum subjects queried per tick, and queries per subject: a faulty robot may name nonexistent
 # ones.

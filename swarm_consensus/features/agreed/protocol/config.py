@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
 from swarm_consensus.features.agreed.protocol.errors import AgreementConfigError
 from swarm_consensus.features.agreed.protocol.messages import ROBOTS_MAX
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
-from swarm_consensus.protocols.values import value
 
 # Maximum retry backoff, as a multiple of resend_ticks.
 BACKOFF_MAX = 32

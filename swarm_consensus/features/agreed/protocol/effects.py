@@ -11,8 +11,8 @@ The effects of one agreement step, as an immutable batch to execute in field ord
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.agreed.protocol.messages import Message, Piece, Statement
-from swarm_consensus.protocols.values import value
 
 
 @value

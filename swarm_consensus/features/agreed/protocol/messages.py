@@ -14,8 +14,8 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import Annotated
 
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
 
 ROBOTS_MAX = 256
 DIGEST_BYTES = 32

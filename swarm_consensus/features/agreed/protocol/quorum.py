@@ -7,8 +7,8 @@ crash faults only, any two majorities must overlap, which requires n >= 2f + 1.
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.agreed.protocol.errors import AgreementConfigError
-from swarm_consensus.protocols.values import value
 
 
 def faults_most(robots: int, lies: bool) -> int:

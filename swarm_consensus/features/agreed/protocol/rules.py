@@ -22,18 +22,18 @@ import math
 import struct
 from typing import TypeVar
 
-from swarm_consensus.decision.entry_point import RuleError, call_rule
-from swarm_consensus.decision.policy import Policy
-from swarm_consensus.decision.pooling import Row, bounded, first_best, middle, one_hot, pool
-from swarm_consensus.decision.rule_names import MIDDLES, is_entry_point
-from swarm_consensus.decision.types import ANY_REVISION, Status
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.entry_point import RuleError, call_rule
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.pooling import Row, bounded, first_best, middle, one_hot, pool
+from swarm_consensus.core.decisions.rule_names import MIDDLES, is_entry_point
+from swarm_consensus.core.decisions.types import ANY_REVISION, Status
 from swarm_consensus.features.agreed.protocol.ballots import (
     REASON_CHARACTERS_MAX,
     Ballot,
     EpochOutcome,
     RequestEnd,
 )
-from swarm_consensus.protocols.values import value
 
 ItemT = TypeVar('ItemT', str, bytes)
 

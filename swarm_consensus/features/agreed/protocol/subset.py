@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from random import Random
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.agreed.protocol.binary import BinaryAgreement
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules, ReliableBroadcast
 from swarm_consensus.features.agreed.protocol.coin import CommonCoin, coin_name
@@ -20,7 +21,6 @@ from swarm_consensus.features.agreed.protocol.graded import GradedAgreement
 from swarm_consensus.features.agreed.protocol.messages import Piece, Statement
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 from swarm_consensus.features.agreed.protocol.voice import Voice, members
-from swarm_consensus.protocols.values import value
 
 
 @value

@@ -12,21 +12,21 @@ from functools import reduce
 from operator import xor
 
 from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.raft.raft import Raft
+from swarm_consensus.core.raft.status import Role
+from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime.events import Misbehaved, Notice, Output
+from swarm_consensus.core.runtime.request_ids import RequestIds
+from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.transport.frame import Frame
+from swarm_consensus.core.transport.signing import SignedFrame, Verifier
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.effects import Contradiction
 from swarm_consensus.features.agreed.protocol.messages import Piece, Statement
 from swarm_consensus.features.agreed.protocol.slots import contradiction
 from swarm_consensus.features.agreed.protocol.subject import standing_hash
-from swarm_consensus.protocols.raft.raft import Raft
-from swarm_consensus.protocols.raft.status import Role
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.config import RuntimeConfig
-from swarm_consensus.runtime.events import Misbehaved, Notice, Output
-from swarm_consensus.runtime.request_ids import RequestIds
-from swarm_consensus.transport.codec import Codec
-from swarm_consensus.transport.errors import MalformedError
-from swarm_consensus.transport.frame import Frame
-from swarm_consensus.transport.signing import SignedFrame, Verifier
 
 KEY = 'accused/'
 # Ticks between the leader's attempts to remove a robot from the membership.

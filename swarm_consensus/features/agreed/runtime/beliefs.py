@@ -6,11 +6,11 @@ from collections import OrderedDict
 from dataclasses import dataclass
 import math
 
-from swarm_consensus.decision.policy import Policy
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.coordinator import SUBJECT_CHARACTERS_MAX
+from swarm_consensus.core.decisions.messages import BeliefSeen
+from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.features.agreed.runtime.outcomes import BALLOT_OVERHEAD_BYTES
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.decision_coordinator import SUBJECT_CHARACTERS_MAX
-from swarm_consensus.runtime.subject_events import BeliefSeen
 
 # Maximum size of the log-likelihoods in a ballot.
 LABELS_BYTES_MAX = BALLOT_OVERHEAD_BYTES // 2

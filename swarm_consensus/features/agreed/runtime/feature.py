@@ -13,7 +13,18 @@ from dataclasses import dataclass
 from typing import Any
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
-from swarm_consensus.decision.types import Level
+from swarm_consensus.core.decisions.messages import DecisionMade
+from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Notice, Output
+from swarm_consensus.core.runtime.features import NEVER, Feature
+from swarm_consensus.core.runtime.wire import MESSAGES, RECORDS
+from swarm_consensus.core.storage.errors import StorageFull
+from swarm_consensus.core.transport.frame import Frame, TrafficClass, batch_bytes_max
+from swarm_consensus.core.transport.guard import Receipt
+from swarm_consensus.core.transport.hashes import swarm_hash
+from swarm_consensus.core.transport.threshold_coin import ThresholdCoin
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.config import AgreementConfig
 from swarm_consensus.features.agreed.protocol.effects import (
@@ -35,17 +46,6 @@ from swarm_consensus.features.agreed.runtime.outcomes import (
 )
 from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
 from swarm_consensus.features.shared_state.runtime.records import split_records
-from swarm_consensus.runtime.config import RuntimeConfig
-from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import Notice, Output
-from swarm_consensus.runtime.features import NEVER, Feature
-from swarm_consensus.runtime.subject_events import DecisionMade
-from swarm_consensus.runtime.wire import MESSAGES, RECORDS
-from swarm_consensus.storage.errors import StorageFull
-from swarm_consensus.transport.frame import Frame, TrafficClass, batch_bytes_max
-from swarm_consensus.transport.guard import Receipt
-from swarm_consensus.transport.hashes import swarm_hash
-from swarm_consensus.transport.threshold_coin import ThresholdCoin
 
 PIECE_BYTES_MAX = 8192
 # How long a robot waits to batch similar messages, unless all peers have been heard from. Robots

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from swarm_consensus.decision.policy import Policy
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 from swarm_consensus.features.agreed.protocol.rules import has_evidence, judge

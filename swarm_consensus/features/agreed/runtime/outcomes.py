@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.wire import BALLOTS, OUTCOMES
+from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
-from swarm_consensus.runtime.wire import BALLOTS, OUTCOMES
-from swarm_consensus.transport.errors import MalformedError
 
 # Maximum serialized size of an outcome, excluding the decided value.
 OUTCOME_OVERHEAD_BYTES = 12_000

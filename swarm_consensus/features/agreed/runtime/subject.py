@@ -9,12 +9,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 
-from swarm_consensus.decision.policy import Policy
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.messages import DecisionReadRequest, ProposeRequest
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
 from swarm_consensus.features.agreed.runtime.beliefs import OwnBelief, OwnEvidence
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.subject_events import DecisionReadRequest, ProposeRequest
 
 
 @dataclass(slots=True)

@@ -17,10 +17,21 @@ from collections.abc import Collection
 from dataclasses import replace
 from functools import partial
 
-from swarm_consensus.decision.policy import Policies, Policy
-from swarm_consensus.decision.rule_names import MIDDLES, is_entry_point
-from swarm_consensus.decision.subjects import EvidenceResult, RoundView
-from swarm_consensus.decision.types import Decision, Level, Status, no_answer
+from swarm_consensus.core.decisions.coordinator import DecisionCoordinator
+from swarm_consensus.core.decisions.messages import (
+    BeliefSeen,
+    DecisionMade,
+    DecisionReadRequest,
+    ProposeRequest,
+)
+from swarm_consensus.core.decisions.policy import Policies, Policy
+from swarm_consensus.core.decisions.rule_names import MIDDLES, is_entry_point
+from swarm_consensus.core.decisions.subjects import EvidenceResult, RoundView
+from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
+from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.wire import BALLOTS, OUTCOMES
+from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, in_force
 from swarm_consensus.features.agreed.protocol.effects import CaughtUp, Decided
@@ -29,17 +40,6 @@ from swarm_consensus.features.agreed.runtime.judge import BallotJudge
 from swarm_consensus.features.agreed.runtime.outcomes import encode_outcome, within_bounds
 from swarm_consensus.features.agreed.runtime.requests import AgreedRequests
 from swarm_consensus.features.agreed.runtime.subject import AgreedSubject, is_final
-from swarm_consensus.runtime.config import SECOND, RuntimeConfig
-from swarm_consensus.runtime.decision_coordinator import DecisionCoordinator
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.subject_events import (
-    BeliefSeen,
-    DecisionMade,
-    DecisionReadRequest,
-    ProposeRequest,
-)
-from swarm_consensus.runtime.wire import BALLOTS, OUTCOMES
-from swarm_consensus.transport.errors import MalformedError
 
 _NOTHING = EpochOutcome(epoch=0)
 

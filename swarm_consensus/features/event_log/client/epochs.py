@@ -13,9 +13,9 @@ from collections.abc import Awaitable, Mapping
 import json
 from typing import Any, Protocol
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.keyvalue.client.values import KeyChange, KeyRange
 from swarm_consensus.features.keyvalue.protocol.operations import ResultStatus
-from swarm_consensus.protocols.values import value
 
 # Used in place of a robot name; real names never start with '@'.
 SHARED = '@shared'

@@ -17,10 +17,10 @@ import zlib
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
-from swarm_consensus.client.errors import SwarmClientError
+from swarm_consensus.core.base.json_text import valid_json
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.features.event_log.client.values import LogRecord
-from swarm_consensus.protocols.json_text import valid_json
-from swarm_consensus.protocols.values import value
 
 # Number of messages in the first scan; each further scan doubles it.
 WINDOW = 100

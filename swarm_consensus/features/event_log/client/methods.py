@@ -9,14 +9,16 @@ from typing import Any, TypeVar
 
 from rclpy.serialization import serialize_message
 
-from swarm_consensus.client.calls import DISCOVERY_TIMEOUT_S
-from swarm_consensus.client.connection import RobotConnection
-from swarm_consensus.client.errors import NoAnswerError
-from swarm_consensus.client.given import carried
-from swarm_consensus.client.methods import ClientMethods
-from swarm_consensus.client.polling_future import PollingFuture
-from swarm_consensus.client.twins import Twin, asked, awaited, unchanged
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
+from swarm_consensus.core.client.connection import RobotConnection
+from swarm_consensus.core.client.errors import NoAnswerError
+from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.methods import ClientMethods
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.client.twins import Twin, asked, awaited, unchanged
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.ros.matched_subscription import type_name
+from swarm_consensus.core.ros.message_fields import utf8
 from swarm_consensus.features.event_log.client.consumers import Consumer
 from swarm_consensus.features.event_log.client.producers import Lanes
 from swarm_consensus.features.event_log.client.reader import LogReader
@@ -34,8 +36,6 @@ from swarm_consensus.features.event_log.node.convert import page_from_response
 from swarm_consensus.features.event_log.protocol.records import StreamPage
 from swarm_consensus.features.keyvalue.client.locks import HANG_TIMEOUT_S
 from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods, KeyValueMethods
-from swarm_consensus.nodes.matched_subscription import type_name
-from swarm_consensus.nodes.message_fields import utf8
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
 RAW_COUNT, RAW_TIMEOUT_S = 10_000, 10.0

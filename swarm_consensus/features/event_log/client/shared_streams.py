@@ -14,15 +14,15 @@ from dataclasses import replace
 import secrets
 from typing import Any, Protocol
 
-from swarm_consensus.client.errors import NoAnswerError, RobotNotFoundError
-from swarm_consensus.client.loops import Deadline, Loop
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.client.errors import NoAnswerError, RobotNotFoundError
+from swarm_consensus.core.client.loops import Deadline, Loop
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.node.runtime_requests import INACTIVE
 from swarm_consensus.features.event_log.client import consumers as log_consumers
 from swarm_consensus.features.event_log.client.consumers import PAUSE_S, Sources, is_away
 from swarm_consensus.features.event_log.client.epochs import Epoch, Epochs, ProducerProgress
 from swarm_consensus.features.event_log.client.values import AppendedRecords, LogPage, LogRecord
 from swarm_consensus.features.event_log.protocol.records import Missing
-from swarm_consensus.nodes.runtime_requests import INACTIVE
 
 SCAN_COUNT = 10_000
 

@@ -8,11 +8,11 @@ from typing import Any
 
 from rclpy.serialization import deserialize_message
 
-from swarm_consensus.client.answers import Answer, Outcome
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.ros.definitions import message_type
 from swarm_consensus.features.event_log.protocol.records import Missing, StreamRecord
-from swarm_consensus.nodes.definitions import message_type
-from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import AppendRecords
 
 

@@ -22,9 +22,9 @@ from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, ReliabilityPolicy
 
-from swarm_consensus.nodes.definitions import message_type
-from swarm_consensus.nodes.matching_qos import matching_qos
-from swarm_consensus.nodes.offered_qos import qos_text
+from swarm_consensus.core.ros.definitions import message_type
+from swarm_consensus.core.ros.matching_qos import matching_qos
+from swarm_consensus.core.ros.offered_qos import qos_text
 
 # DDS queue depth and polling interval.
 DEPTH, POLL_S = 4_000, 0.1

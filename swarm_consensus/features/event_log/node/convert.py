@@ -6,7 +6,8 @@ from array import array
 from collections.abc import Sequence
 from itertools import accumulate
 
-from swarm_consensus.composition.size_limits import APPEND
+from swarm_consensus.core.base.size_limits import APPEND
+from swarm_consensus.core.ros.definitions import definition
 from swarm_consensus.features.event_log.protocol.mcap import join_qos, split_qos
 from swarm_consensus.features.event_log.protocol.records import (
     Channel,
@@ -18,7 +19,6 @@ from swarm_consensus.features.event_log.protocol.records import (
     StreamRecord,
 )
 from swarm_consensus.msg import MissingRecords, StreamChannel
-from swarm_consensus.nodes.definitions import definition
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
 

@@ -10,6 +10,9 @@ from typing import Any
 
 from rclpy.node import Node
 
+from swarm_consensus.core.ros.definitions import message_type
+from swarm_consensus.core.ros.offered_qos import playback_qos
+from swarm_consensus.core.storage.turns import started
 from swarm_consensus.features.event_log.protocol.records import (
     Channel,
     Reason,
@@ -18,9 +21,6 @@ from swarm_consensus.features.event_log.protocol.records import (
 )
 from swarm_consensus.features.event_log.store.stream import Stream
 from swarm_consensus.features.event_log.store.worker import StreamRefusal, StreamWorker
-from swarm_consensus.nodes.definitions import message_type
-from swarm_consensus.nodes.offered_qos import playback_qos
-from swarm_consensus.storage.turns import started
 
 PAGE = 1_000
 # Subscriber polling interval, read timeout, and retry delay after a refusal.

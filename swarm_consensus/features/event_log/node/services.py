@@ -17,7 +17,12 @@ from typing import TYPE_CHECKING, Any, ClassVar, get_args
 from rclpy.clock import Clock, ClockType
 from rclpy.timer import Timer
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.node.runtime_requests import INACTIVE
+from swarm_consensus.core.ros.offered_qos import qos_text
+from swarm_consensus.core.ros.parking import YieldingFuture
+from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.event_log.messages import (
     StreamLetters,
     StreamMessageReceived,
@@ -30,11 +35,6 @@ from swarm_consensus.features.event_log.trail_messages import (
     EvidenceNotification,
     StepsNotification,
 )
-from swarm_consensus.nodes.node_part import NodePart, PartContext
-from swarm_consensus.nodes.offered_qos import qos_text
-from swarm_consensus.nodes.parking import YieldingFuture
-from swarm_consensus.nodes.runtime_requests import INACTIVE
-from swarm_consensus.runtime.driver import Driver
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
 if TYPE_CHECKING:

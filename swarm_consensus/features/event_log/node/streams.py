@@ -14,7 +14,9 @@ from typing import Any
 from rclpy.node import Node
 from rclpy.serialization import serialize_message
 
-from swarm_consensus.decision.types import Level, Status
+from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.ros.matched_subscription import type_name
+from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.features.event_log.messages import (
     StreamLetters,
     StreamMessageReceived,
@@ -53,8 +55,6 @@ from swarm_consensus.features.event_log.trail_messages import (
     StepsNotification,
 )
 from swarm_consensus.msg import Decision, StreamState, TaskState
-from swarm_consensus.nodes.matched_subscription import type_name
-from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
 COUNT_DEFAULT, COUNT_MAX = 1_000, 10_000

@@ -7,7 +7,8 @@ from typing import Any
 
 import msgspec
 
-from swarm_consensus.decision.types import Decision, Level, Status
+from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend
 from swarm_consensus.features.event_log.trail_messages import (
     EvidenceNotification,
@@ -16,7 +17,6 @@ from swarm_consensus.features.event_log.trail_messages import (
 )
 from swarm_consensus.features.missions.engine.texts import describe
 from swarm_consensus.features.missions.protocol.events import Event
-from swarm_consensus.protocols.values import replace, value
 
 EVIDENCE = Channel('/evidence', 'json')
 STEPS = Channel('/mission_steps', 'json')

@@ -9,12 +9,12 @@ from __future__ import annotations
 import struct
 import zlib
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.event_log.protocol import chunks, segments
 from swarm_consensus.features.event_log.protocol.mcap import Definitions
 from swarm_consensus.features.event_log.protocol.producers import ProducerRun
 from swarm_consensus.features.event_log.protocol.records import StreamRecord
 from swarm_consensus.features.event_log.protocol.segments import Origin
-from swarm_consensus.protocols.values import value
 
 
 class BatchError(ValueError):

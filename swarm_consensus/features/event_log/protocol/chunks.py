@@ -14,11 +14,11 @@ import struct
 import sys
 import zlib
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.event_log.protocol import mcap
 from swarm_consensus.features.event_log.protocol.mcap import Definitions, Opcode
 from swarm_consensus.features.event_log.protocol.producers import ProducerRun
 from swarm_consensus.features.event_log.protocol.records import Channel, StreamRecord
-from swarm_consensus.protocols.values import value
 
 MARK = b'\x9e\xc3swarm\x01'
 # Fallback for records whose channel was defined in a corrupt chunk of an unindexed file.

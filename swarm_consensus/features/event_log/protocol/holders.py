@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from hashlib import blake2b
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 
 @value

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
 
 # Wire format version that introduced these messages (docs/wire.md).
 FORMAT = 12

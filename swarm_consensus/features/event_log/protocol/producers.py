@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.event_log.protocol.records import Appended, RecordAppend
-from swarm_consensus.protocols.values import value
 
 # Maximum number of tracked producers; the least recently active is evicted first.
 PRODUCERS_MAX = 1_000

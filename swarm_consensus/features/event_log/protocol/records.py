@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from enum import IntEnum
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 KEY_BYTES_MAX = 500
 PRODUCER_CHARACTERS_MAX = 100

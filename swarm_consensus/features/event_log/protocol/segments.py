@@ -14,12 +14,12 @@ from collections.abc import Iterable
 import struct
 import zlib
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.event_log.protocol import chunks, mcap
 from swarm_consensus.features.event_log.protocol.chunks import ChunkIndex
 from swarm_consensus.features.event_log.protocol.mcap import Definitions, Opcode
 from swarm_consensus.features.event_log.protocol.producers import ProducerRun
 from swarm_consensus.features.event_log.protocol.records import Channel
-from swarm_consensus.protocols.values import value
 
 FORMAT = 1
 SUFFIX = '.mcap'

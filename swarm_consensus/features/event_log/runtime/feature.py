@@ -7,6 +7,13 @@ are queued here until the lowest traffic class has capacity.
 
 from __future__ import annotations
 
+from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.features import NEVER, Feature
+from swarm_consensus.core.transport.budget import Budget
+from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.event_log.messages import (
     StreamLetters,
     StreamMessageReceived,
@@ -20,13 +27,6 @@ from swarm_consensus.features.event_log.protocol.messages import (
     StreamMessage,
     StreamPiece,
 )
-from swarm_consensus.runtime.config import RuntimeConfig
-from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.features import NEVER, Feature
-from swarm_consensus.transport.budget import Budget
-from swarm_consensus.transport.frame import TrafficClass
-from swarm_consensus.transport.guard import Receipt
 
 # Limits of the send queue. With a byte budget the limit is 0.1 s of budget, but at least two
 # frames, so that short messages do not wait long behind stream data.

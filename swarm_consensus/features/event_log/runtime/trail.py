@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.features import NEVER, Feature
 from swarm_consensus.features.event_log.trail_messages import AuditRequest
-from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.features import NEVER, Feature
 
 
 class AuditFeature(Feature):

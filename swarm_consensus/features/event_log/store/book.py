@@ -12,19 +12,19 @@ from pathlib import Path
 import shutil
 from typing import Protocol
 
-from swarm_consensus.features.event_log.protocol.records import StreamSettings
-from swarm_consensus.features.event_log.store.errors import StreamError
-from swarm_consensus.features.event_log.store.files import Files, Folder
-from swarm_consensus.features.event_log.store.stream import Stream
-from swarm_consensus.protocols.values import value
-from swarm_consensus.storage.errors import StorageError
-from swarm_consensus.storage.folder import (
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.storage.errors import StorageError
+from swarm_consensus.core.storage.folder import (
     FolderLock,
     make_folder,
     sync_folder,
     unused,
     validate_name,
 )
+from swarm_consensus.features.event_log.protocol.records import StreamSettings
+from swarm_consensus.features.event_log.store.errors import StreamError
+from swarm_consensus.features.event_log.store.files import Files, Folder
+from swarm_consensus.features.event_log.store.stream import Stream
 
 # Prefix of the per-writer directories that hold copies; no stream name starts with it.
 COPIES = '@'

@@ -7,7 +7,7 @@ import os
 from pathlib import Path
 from typing import Protocol
 
-from swarm_consensus.storage.folder import sync_folder
+from swarm_consensus.core.storage.folder import sync_folder
 
 # Suffix of a temporary file before it is renamed.
 UNFINISHED = '.new'

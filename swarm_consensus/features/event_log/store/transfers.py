@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections import OrderedDict
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.event_log.protocol import batches
 from swarm_consensus.features.event_log.protocol.batches import checksum_of
 from swarm_consensus.features.event_log.protocol.messages import MISSING_MAX, StreamPiece
 from swarm_consensus.features.event_log.store.book import Key
 from swarm_consensus.features.event_log.store.stream import Stream
-from swarm_consensus.protocols.values import value
 
 SECOND = 1_000_000_000
 # Timeout for the next piece. It grows when pieces are late, as the sender may be throttled.

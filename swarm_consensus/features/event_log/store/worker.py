@@ -15,6 +15,8 @@ import random
 import time
 from typing import Any
 
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.storage.turns import Turns, emptied, started
 from swarm_consensus.features.event_log.protocol.messages import Letter
 from swarm_consensus.features.event_log.protocol.records import (
     Appended,
@@ -27,8 +29,6 @@ from swarm_consensus.features.event_log.store.book import Folders, Key, StreamBo
 from swarm_consensus.features.event_log.store.copies import Copies
 from swarm_consensus.features.event_log.store.errors import NoSuchOffsetError, StreamError
 from swarm_consensus.features.event_log.store.stream import Stream
-from swarm_consensus.protocols.values import value
-from swarm_consensus.storage.turns import Turns, emptied, started
 
 # Fire-and-forget records are written with the next batch, or after this delay at most.
 PATIENCE_S = 1.0

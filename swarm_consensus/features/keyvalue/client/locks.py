@@ -22,9 +22,17 @@ from types import TracebackType
 from typing import Any, Protocol, Self
 import uuid
 
-from swarm_consensus.client.errors import LockLostError, OverrunError, SwarmClientError
-from swarm_consensus.client.loops import Deadline, Interruption, Job, Loop, ended, first_ended, race
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.client.errors import LockLostError, OverrunError, SwarmClientError
+from swarm_consensus.core.client.loops import (
+    Deadline,
+    Interruption,
+    Job,
+    Loop,
+    ended,
+    first_ended,
+    race,
+)
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.keyvalue.client.values import KeyChange, KeyEventKind, KeyRange
 from swarm_consensus.features.keyvalue.protocol.operations import ResultStatus
 

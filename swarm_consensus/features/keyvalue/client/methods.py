@@ -6,14 +6,14 @@ from collections.abc import Callable, Iterable, Mapping
 
 from rclpy.callback_groups import CallbackGroup
 
-from swarm_consensus.client.given import carried, octets
-from swarm_consensus.client.limits import with_size
-from swarm_consensus.client.loops import Job
-from swarm_consensus.client.methods import ClientMethods
-from swarm_consensus.client.polling_future import PollingFuture
-from swarm_consensus.client.twins import Twin, asked, iterated, unchanged
-from swarm_consensus.client.watches import Watch, WatchIterator, as_subscription
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.client.given import carried, octets
+from swarm_consensus.core.client.limits import with_size
+from swarm_consensus.core.client.loops import Job
+from swarm_consensus.core.client.methods import ClientMethods
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.client.twins import Twin, asked, iterated, unchanged
+from swarm_consensus.core.client.watches import Watch, WatchIterator, as_subscription
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.keyvalue.client.locks import HANG_TIMEOUT_S, Election, Lock, Renewal
 from swarm_consensus.features.keyvalue.client.values import (
     KeyChange,

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from enum import IntEnum
 
-from swarm_consensus.client.answers import Answer, Outcome
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.features.keyvalue.protocol.operations import Item, ResultStatus
 from swarm_consensus.msg import KeyEvent as KeyEventMessage
-from swarm_consensus.nodes.same_fields import from_message
-from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import KeyValue, Range, Transaction
 
 

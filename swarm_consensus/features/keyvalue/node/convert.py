@@ -7,6 +7,7 @@ import math
 
 from builtin_interfaces.msg import Time
 
+from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import (
     KEY_CHARACTERS_MAX,
@@ -29,7 +30,6 @@ from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.msg import KeyEvent as KeyEventMessage
 from swarm_consensus.msg import KeyOperation as KeyOperationMessage
 from swarm_consensus.msg import KeyValueItem as KeyValueItemMessage
-from swarm_consensus.nodes.same_fields import to_message
 from swarm_consensus.srv import KeyValue as KeyValueService
 from swarm_consensus.srv import Range as RangeService
 from swarm_consensus.srv import Transaction as TransactionService

@@ -17,10 +17,10 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.time import Time
 
+from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.features.keyvalue.node import convert
 from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.msg import KeyEvent
-from swarm_consensus.nodes.managed import ManagedNode
 
 
 class KeyEvents:

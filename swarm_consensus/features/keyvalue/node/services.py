@@ -10,7 +10,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, ClassVar
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.node.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
     KeyValueResponse,
@@ -25,9 +28,6 @@ from swarm_consensus.features.keyvalue.messages import (
 from swarm_consensus.features.keyvalue.node import convert
 from swarm_consensus.features.keyvalue.node.key_events import KeyEvents
 from swarm_consensus.features.keyvalue.protocol.watch import UNTAKEN_MAX, WatchEnded
-from swarm_consensus.nodes.node_part import NodePart, PartContext
-from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
-from swarm_consensus.runtime.driver import Driver
 from swarm_consensus.srv import KeyValue, Range, Transaction
 
 # ID of the node's only watch, which feeds the topic; request IDs start at 1.

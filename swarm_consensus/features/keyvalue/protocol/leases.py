@@ -15,8 +15,8 @@ from __future__ import annotations
 from bisect import bisect_left, insort
 from collections.abc import Iterable
 
+from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.features.keyvalue.protocol.operations import ELAPSED_MS_MAX, TTL_MS_MAX
-from swarm_consensus.protocols.images import ImageError
 
 LEASES_MAX = 10_000
 # Deadline placeholder for a lease whose TTL has not started.

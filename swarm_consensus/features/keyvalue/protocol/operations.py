@@ -9,8 +9,8 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import Annotated
 
-from swarm_consensus.protocols.bounds import SIGNED, Bounds, Kinds
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.bounds import SIGNED, Bounds, Kinds
+from swarm_consensus.core.base.values import value
 
 # These limits are part of the state machine, so they are identical on every robot.
 KEY_CHARACTERS_MAX = 256

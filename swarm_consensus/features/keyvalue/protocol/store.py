@@ -7,6 +7,9 @@ from collections.abc import Sequence
 from itertools import chain, islice
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import SIGNED, Bounds
+from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.keyvalue.protocol.leases import Leases
 from swarm_consensus.features.keyvalue.protocol.operations import (
     KEY_CHARACTERS_MAX,
@@ -28,9 +31,6 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     prefix_end,
 )
 from swarm_consensus.features.keyvalue.protocol.watch import Event, EventKind
-from swarm_consensus.protocols.bounds import SIGNED, Bounds
-from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.protocols.values import value
 
 # Limits of the whole store; part of the state machine, so equal on every robot. With the sessions
 # and decision history, it stays well below the maximum snapshot size (64 MiB).

@@ -13,7 +13,7 @@ from collections.abc import Collection
 from enum import Enum, IntEnum
 import itertools
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 EVENTS_MAX = 10_000
 EVENT_BYTES_MAX = 16 << 20

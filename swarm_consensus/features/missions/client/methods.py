@@ -12,16 +12,16 @@ from typing import Any
 import uuid
 
 from swarm_consensus.action import RunMission
-from swarm_consensus.client.calls import LastingGoalCall
-from swarm_consensus.client.errors import SwarmClientError
-from swarm_consensus.client.follow import followed
-from swarm_consensus.client.given import carried, json_of
-from swarm_consensus.client.loops import Loop, race
-from swarm_consensus.client.methods import ClientMethods
-from swarm_consensus.client.polling_future import PollingFuture
-from swarm_consensus.client.twins import Twin, awaited, iterated, played
-from swarm_consensus.client.watches import WatchIterator
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.client.calls import LastingGoalCall
+from swarm_consensus.core.client.errors import SwarmClientError
+from swarm_consensus.core.client.follow import followed
+from swarm_consensus.core.client.given import carried, json_of
+from swarm_consensus.core.client.loops import Loop, race
+from swarm_consensus.core.client.methods import ClientMethods
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.client.twins import Twin, awaited, iterated, played
+from swarm_consensus.core.client.watches import WatchIterator
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.missions.client.pages import MissionPages
 from swarm_consensus.features.missions.client.values import (
     MissionAnswer,

@@ -5,13 +5,13 @@ from __future__ import annotations
 import json
 
 from swarm_consensus.action import RunMission
-from swarm_consensus.client.answers import Answer, Outcome
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.missions.protocol.operations import MissionResultStatus
 from swarm_consensus.msg import MissionState
-from swarm_consensus.nodes.same_fields import from_message
-from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import ChangeMission, ListMissions
 
 # Maximum history length in a mission's first report; distinguishes a reused name from a stale

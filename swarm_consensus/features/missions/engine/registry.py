@@ -15,9 +15,9 @@ import re
 from types import CodeType, FunctionType
 from typing import Any
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.missions.engine.interpreter import MissionFunction
 from swarm_consensus.features.missions.protocol.bounds import NAME_CHARACTERS_MAX
-from swarm_consensus.protocols.values import value
 
 _WORDS = r'[A-Za-z_]\w*(\.[A-Za-z_]\w*)*'
 _ENTRY_POINT = re.compile(rf'{_WORDS}:{_WORDS}', re.ASCII)

@@ -21,6 +21,10 @@ from action_msgs.msg import GoalStatus
 from rclpy.callback_groups import CallbackGroup
 from rclpy.clock import Clock, ClockType
 
+from swarm_consensus.core.ros.action_client import ActionClient, goal_id
+from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.message_fields import fill, plain
+from swarm_consensus.core.runtime.events import Input
 from swarm_consensus.features.event_log.store.files import Folder
 from swarm_consensus.features.missions.engine.errors import MissionError
 from swarm_consensus.features.missions.engine.payload import pack
@@ -32,10 +36,6 @@ from swarm_consensus.features.missions.node.orphan_goals import (
     OrphanCanceller,
 )
 from swarm_consensus.features.missions.runtime.goal_journal import GoalJournal
-from swarm_consensus.nodes.action_client import ActionClient, goal_id
-from swarm_consensus.nodes.managed import ManagedNode
-from swarm_consensus.nodes.message_fields import fill, plain
-from swarm_consensus.runtime.events import Input
 
 # Timeout for a server to accept or reject a goal.
 ANSWER_S = 10.0

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 import threading
 
+from swarm_consensus.core.runtime.events import Input
 from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.missions.messages import (
     ActivityJob,
@@ -17,7 +18,6 @@ from swarm_consensus.features.missions.runtime.activity_context import (
     ActivityContext,
     OutcomeUnknown,
 )
-from swarm_consensus.runtime.events import Input
 
 __all__ = ['ActivityCancelled', 'ActivityContext', 'ActivityThreads', 'OutcomeUnknown']
 

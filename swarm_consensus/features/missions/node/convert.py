@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 import json
 
+from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.missions.engine.texts import describe
 from swarm_consensus.features.missions.messages import (
     MissionResponse,
@@ -20,7 +21,6 @@ from swarm_consensus.features.missions.protocol.operations import (
     Signal,
 )
 from swarm_consensus.msg import MissionEvent, MissionState
-from swarm_consensus.nodes.same_fields import to_message
 from swarm_consensus.srv import ChangeMission, ListMissions
 
 

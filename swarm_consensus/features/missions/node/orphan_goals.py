@@ -13,8 +13,8 @@ from typing import Any
 from rclpy.action.client import ClientGoalHandle
 from rclpy.node import Node
 
+from swarm_consensus.core.ros.action_client import ActionClient, goal_id
 from swarm_consensus.features.missions.runtime.goal_journal import GoalJournal
-from swarm_consensus.nodes.action_client import ActionClient, goal_id
 
 # A server that is not discovered within this time is considered down.
 DISCOVERY_S = 10.0

@@ -18,7 +18,14 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.task import Future
 
 from swarm_consensus.action import RunMission
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.node.recording import code_of
+from swarm_consensus.core.node.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.core.ros.managed import StartError
+from swarm_consensus.core.ros.parking import YieldingFuture
+from swarm_consensus.core.ros.request_qos import REQUESTS
+from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.missions.engine.registry import Registry, RegistryError, named_entry
 from swarm_consensus.features.missions.messages import (
     ActivityJob,
@@ -44,13 +51,6 @@ from swarm_consensus.features.missions.protocol.operations import (
 )
 from swarm_consensus.features.missions.runtime.requests import WATCHES_MAX
 from swarm_consensus.msg import MissionState
-from swarm_consensus.nodes.managed import StartError
-from swarm_consensus.nodes.node_part import NodePart, PartContext
-from swarm_consensus.nodes.parking import YieldingFuture
-from swarm_consensus.nodes.recording import code_of
-from swarm_consensus.nodes.request_qos import REQUESTS
-from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
-from swarm_consensus.runtime.driver import Driver
 from swarm_consensus.srv import ChangeMission, ListMissions, QueryMission
 
 # Key of the watch on all missions, which feeds the topic; goal keys start at 1.

@@ -6,6 +6,8 @@ from collections.abc import Iterable
 from enum import IntEnum
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.missions.protocol.bounds import (
     FACTOR_PERCENT_MAX,
     FACTOR_PERCENT_MIN,
@@ -14,8 +16,6 @@ from swarm_consensus.features.missions.protocol.bounds import (
 from swarm_consensus.features.missions.protocol.bounds import AttemptNumber as _Attempt
 from swarm_consensus.features.missions.protocol.bounds import Duration as _Duration
 from swarm_consensus.features.missions.protocol.bounds import Name as _Name
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
 
 # Robot choice that selects any free, capable robot.
 ANY_ROBOT = '*'

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from swarm_consensus.protocols.bounds import Bounds
+from swarm_consensus.core.base.bounds import Bounds
 
 # Limits per mission and for all missions.
 MISSIONS_MAX = 10_000

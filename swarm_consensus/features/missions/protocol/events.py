@@ -16,6 +16,8 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds, Kinds
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.missions.protocol.activity_policy import Delivery, Retry
 from swarm_consensus.features.missions.protocol.bounds import (
     SIGNALS_KEPT_MAX,
@@ -26,8 +28,6 @@ from swarm_consensus.features.missions.protocol.bounds import (
     Payload,
     Text,
 )
-from swarm_consensus.protocols.bounds import Bounds, Kinds
-from swarm_consensus.protocols.values import value
 
 
 class Timeout(IntEnum):

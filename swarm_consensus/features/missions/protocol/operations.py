@@ -12,6 +12,8 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds, Kinds
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.missions.protocol.bounds import (
     APPEND_EVENTS_MAX,
     AttemptNumber,
@@ -21,8 +23,6 @@ from swarm_consensus.features.missions.protocol.bounds import (
     Text,
 )
 from swarm_consensus.features.missions.protocol.events import AnyCommandEvent
-from swarm_consensus.protocols.bounds import Bounds, Kinds
-from swarm_consensus.protocols.values import value
 
 # Format version that introduced `Pause`, and the duration of one `Pause` in committed time.
 PAUSE_FORMAT, PAUSE_MS = 13, 3000

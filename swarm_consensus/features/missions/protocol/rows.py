@@ -5,6 +5,9 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import SIGNED, Bounds
+from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.missions.protocol.bounds import (
     APPEND_EVENTS_MAX,
     CODES_MAX,
@@ -24,9 +27,6 @@ from swarm_consensus.features.missions.protocol.events import (
     VersionMarked,
     event_bytes,
 )
-from swarm_consensus.protocols.bounds import SIGNED, Bounds
-from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.protocols.values import value
 
 # The length is checked only after a whole operation, so a history may overshoot the limit.
 _HISTORY_MAX = HISTORY_EVENTS_LIMIT + 2 * APPEND_EVENTS_MAX + 64

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
+from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.features.missions.protocol import bounds
 from swarm_consensus.features.missions.protocol.activities import Activities
 from swarm_consensus.features.missions.protocol.bounds import ID_CHARACTERS_MAX
@@ -56,7 +57,6 @@ from swarm_consensus.features.missions.protocol.operations import (
 )
 from swarm_consensus.features.missions.protocol.rows import MissionRow, MissionsImage
 from swarm_consensus.features.missions.protocol.timers import TimerKind, Timers
-from swarm_consensus.protocols.images import ImageError
 
 Alive = Callable[[int], bool]
 

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from enum import IntEnum
 from heapq import heapify, heappop, heappush
 
-from swarm_consensus.protocols.images import ImageError
+from swarm_consensus.core.base.images import ImageError
 
 _NOT_BEGUN = -1
 _INTEGER_MAX = 2**63 - 1

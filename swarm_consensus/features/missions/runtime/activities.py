@@ -10,7 +10,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from swarm_consensus.decision.replicated import Outcome
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Notice, Output
+from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.missions.engine.texts import short
 from swarm_consensus.features.missions.messages import (
     ActivityEnded,
@@ -46,9 +49,6 @@ from swarm_consensus.features.missions.protocol.operations import (
 from swarm_consensus.features.missions.protocol.rows import Activity, ActivityState, MissionRow
 from swarm_consensus.features.missions.runtime.lease import MissionLease
 from swarm_consensus.features.missions.runtime.requests import MISSIONS
-from swarm_consensus.runtime.config import MILLISECOND, SECOND
-from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import Notice, Output
 
 RETRY_NS = SECOND // 5
 # Minimum interval between heartbeats in the log, unless the activity requires a shorter one.

@@ -12,12 +12,12 @@ from collections.abc import Callable
 import threading
 from typing import Any
 
+from swarm_consensus.core.runtime.events import Input
 from swarm_consensus.features.missions.engine.errors import MissionError
 from swarm_consensus.features.missions.engine.payload import pack, unpack
 from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.missions.messages import ActivityEnded, ActivityHeartbeat, ActivityJob
 from swarm_consensus.features.missions.protocol.operations import EndKind
-from swarm_consensus.runtime.events import Input
 
 
 class ActivityCancelled(Exception):  # noqa: N818

@@ -13,7 +13,12 @@ from collections.abc import Sequence
 import hashlib
 from typing import get_args
 
-from swarm_consensus.decision.replicated import Applied, Outcome
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Notice, Output
+from swarm_consensus.core.runtime.features import Feature, ticks_until
+from swarm_consensus.core.state.replicated import Applied, Outcome
+from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.features.missions.engine.errors import NonDeterminismError
 from swarm_consensus.features.missions.engine.interpreter import Interpreter
 from swarm_consensus.features.missions.engine.registry import MissionCode
@@ -45,11 +50,6 @@ from swarm_consensus.features.missions.runtime.lease import MissionLease
 from swarm_consensus.features.missions.runtime.pauses import MissionPauses
 from swarm_consensus.features.missions.runtime.requests import MISSIONS, MissionRequests
 from swarm_consensus.features.missions.runtime.robots import MissionRobots
-from swarm_consensus.runtime.config import MILLISECOND, SECOND
-from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import Notice, Output
-from swarm_consensus.runtime.features import Feature, ticks_until
-from swarm_consensus.transport.errors import EncodeError
 
 # Limits of one append to a mission, which must fit into a frame.
 BATCH_EVENTS_MAX = 64

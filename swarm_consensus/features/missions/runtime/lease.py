@@ -7,7 +7,9 @@ boot are revoked immediately, so that dependent work does not have to wait.
 
 from __future__ import annotations
 
-from swarm_consensus.decision.replicated import Outcome
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime.proposals import Proposals
+from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.keyvalue.protocol.operations import (
     Grant,
     KeepAlive,
@@ -16,8 +18,6 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Revoke,
 )
 from swarm_consensus.features.keyvalue.runtime import KEY_VALUE
-from swarm_consensus.runtime.config import MILLISECOND, SECOND
-from swarm_consensus.runtime.proposals import Proposals
 
 RETRY_NS = SECOND // 5
 

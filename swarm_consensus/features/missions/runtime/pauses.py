@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
+from swarm_consensus.core.runtime.config import MILLISECOND
+from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.features.missions.engine.handles import ANY_STEP, TimerHandle
 from swarm_consensus.features.missions.engine.interpreter import Interpreter
 from swarm_consensus.features.missions.protocol.activity_policy import ROBOT_ACTIVITY
@@ -11,8 +13,6 @@ from swarm_consensus.features.missions.protocol.bounds import APPEND_EVENTS_MAX
 from swarm_consensus.features.missions.protocol.operations import PAUSE_FORMAT, PAUSE_MS, Pause
 from swarm_consensus.features.missions.protocol.rows import MissionRow
 from swarm_consensus.features.missions.runtime.requests import MISSIONS
-from swarm_consensus.runtime.config import MILLISECOND
-from swarm_consensus.runtime.core import Core
 
 RENEW_NS = PAUSE_MS * MILLISECOND // 3
 

@@ -5,8 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
 
-from swarm_consensus.decision.replicated import EXPIRED, ReplicatedState
-from swarm_consensus.decision.types import MissionCommand
+from swarm_consensus.core.decisions.types import MissionCommand
+from swarm_consensus.core.membership.log_members import LogMembers
+from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.proposals import OperationKind, Proposals
+from swarm_consensus.core.state.replicated import EXPIRED, ReplicatedState
 from swarm_consensus.features.missions.engine.errors import MissionError
 from swarm_consensus.features.missions.engine.interpreter import Interpreter
 from swarm_consensus.features.missions.engine.registry import Registry
@@ -36,10 +40,6 @@ from swarm_consensus.features.missions.protocol.operations import (
     Operation,
 )
 from swarm_consensus.features.missions.protocol.rows import MissionRow
-from swarm_consensus.runtime.config import RuntimeConfig
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.log_members import LogMembers
-from swarm_consensus.runtime.proposals import OperationKind, Proposals
 
 WATCHES_MAX = 1024
 # Maximum number of items in one response.

@@ -15,7 +15,9 @@ from dataclasses import replace
 import hashlib
 import json
 
-from swarm_consensus.decision.replicated import Outcome
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.proposals import Proposals
+from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.missions.protocol.activity_policy import OFF_DUTY, ROBOT_ACTIVITY
 from swarm_consensus.features.missions.protocol.events import ActivityStarted
 from swarm_consensus.features.missions.protocol.operations import (
@@ -29,8 +31,6 @@ from swarm_consensus.features.missions.runtime.lease import MissionLease
 from swarm_consensus.features.missions.runtime.requests import MISSIONS
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.proposals import Proposals
 
 RETRY_NS = SECOND // 5
 

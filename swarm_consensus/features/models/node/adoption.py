@@ -12,12 +12,12 @@ from dataclasses import dataclass
 from queue import Empty, Full, Queue
 import threading
 
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.storage.turns import started
 from swarm_consensus.inference.adoption import Adoption, AdoptionAttempt
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.spec import Spec
-from swarm_consensus.protocols.values import value
-from swarm_consensus.storage.turns import started
 
 WAITING_MAX = 4
 

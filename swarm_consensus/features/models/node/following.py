@@ -13,12 +13,12 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
+from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.ordered_tasks import OrderedTasks
 from swarm_consensus.features.models.node.adoption import AdoptionRequest, ModelAdoption
 from swarm_consensus.inference.adoption import AdoptionAttempt
 from swarm_consensus.inference.trial import Score
 from swarm_consensus.msg import ModelTrial, ModelVersion
-from swarm_consensus.nodes.managed import ManagedNode
-from swarm_consensus.nodes.ordered_tasks import OrderedTasks
 
 TRIAL_DEPTH = 10
 # Maximum number of models per consensus_node, which publishes one version for each.

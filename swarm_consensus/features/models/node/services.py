@@ -17,7 +17,15 @@ from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.task import Future
 
-from swarm_consensus.decision.types import Decision, Level, Status, no_answer
+from swarm_consensus.core.decisions.messages import ProposeRequest
+from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
+from swarm_consensus.core.node.consensus_settings import models_from, trials_from
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.node.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.core.ros import convert
+from swarm_consensus.core.ros.managed import StartError
+from swarm_consensus.core.ros.parking import YieldingFuture
+from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.models.messages import (
     ModelApplied,
     ModelChunksUsed,
@@ -32,14 +40,6 @@ from swarm_consensus.features.models.protocol.contributions import Manifest
 from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.runtime.feature import SUBJECT_PREFIX
 from swarm_consensus.msg import ModelTrial, ModelVersion
-from swarm_consensus.nodes import convert
-from swarm_consensus.nodes.consensus_settings import models_from, trials_from
-from swarm_consensus.nodes.managed import StartError
-from swarm_consensus.nodes.node_part import NodePart, PartContext
-from swarm_consensus.nodes.parking import YieldingFuture
-from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
-from swarm_consensus.runtime.driver import Driver
-from swarm_consensus.runtime.subject_events import ProposeRequest
 from swarm_consensus.srv import ContributeModel, MergeModel, ReadModel
 
 # Decision timeout for automatic merges.

@@ -13,6 +13,11 @@ from pathlib import Path
 from queue import SimpleQueue
 import threading
 
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.runtime.events import Input
+from swarm_consensus.core.storage.chunks import FolderChunks
+from swarm_consensus.core.storage.folder import sync_folder
+from swarm_consensus.core.storage.turns import started
 from swarm_consensus.features.models.messages import (
     ModelContributed,
     ModelDamaged,
@@ -37,11 +42,6 @@ from swarm_consensus.features.models.protocol.quantise import Encoding, ErrorFee
 from swarm_consensus.features.models.protocol.version import ModelVersion
 from swarm_consensus.features.models.runtime.setup import ModelSetup
 from swarm_consensus.inference.parameter_file import arrays_from_bytes, read_arrays, write_arrays
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.events import Input
-from swarm_consensus.storage.chunks import FolderChunks
-from swarm_consensus.storage.folder import sync_folder
-from swarm_consensus.storage.turns import started
 
 CHUNKS_BYTES_MAX = 2 << 30
 # Each boot has its own range of contribution versions, so no counter needs to be persisted.

@@ -17,9 +17,9 @@ from typing import Any
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.blobs import cut
 from swarm_consensus.features.models.protocol.errors import ParametersError
-from swarm_consensus.protocols.values import value
 
 Vector = NDArray[np.float32]
 

@@ -13,9 +13,9 @@ from collections.abc import Callable, Iterator
 import hashlib
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.errors import ParametersError
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
 
 CHUNK_BYTES = 32_768
 HASH_BYTES = 32

@@ -13,11 +13,11 @@ from collections.abc import Iterator
 import math
 import struct
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.architecture import Architecture
 from swarm_consensus.features.models.protocol.blobs import HASH_BYTES, Blob
 from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.quantise import Encoding
-from swarm_consensus.protocols.values import value
 
 ROBOTS_MAX = 256
 ROBOT_BYTES_MAX = 256

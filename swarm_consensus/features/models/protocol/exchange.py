@@ -15,13 +15,13 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Sequence
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.architecture import Architecture
 from swarm_consensus.features.models.protocol.blobs import Blob
 from swarm_consensus.features.models.protocol.contributions import Contributions, Manifest
 from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.merge import Rule
 from swarm_consensus.features.models.protocol.version import ModelVersion, version_from
-from swarm_consensus.protocols.values import value
 
 
 @value

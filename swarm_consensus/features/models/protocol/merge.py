@@ -26,9 +26,9 @@ from enum import Enum
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.architecture import Vector
 from swarm_consensus.features.models.protocol.errors import ParametersError
-from swarm_consensus.protocols.values import value
 
 # Number of coordinates sorted at a time; bounds the temporary memory.
 SLICE = 1 << 16

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.blobs import CHUNK_BYTES, Hash
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
 
 # Maximum number of chunk hashes per message.
 HASHES_MAX = 64

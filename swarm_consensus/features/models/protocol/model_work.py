@@ -7,6 +7,7 @@ thread. It needs only the chunks.
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.architecture import (
     Architecture,
     Vector,
@@ -19,7 +20,6 @@ from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.exchange import Make
 from swarm_consensus.features.models.protocol.merge import Update, merge
 from swarm_consensus.features.models.protocol.quantise import Encoding, ErrorFeedback, decode
-from swarm_consensus.protocols.values import value
 
 
 class ContributionError(ParametersError):

@@ -18,6 +18,7 @@ from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from random import Random
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.blobs import Blob, Part, Read
 from swarm_consensus.features.models.protocol.effects import (
     Arrived,
@@ -36,7 +37,6 @@ from swarm_consensus.features.models.protocol.messages import (
     Message,
 )
 from swarm_consensus.features.models.protocol.serving import Serving
-from swarm_consensus.protocols.values import value
 
 WINDOW_FIRST = 4.0
 # Maximum backoff factor; a chunk's timeout doubles with each retry.

@@ -9,12 +9,12 @@ from __future__ import annotations
 
 import struct
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.blobs import Blob
 from swarm_consensus.features.models.protocol.contributions import ROBOTS_MAX, Manifest
 from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
 from swarm_consensus.features.models.protocol.quantise import Encoding
-from swarm_consensus.protocols.values import value
 
 # Format, rule, trim, architecture, base, result size and root, contribution count; big-endian.
 _HEAD = struct.Struct('>BBH32s32sI32sH')

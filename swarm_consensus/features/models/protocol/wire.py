@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.messages import MESSAGE_TYPES, Message
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
 
 NAME_CHARACTERS_MAX = 128
 MANIFEST_BYTES_MAX = 1024

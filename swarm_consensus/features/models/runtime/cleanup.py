@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from swarm_consensus.protocols.raft.raft import Raft
-from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.core.raft.raft import Raft
+from swarm_consensus.core.runtime.config import SECOND
 
 # Delay between cleanups and after boot. It lets peers re-announce their contributions, whose chunks
 # may already be stored here.

@@ -11,7 +11,13 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import get_args
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Notice, Output
+from swarm_consensus.core.runtime.features import Feature, ticks_until
+from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.models.messages import (
     ModelApplied,
     ModelChunksUsed,
@@ -49,12 +55,6 @@ from swarm_consensus.features.models.protocol.wire import (
 )
 from swarm_consensus.features.models.runtime.cleanup import ModelCleanup
 from swarm_consensus.features.models.runtime.setup import ModelSetup
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import Notice, Output
-from swarm_consensus.runtime.features import Feature, ticks_until
-from swarm_consensus.transport.frame import TrafficClass
-from swarm_consensus.transport.guard import Receipt
 
 SUBJECT_PREFIX = 'model/'
 TELL_NS = 2 * SECOND

@@ -7,9 +7,9 @@ import math
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli._arguments import metres
-from swarm_consensus.cli._asking import add_robot_arguments, ask
-from swarm_consensus.cli._printing import escaped
+from swarm_consensus.core.cli.arguments import metres
+from swarm_consensus.core.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient, MapObject, ObjectChange, ObjectList

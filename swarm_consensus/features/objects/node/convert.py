@@ -6,7 +6,8 @@ from collections.abc import Callable
 
 import numpy as np
 
-from swarm_consensus.decision.types import Decision, Level, Status
+from swarm_consensus.core.decisions.types import Decision, Level, Status
+from swarm_consensus.core.ros.cdr import CdrWriter
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.node.perception_messages import (
@@ -14,7 +15,6 @@ from swarm_consensus.features.objects.node.perception_messages import (
     Things,
     things_to_serialized,
 )
-from swarm_consensus.nodes.cdr import CdrWriter
 
 # Default confidence that a subject requires of its best label.
 CONFIDENCE = 0.8

@@ -11,14 +11,14 @@ from collections.abc import Mapping
 
 import numpy as np
 
-from swarm_consensus.decision.policy import Policy
-from swarm_consensus.decision.types import Decision, Level, Status
+from swarm_consensus.core.decisions.messages import BeliefSeen
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.node.convert import object_name
 from swarm_consensus.features.objects.perception.labels import SCORE_MAX
 from swarm_consensus.features.objects.perception.tracker import Tracks
-from swarm_consensus.runtime.subject_events import BeliefSeen
 
 # Interval at which a robot publishes its belief about a visible object.
 PERIOD_NS = 500_000_000

@@ -18,6 +18,8 @@ from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.time import Time
 from tf2_msgs.msg import TFMessage
 
+from swarm_consensus.core.node.node_part import PartContext
+from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.objects.landmarks.frames import SavedLandmarks
 from swarm_consensus.features.objects.landmarks.localization import (
     LandmarkLocalization,
@@ -36,8 +38,6 @@ from swarm_consensus.features.objects.perception.detections import Detections
 from swarm_consensus.features.objects.perception.errors import PerceptionError
 from swarm_consensus.features.objects.perception.tracking import FrameTracks
 from swarm_consensus.features.objects.perception.transforms import BASE_FRAMES, is_named
-from swarm_consensus.nodes.node_part import PartContext
-from swarm_consensus.runtime.driver import Driver
 
 MAP = 'map'
 BROADCAST = QoSProfile(depth=DEPTH, reliability=ReliabilityPolicy.RELIABLE)  # same as tf2

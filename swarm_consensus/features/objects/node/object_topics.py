@@ -20,7 +20,11 @@ from rclpy.timer import Timer
 from sensor_msgs.msg import CompressedImage, Image
 from vision_msgs.msg import Detection3DArray
 
-from swarm_consensus.decision.policy import Policies
+from swarm_consensus.core.decisions.messages import DecisionReadRequest
+from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.node.node_part import PartContext
+from swarm_consensus.core.runtime.driver import Driver
+from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.objects.map.absences import Visibility
 from swarm_consensus.features.objects.map.frames import FrameName
 from swarm_consensus.features.objects.map.identities import Remembered
@@ -49,10 +53,6 @@ from swarm_consensus.features.objects.perception.tracking import FrameTracks
 from swarm_consensus.features.objects.perception.transforms import is_named
 from swarm_consensus.features.recall.store.sightings import ObjectSightings
 from swarm_consensus.msg import ObjectMap as ObjectMapMessage
-from swarm_consensus.nodes.node_part import PartContext
-from swarm_consensus.runtime.driver import Driver
-from swarm_consensus.runtime.subject_events import DecisionReadRequest
-from swarm_consensus.transport.errors import MalformedError
 
 if TYPE_CHECKING:
     from swarm_consensus.features.objects.node.thumbnails import ObjectPictures

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from contextlib import suppress
 
+from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.objects.map.pages import MapPage, is_wide
 from swarm_consensus.features.objects.messages import PAGE_KIND, WIDE_PAGE_KIND
-from swarm_consensus.transport.codec import Codec
-from swarm_consensus.transport.errors import MalformedError
 
 _NARROW: Codec[MapPage] = Codec({PAGE_KIND: MapPage})
 _WIDE: Codec[MapPage] = Codec({WIDE_PAGE_KIND: MapPage})

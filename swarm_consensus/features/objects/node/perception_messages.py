@@ -15,6 +15,8 @@ import struct
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.ros.cdr import DOUBLE_BYTES, ORDERS, ORIGIN, CdrReader, CdrWriter
 from swarm_consensus.features.objects.perception.errors import PerceptionError
 from swarm_consensus.features.objects.perception.rigid import Quaternion, matrices
 from swarm_consensus.features.objects.perception.surfaces import (
@@ -24,8 +26,6 @@ from swarm_consensus.features.objects.perception.surfaces import (
 )
 from swarm_consensus.features.objects.perception.tracking import FrameTracks, Look
 from swarm_consensus.features.objects.perception.transforms import Vector
-from swarm_consensus.nodes.cdr import DOUBLE_BYTES, ORDERS, ORIGIN, CdrReader, CdrWriter
-from swarm_consensus.protocols.values import value
 
 Floats = NDArray[np.float64]
 

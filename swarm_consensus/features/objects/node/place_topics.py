@@ -22,12 +22,15 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from sensor_msgs.msg import CameraInfo, CompressedImage, Image, LaserScan, PointCloud2
 from vision_msgs.msg import Detection3DArray
 
-from swarm_consensus.composition.picture_topics import (
+from swarm_consensus.core.graph.image_topics import (
     PICTURES,
     camera_info_topic,
     is_rectified,
     places_topic,
 )
+from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
+from swarm_consensus.core.ros.ordered_tasks import OrderedTasks
 from swarm_consensus.features.objects.node.camera_topic import camera_taker
 from swarm_consensus.features.objects.node.perception_diagnostics import PerceptionDiagnostics
 from swarm_consensus.features.objects.node.perception_messages import (
@@ -54,9 +57,6 @@ from swarm_consensus.features.objects.perception.locating import (
 from swarm_consensus.features.objects.perception.places import Noise
 from swarm_consensus.features.objects.perception.rigid import quaternion
 from swarm_consensus.inference.node.validation import heights_from
-from swarm_consensus.nodes.managed import ManagedNode
-from swarm_consensus.nodes.matched_subscription import MatchedSubscription
-from swarm_consensus.nodes.ordered_tasks import OrderedTasks
 
 DETECTIONS = QoSProfile(depth=10, reliability=ReliabilityPolicy.RELIABLE)
 DIAGNOSTICS_DEPTH = 10

@@ -7,6 +7,7 @@ import struct
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.ros.cdr import ORDERS, CdrReader
 from swarm_consensus.features.objects.perception.clouds import points_of_cloud
 from swarm_consensus.features.objects.perception.compressed_depth import (
     HEADER,
@@ -18,7 +19,6 @@ from swarm_consensus.features.objects.perception.errors import PerceptionError
 from swarm_consensus.features.objects.perception.surfaces import DEPTH_ENCODINGS, DepthPicture
 from swarm_consensus.inference.compressed import decode
 from swarm_consensus.inference.errors import FrameError
-from swarm_consensus.nodes.cdr import ORDERS, CdrReader
 
 PNG_SIGNATURE = b'\x89PNG'
 

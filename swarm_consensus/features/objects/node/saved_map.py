@@ -14,11 +14,11 @@ import math
 import os
 from pathlib import Path
 
+from swarm_consensus.core.storage.folder import sync_folder
 from swarm_consensus.features.objects.map.estimates import IN_MAP
 from swarm_consensus.features.objects.map.frames import FrameName, frame_name
 from swarm_consensus.features.objects.map.identities import Remembered
 from swarm_consensus.features.objects.map.pages import ID_MAX
-from swarm_consensus.storage.folder import sync_folder
 
 FILE = 'objects.json'
 # New objects are saved immediately; changed positions only after a delay.

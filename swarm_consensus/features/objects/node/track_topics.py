@@ -20,6 +20,9 @@ from rclpy.timer import Timer
 from sensor_msgs.msg import CameraInfo
 from vision_msgs.msg import Detection3DArray
 
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
+from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.objects.node.camera_topic import camera_taker
 from swarm_consensus.features.objects.node.perception_diagnostics import PerceptionDiagnostics
 from swarm_consensus.features.objects.node.perception_messages import (
@@ -38,9 +41,6 @@ from swarm_consensus.features.objects.perception.tracking import (
     Tracking,
     TrackingSettings,
 )
-from swarm_consensus.nodes.matched_subscription import MatchedSubscription
-from swarm_consensus.nodes.node_part import NodePart, PartContext
-from swarm_consensus.runtime.driver import Driver
 
 # Best effort is compatible with every driver.
 DETECTIONS = QoSProfile(

@@ -17,6 +17,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.objects.perception.camera import Camera
 from swarm_consensus.features.objects.perception.errors import PerceptionError, Problems
 from swarm_consensus.features.objects.perception.places import (
@@ -38,7 +39,6 @@ from swarm_consensus.features.objects.perception.transforms import (
     TransformBuffer,
     is_named,
 )
-from swarm_consensus.protocols.values import value
 
 Floats = NDArray[np.float64]
 

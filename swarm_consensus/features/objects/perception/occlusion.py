@@ -15,8 +15,8 @@ from typing import TypeVar
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.objects.perception.surfaces import GAP_M, GAP_SHARE, Samples
-from swarm_consensus.protocols.values import value
 
 Floats = NDArray[np.float64]
 Flags = NDArray[np.bool_]

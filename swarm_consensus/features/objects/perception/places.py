@@ -15,6 +15,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.objects.perception.clouds import thinned
 from swarm_consensus.features.objects.perception.errors import PerceptionError
 from swarm_consensus.features.objects.perception.occlusion import (
@@ -32,7 +33,6 @@ from swarm_consensus.features.objects.perception.surfaces import (
     distance_in_scan,
     samples_in,
 )
-from swarm_consensus.protocols.values import value
 
 Floats = NDArray[np.float64]
 

@@ -7,7 +7,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 Floats = NDArray[np.float64]
 # x, y, z, w, as in geometry_msgs/Quaternion.

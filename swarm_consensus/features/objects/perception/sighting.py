@@ -14,9 +14,9 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.objects.perception.camera import Camera
 from swarm_consensus.features.objects.perception.rigid import Transform
-from swarm_consensus.protocols.values import value
 
 Floats = NDArray[np.float64]
 

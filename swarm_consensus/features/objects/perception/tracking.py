@@ -14,6 +14,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView, usable
 from swarm_consensus.features.objects.perception.doubles import without_doubles
 from swarm_consensus.features.objects.perception.errors import PerceptionError
@@ -31,7 +32,6 @@ from swarm_consensus.features.objects.perception.transforms import (
     TransformBuffer,
     is_named,
 )
-from swarm_consensus.protocols.values import value
 
 Floats = NDArray[np.float64]
 

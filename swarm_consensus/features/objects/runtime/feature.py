@@ -7,6 +7,10 @@ longer than a step may.
 
 from __future__ import annotations
 
+from swarm_consensus.core.fusion.protocol.messages import RelayItem
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.features.objects.messages import (
     WIDE_PAGE_FORMAT,
     WIDE_PAGE_KIND,
@@ -14,10 +18,6 @@ from swarm_consensus.features.objects.messages import (
     ObjectPagesUpdate,
     WidePagesNotification,
 )
-from swarm_consensus.protocols.fusion.messages import RelayItem
-from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.features import Feature
 
 NAME = 'objects'
 # Format that introduced object pages.

@@ -11,10 +11,10 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli._arguments import metres, place_or_name
-from swarm_consensus.cli._asking import add_robot_arguments, ask
-from swarm_consensus.cli._printing import escaped
-from swarm_consensus.composition.quantities import read_time
+from swarm_consensus.core.base.quantities import read_time
+from swarm_consensus.core.cli.arguments import metres, place_or_name
+from swarm_consensus.core.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient, MemoryList, RecalledMemory

@@ -6,6 +6,8 @@ from typing import Any
 
 from builtin_interfaces.msg import Time
 
+from swarm_consensus.core.ros.convert import stamp_to_ns
+from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.recall.messages import RecallResponse
 from swarm_consensus.features.recall.protocol.effects import Recollection
 from swarm_consensus.features.recall.protocol.messages import (
@@ -25,8 +27,6 @@ from swarm_consensus.features.recall.protocol.steps import Question, parse_steps
 from swarm_consensus.features.recall.store.sharing import stored_kind
 from swarm_consensus.msg import Memory as MemoryMessage
 from swarm_consensus.msg import MemoryRelation
-from swarm_consensus.nodes.convert import stamp_to_ns
-from swarm_consensus.nodes.same_fields import to_message
 from swarm_consensus.srv import Recall, Remember
 
 COUNT_DEFAULT, WITHIN_DEFAULT_M = 10, 5.0

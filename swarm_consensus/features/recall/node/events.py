@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from swarm_consensus.decision.types import Level, Status
+from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.features.recall.protocol.messages import Memory
 from swarm_consensus.msg import Decision, MissionState, TaskState
 

@@ -11,7 +11,10 @@ from pathlib import Path
 import time
 from typing import Any, ClassVar
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.node.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.features.recall.messages import (
     MemoryCheck,
     MemoryFetch,
@@ -35,9 +38,6 @@ from swarm_consensus.features.recall.store.sharing import KindRules
 from swarm_consensus.features.recall.store.sketcher import SketchChange
 from swarm_consensus.features.recall.store.stems import word_stems
 from swarm_consensus.features.recall.store.worker import MemorySettings, MemoryWorker
-from swarm_consensus.nodes.node_part import NodePart, PartContext
-from swarm_consensus.nodes.parking import YieldingFuture
-from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
 from swarm_consensus.srv import Recall, Remember
 
 TIMEOUT_DEFAULT_NS = 2_000_000_000

@@ -5,8 +5,8 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import Annotated
 
-from swarm_consensus.protocols.bounds import UNSIGNED_64, Bounds
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.bounds import UNSIGNED_64, Bounds
+from swarm_consensus.core.base.values import value
 
 TEXT_MAX = 1_000
 NAME_MAX = 200

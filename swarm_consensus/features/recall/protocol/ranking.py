@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 import math
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.recall.protocol.messages import (
     SCORE,
     SCORE_TIE,
@@ -13,7 +14,6 @@ from swarm_consensus.features.recall.protocol.messages import (
     Query,
     RecallReply,
 )
-from swarm_consensus.protocols.values import value
 
 # Semantic similarity contributes up to 1, and keyword matching less than 1.
 SCORE_MAX = 2 * SCORE

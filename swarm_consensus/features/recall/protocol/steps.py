@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 import re
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.recall.protocol.messages import NAME_MAX, RELATIONS, Query
-from swarm_consensus.protocols.values import value
 
 STEPS_MAX = 8
 # Steps from a memory's subject to its relation's target: `under(box)` is whatever the box is on.

@@ -13,6 +13,7 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.base.names import folded
 from swarm_consensus.features.recall.protocol.messages import (
     OBJECT_KIND,
     SCORE,
@@ -24,7 +25,6 @@ from swarm_consensus.features.recall.protocol.messages import (
 )
 from swarm_consensus.features.recall.store.columns import Array, Columns
 from swarm_consensus.features.recall.store.sharing import KindRules
-from swarm_consensus.protocols.names import folded
 
 # Weight of word matches relative to semantic similarity.
 WORDS_WEIGHT = 0.3

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Set
 
-from swarm_consensus.protocols.names import folded
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.names import folded
+from swarm_consensus.core.base.values import value
 
 NOTE = 'note'
 

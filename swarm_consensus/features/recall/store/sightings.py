@@ -11,6 +11,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 import math
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.recall.protocol.messages import (
     NAME_MAX,
     OBJECT_KIND,
@@ -18,7 +19,6 @@ from swarm_consensus.features.recall.protocol.messages import (
     Memory,
     Relation,
 )
-from swarm_consensus.protocols.values import value
 
 SECOND = 1_000_000_000
 # Smaller displacements do not count as movement.

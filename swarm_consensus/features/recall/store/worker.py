@@ -12,6 +12,9 @@ from pathlib import Path
 import time
 from typing import TYPE_CHECKING, TypeVar
 
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.storage.folder import unused
+from swarm_consensus.core.storage.turns import Turns, emptied, started
 from swarm_consensus.features.recall.protocol.messages import Memory
 from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.errors import (
@@ -21,9 +24,6 @@ from swarm_consensus.features.recall.store.errors import (
 )
 from swarm_consensus.features.recall.store.sharing import KindRules
 from swarm_consensus.features.recall.store.sketcher import SketchChange, Sketcher
-from swarm_consensus.protocols.values import value
-from swarm_consensus.storage.folder import unused
-from swarm_consensus.storage.turns import Turns, emptied, started
 
 if TYPE_CHECKING:
     from swarm_consensus.features.recall.store.embedding import Embedder

@@ -6,12 +6,12 @@ from collections.abc import Callable
 
 from rclpy.callback_groups import CallbackGroup
 
-from swarm_consensus.client.given import carried, octets
-from swarm_consensus.client.methods import ClientMethods
-from swarm_consensus.client.polling_future import PollingFuture
-from swarm_consensus.client.twins import Twin, awaited, iterated
-from swarm_consensus.client.watches import Watch, WatchIterator
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.client.given import carried, octets
+from swarm_consensus.core.client.methods import ClientMethods
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.client.twins import Twin, awaited, iterated
+from swarm_consensus.core.client.watches import Watch, WatchIterator
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.shared_state.client.values import (
     SharedEvent,
     SharedEventFilter,

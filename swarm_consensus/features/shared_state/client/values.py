@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from swarm_consensus.client.answers import Answer, Outcome
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.shared_state.node.convert import item_from_message
 from swarm_consensus.features.shared_state.protocol.kinds import SharedKind
 from swarm_consensus.features.shared_state.protocol.operations import SharedItem
 from swarm_consensus.msg import SharedEvent as SharedEventMessage
-from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import SharedChange, SharedRead
 
 

@@ -13,7 +13,11 @@ from typing import ClassVar
 from rclpy.event_handler import PublisherEventCallbacks, QoSPublisherMatchedInfo
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.node.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.core.ros.same_fields import to_message
+from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.shared_state.messages import (
     SharedNotification,
     SharedReadRequest,
@@ -25,10 +29,6 @@ from swarm_consensus.features.shared_state.messages import (
 )
 from swarm_consensus.features.shared_state.node import convert as shared_convert
 from swarm_consensus.msg import SharedEvent
-from swarm_consensus.nodes.node_part import NodePart, PartContext
-from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
-from swarm_consensus.nodes.same_fields import to_message
-from swarm_consensus.runtime.driver import Driver
 from swarm_consensus.srv import SharedChange, SharedRead
 
 # ID of the node's only watch, which feeds the topic; request IDs start at 1.

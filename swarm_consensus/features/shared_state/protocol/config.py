@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.shared_state.protocol.kinds import VALUE_BYTES_MAX
-from swarm_consensus.protocols.values import value
 
 # Bytes reserved in a message for writer names, spans and framing.
 MESSAGE_OVERHEAD_BYTES = 1_000

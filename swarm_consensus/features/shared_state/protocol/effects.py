@@ -10,6 +10,8 @@ from __future__ import annotations
 
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.shared_state.protocol.context import Context, Dot, context_of
 from swarm_consensus.features.shared_state.protocol.ids import ID_CHARACTERS_MAX, LEVEL_MAX
 from swarm_consensus.features.shared_state.protocol.kinds import Write
@@ -20,8 +22,6 @@ from swarm_consensus.features.shared_state.protocol.messages import (
     spans_in,
 )
 from swarm_consensus.features.shared_state.protocol.settlement import Settlement
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
 
 
 @value

@@ -27,9 +27,9 @@ from enum import IntEnum
 import struct
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.features.shared_state.protocol.clock import TIME_MAX
 from swarm_consensus.features.shared_state.protocol.context import SEQUENCE_MAX
-from swarm_consensus.protocols.bounds import Bounds
 
 KEY_CHARACTERS_MAX = 256
 ITEM_BYTES_MAX = 1024

@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import UNSIGNED_64, Bounds
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.shared_state.protocol.context import ALL, Context, Span, context_of
 from swarm_consensus.features.shared_state.protocol.ids import (
     ID_CHARACTERS_MAX,
@@ -16,8 +18,6 @@ from swarm_consensus.features.shared_state.protocol.ids import (
     is_replica_id,
 )
 from swarm_consensus.features.shared_state.protocol.kinds import WireWrite, is_well_formed
-from swarm_consensus.protocols.bounds import UNSIGNED_64, Bounds
-from swarm_consensus.protocols.values import value
 
 WRITERS_MAX = 4096
 BUCKETS = 256

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from enum import IntEnum
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.shared_state.protocol.kinds import (
     SharedKind,
     count_of,
@@ -12,7 +13,6 @@ from swarm_consensus.features.shared_state.protocol.kinds import (
     winner,
 )
 from swarm_consensus.features.shared_state.protocol.state import ReplicaState
-from swarm_consensus.protocols.values import value
 
 
 class Action(IntEnum):

@@ -35,6 +35,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.shared_state.protocol.context import SEQUENCE_MAX, Context
 from swarm_consensus.features.shared_state.protocol.ids import (
     ID_CHARACTERS_MAX,
@@ -44,8 +46,6 @@ from swarm_consensus.features.shared_state.protocol.ids import (
     level_of,
     robot_of,
 )
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
 
 KEPT_MAX = 1024
 RETIRED_MAX = 256

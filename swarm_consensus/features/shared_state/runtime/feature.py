@@ -16,7 +16,16 @@ from __future__ import annotations
 from collections import deque
 from typing import get_args
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.raft.status import Role
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Notice, Output
+from swarm_consensus.core.runtime.features import Feature
+from swarm_consensus.core.storage.errors import StorageFull
+from swarm_consensus.core.transport.errors import EncodeError, MalformedError
+from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Expected, Put
 from swarm_consensus.features.keyvalue.runtime import KEY_VALUE
@@ -47,15 +56,6 @@ from swarm_consensus.features.shared_state.runtime.records import (
     split_records,
 )
 from swarm_consensus.features.shared_state.runtime.watches import SharedWatches
-from swarm_consensus.protocols.raft.status import Role
-from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import Notice, Output
-from swarm_consensus.runtime.features import Feature
-from swarm_consensus.storage.errors import StorageFull
-from swarm_consensus.transport.errors import EncodeError, MalformedError
-from swarm_consensus.transport.frame import TrafficClass
-from swarm_consensus.transport.guard import Receipt
 
 SHARED_MESSAGES = CRDT_MESSAGE_TYPES
 # Key of the latest settlement record in the committed key-value store; its version is the level.

@@ -11,7 +11,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.shared_state.protocol.effects import (
     Image,
     ReplicaMetadata,
@@ -21,9 +24,6 @@ from swarm_consensus.features.shared_state.protocol.kinds import KEY_CHARACTERS_
 from swarm_consensus.features.shared_state.protocol.settlement import Settlement
 from swarm_consensus.features.shared_state.runtime.requests import PREFIX, RecentRequests
 from swarm_consensus.features.stop.runtime.records import STOPS_KEY
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
-from swarm_consensus.transport.codec import Codec
 
 STANDING_KEY = 'shared'
 _PREFIX = 'shared/'

@@ -12,8 +12,8 @@ from collections import OrderedDict
 from collections.abc import Iterable
 
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.protocols.values import value
-from swarm_consensus.transport.codec import Codec
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.transport.codec import Codec
 
 PREFIX = 'shared_request/'
 REMEMBERED_MAX = 1024

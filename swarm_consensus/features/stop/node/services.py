@@ -13,7 +13,11 @@ from rclpy.clock import Clock, ClockType
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from std_msgs.msg import Bool, String
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.node.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
+from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.stop.messages import (
     ButtonUpdate,
     GateUpdate,
@@ -25,10 +29,6 @@ from swarm_consensus.features.stop.messages import (
 from swarm_consensus.features.stop.protocol.button import PRESSED, StopButton
 from swarm_consensus.features.stop.protocol.messages import Motion, parse_stop
 from swarm_consensus.msg import GateState, RobotMotion, StopState
-from swarm_consensus.nodes.node_part import NodePart, PartContext
-from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
-from swarm_consensus.nodes.state_subscriptions import StateSubscriptions
-from swarm_consensus.runtime.driver import Driver
 from swarm_consensus.srv import ReleaseStop, Stop
 
 # Key of fire-and-forget requests.

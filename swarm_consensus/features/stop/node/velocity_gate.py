@@ -22,14 +22,14 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.task import Future
 from std_msgs.msg import String
 
+from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.managed import ManagedNode, StartError
+from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.features.stop.node.velocity_topics import VelocityTopics, twist_of
 from swarm_consensus.features.stop.protocol.gate import GateOrder, VelocityGate
 from swarm_consensus.features.stop.protocol.messages import Motion
 from swarm_consensus.features.stop.settings import VELOCITY_GATE_PARAMETERS, validate_gate
 from swarm_consensus.msg import GateState, StopState
-from swarm_consensus.nodes.executor import program
-from swarm_consensus.nodes.managed import ManagedNode, StartError
-from swarm_consensus.nodes.parameters import NodeParameters
 
 # Period of zero velocities while the gate is closed; consensus_node gets a report every second
 # period.

@@ -14,6 +14,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.stop.protocol.messages import (
     HELD,
     REASON_MAX,
@@ -26,8 +28,6 @@ from swarm_consensus.features.stop.protocol.messages import (
     StopNews,
 )
 from swarm_consensus.features.stop.protocol.survey import Survey
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
 
 _NEVER = 1 << 62
 # Sorts before every stop.

@@ -9,9 +9,9 @@ from __future__ import annotations
 
 import math
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.stop.protocol.messages import Motion
 from swarm_consensus.features.stop.protocol.rest import DEFAULT_POSE, OdometryPose, RestDetector
-from swarm_consensus.protocols.values import value
 
 # The hold after an invalid velocity must expire: it makes the worker cancel its goal, and then no
 # valid velocity may ever follow.

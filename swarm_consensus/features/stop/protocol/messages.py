@@ -5,8 +5,8 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import Annotated
 
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
 
 # Maximum number of robots whose stops are tracked; a robot at this limit is already stopped.
 STOPS_MAX = 256

@@ -6,14 +6,14 @@ from collections.abc import Mapping
 from enum import IntEnum
 from typing import Annotated, ClassVar, Self
 
-from swarm_consensus.decision.replicated_type import (
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.state.replicated_type import (
     OperationCommand,
     OperationOutcome,
     ReplicatedType,
 )
 from swarm_consensus.features.stop.protocol.messages import STOPS_MAX, Order, Stop
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
 
 # Maximum number of robots whose last release is kept. The stop of an evicted robot would apply
 # again until it is released.

@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections import deque
 import math
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.stop.protocol.messages import Motion
-from swarm_consensus.protocols.values import value
 
 # Odometry older than this is stale.
 ODOMETRY_MS = 500

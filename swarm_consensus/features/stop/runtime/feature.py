@@ -10,8 +10,20 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 
-from swarm_consensus.decision.replicated import EXPIRED
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.membership.protocol.messages import Ping
+from swarm_consensus.core.membership.reach import NUMBER_BASE
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Notice, Output
+from swarm_consensus.core.runtime.features import NEVER, Feature
+from swarm_consensus.core.runtime.formats import known_format
+from swarm_consensus.core.runtime.proposals import OperationKind
+from swarm_consensus.core.runtime.wire import FORMATS
+from swarm_consensus.core.state.replicated import EXPIRED
+from swarm_consensus.core.storage.errors import StorageFull
+from swarm_consensus.core.transport.frame import DIRECT_FORMAT
+from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.missions.protocol.operations import PAUSE_FORMAT
 from swarm_consensus.features.stop.messages import (
     ButtonUpdate,
@@ -34,18 +46,6 @@ from swarm_consensus.features.stop.protocol.releases import (
 )
 from swarm_consensus.features.stop.runtime.records import kept_stops, stops_record
 from swarm_consensus.features.stop.runtime.routes import StopRoutes
-from swarm_consensus.protocols.gossip.swim.messages import Ping
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import Notice, Output
-from swarm_consensus.runtime.features import NEVER, Feature
-from swarm_consensus.runtime.formats import known_format
-from swarm_consensus.runtime.proposals import OperationKind
-from swarm_consensus.runtime.reach import NUMBER_BASE
-from swarm_consensus.runtime.wire import FORMATS
-from swarm_consensus.storage.errors import StorageFull
-from swarm_consensus.transport.frame import DIRECT_FORMAT
-from swarm_consensus.transport.guard import Receipt
 
 # How long a motion report is valid, and how long a robot stays at rest after reporting rest.
 VALID_NS = SECOND

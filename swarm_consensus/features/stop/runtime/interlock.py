@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from swarm_consensus.runtime.events import Output
+from swarm_consensus.core.runtime.events import Output
 
 
 @dataclass(slots=True)

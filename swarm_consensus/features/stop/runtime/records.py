@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.stop.protocol.messages import STOPS_MAX, Stop
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
-from swarm_consensus.transport.codec import Codec
 
 STOPS_KEY = 'stops'
 

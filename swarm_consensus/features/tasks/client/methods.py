@@ -7,15 +7,18 @@ from functools import partial
 
 from rcl_interfaces.srv import GetParameters
 
-from swarm_consensus.client.answers import Answer, Outcome
-from swarm_consensus.client.follow import followed
-from swarm_consensus.client.given import carried, octets
-from swarm_consensus.client.loops import Loop
-from swarm_consensus.client.methods import ClientMethods
-from swarm_consensus.client.polling_future import PollingFuture
-from swarm_consensus.client.twins import Twin, awaited, iterated, played
-from swarm_consensus.client.watches import WatchIterator
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.client.follow import followed
+from swarm_consensus.core.client.given import carried, octets
+from swarm_consensus.core.client.loops import Loop
+from swarm_consensus.core.client.methods import ClientMethods
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.client.twins import Twin, awaited, iterated, played
+from swarm_consensus.core.client.watches import WatchIterator
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.ros.message_fields import fit
+from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.features.keyvalue.client.values import KeyRange, key_range_from
 from swarm_consensus.features.tasks.client.worker import (
     AssignedTask,
@@ -32,9 +35,6 @@ from swarm_consensus.features.tasks.runtime.commands import TASKS, TASKS_WITH_DA
 from swarm_consensus.msg import Task as TaskMessage
 from swarm_consensus.msg import TaskOrder, WorkerState
 from swarm_consensus.msg import TaskState as TaskStateMessage
-from swarm_consensus.nodes.message_fields import fit
-from swarm_consensus.nodes.same_fields import from_message
-from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, Range, ReportTask
 
 # Matches the number of orders that consensus_node keeps.

@@ -13,14 +13,14 @@ from dataclasses import replace
 import logging
 from typing import Any, Protocol
 
-from swarm_consensus.client.errors import SwarmClientError
-from swarm_consensus.client.loops import Deadline, Job, Loop, ended, finally_await, race
-from swarm_consensus.client.watches import WatchIterator
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.errors import SwarmClientError
+from swarm_consensus.core.client.loops import Deadline, Job, Loop, ended, finally_await, race
+from swarm_consensus.core.client.watches import WatchIterator
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.keyvalue.client.values import KeyRange
 from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS_MAX, ReportKind
 from swarm_consensus.msg import TaskOrder, WorkerState
-from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import ReportTask
 
 # Interval for reporting the robot's position.

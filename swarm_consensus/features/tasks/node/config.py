@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from swarm_consensus.decision.entry_point import load_scoring
-from swarm_consensus.decision.rule_names import is_entry_point
+from swarm_consensus.core.decisions.entry_point import load_scoring
+from swarm_consensus.core.decisions.rule_names import is_entry_point
+from swarm_consensus.core.ros.same_fields import from_parameters, nanoseconds
 from swarm_consensus.features.tasks.protocol.allocation.scoring import (
     RuleScoring,
     Scoring,
@@ -14,7 +15,6 @@ from swarm_consensus.features.tasks.protocol.allocation.scoring import (
     UserPathScoring,
 )
 from swarm_consensus.features.tasks.runtime.config import TaskSettings
-from swarm_consensus.nodes.same_fields import from_parameters, nanoseconds
 
 
 def task_settings_from(values: Mapping[str, Any]) -> TaskSettings:

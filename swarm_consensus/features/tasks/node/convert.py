@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 
+from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.tasks.messages import TaskEnded, TaskRenewal, TaskStop
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
@@ -11,7 +12,6 @@ from swarm_consensus.features.tasks.protocol.operations import ATTEMPTS_MAX, Add
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.msg import Task as TaskMessage
 from swarm_consensus.msg import TaskOrder, TaskState, WorkerState
-from swarm_consensus.nodes.same_fields import to_message
 from swarm_consensus.srv import AddTask as AddTaskService
 from swarm_consensus.srv import AddTaskWithData, ReportTask
 

@@ -13,7 +13,11 @@ from typing import Any, ClassVar
 
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.node.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
+from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.tasks.messages import (
     DrainRequest,
     DrainResponse,
@@ -38,10 +42,6 @@ from swarm_consensus.features.tasks.protocol.operations import (
 from swarm_consensus.features.tasks.protocol.operations import AddTaskWithData as AddWithData
 from swarm_consensus.features.tasks.protocol.operations import CancelTask as CancelOperation
 from swarm_consensus.msg import TaskOrder, TaskState, WorkerState
-from swarm_consensus.nodes.node_part import NodePart, PartContext
-from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
-from swarm_consensus.nodes.state_subscriptions import StateSubscriptions
-from swarm_consensus.runtime.driver import Driver
 from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, ReportTask
 
 # Number of task events queued for slow subscribers.

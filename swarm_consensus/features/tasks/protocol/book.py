@@ -24,6 +24,9 @@ from dataclasses import replace
 import heapq
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import SIGNED, Bounds
+from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.values import TIME_MS_MAX, Task
 from swarm_consensus.features.tasks.protocol.operations import (
     TTL_MS_MAX,
@@ -39,9 +42,6 @@ from swarm_consensus.features.tasks.protocol.operations import (
     TaskResultStatus,
 )
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
-from swarm_consensus.protocols.bounds import SIGNED, Bounds
-from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.protocols.values import value
 
 # Task book limits; part of the state machine, so identical on every robot.
 TASKS_MAX = 10_000

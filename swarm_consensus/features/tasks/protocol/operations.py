@@ -5,6 +5,8 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     ID_CHARACTERS_MAX,
@@ -12,8 +14,6 @@ from swarm_consensus.features.tasks.protocol.allocation.values import (
     TEAM_MAX,
     Task,
 )
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
 
 # These limits are part of the state machine, so they are identical on every robot.
 REASON_CHARACTERS_MAX = 512

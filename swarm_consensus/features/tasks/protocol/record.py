@@ -5,14 +5,14 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     ID_CHARACTERS_MAX,
     TEAM_MAX,
     Task,
 )
 from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS_MAX
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
 
 _Id = Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)]
 _Team = Bounds(length_max=TEAM_MAX)

@@ -7,7 +7,9 @@ the mission's history records the chosen robot.
 
 from __future__ import annotations
 
-from swarm_consensus.decision.replicated import Outcome, ReplicatedState
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.proposals import Proposals
+from swarm_consensus.core.state.replicated import Outcome, ReplicatedState
 from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.features.tasks.protocol.operations import Award
@@ -16,8 +18,6 @@ from swarm_consensus.features.tasks.runtime.commands import TASKS
 from swarm_consensus.features.tasks.runtime.config import TaskSettings
 from swarm_consensus.features.tasks.runtime.held_tasks import way_s
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.proposals import Proposals
 
 # Delay before retrying an award that was not committed.
 RETRY_NS = SECOND // 4

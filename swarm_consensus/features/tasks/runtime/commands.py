@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
-from swarm_consensus.decision.replicated import EXPIRED
-from swarm_consensus.decision.types import ObjectTaskCommand, TaskWithDataCommand, task_command
+from swarm_consensus.core.decisions.types import (
+    ObjectTaskCommand,
+    TaskWithDataCommand,
+    task_command,
+)
+from swarm_consensus.core.runtime.proposals import OperationKind
+from swarm_consensus.core.state.replicated import EXPIRED
 from swarm_consensus.features.tasks.messages import TaskResponse
 from swarm_consensus.features.tasks.protocol.operations import (
     AddTaskAtObject,
@@ -12,7 +17,6 @@ from swarm_consensus.features.tasks.protocol.operations import (
     TaskResult,
     TaskResultStatus,
 )
-from swarm_consensus.runtime.proposals import OperationKind
 
 TASKS = OperationKind(
     task_command,

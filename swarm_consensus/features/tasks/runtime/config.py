@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import field
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.config import BidderConfig, Method
 from swarm_consensus.features.tasks.protocol.allocation.scoring import (
     RuleScoring,
@@ -11,7 +12,6 @@ from swarm_consensus.features.tasks.protocol.allocation.scoring import (
     ScoringSetting,
 )
 from swarm_consensus.features.tasks.protocol.operations import TTL_MS_MAX
-from swarm_consensus.protocols.values import value
 
 _MILLISECOND = 1_000_000
 _SECOND = 1_000_000_000

@@ -14,13 +14,13 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from swarm_consensus.decision.replicated import Outcome
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime.proposals import Proposals
+from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.tasks.protocol.operations import Renew, TaskResult, TaskResultStatus
 from swarm_consensus.features.tasks.runtime.commands import TASKS
 from swarm_consensus.features.tasks.runtime.config import TaskSettings
 from swarm_consensus.features.tasks.runtime.held_tasks import HeldTask
-from swarm_consensus.runtime.config import MILLISECOND, SECOND
-from swarm_consensus.runtime.proposals import Proposals
 
 # Delay before retrying a request to end the duty that was not committed.
 RETRY_NS = SECOND // 4

@@ -18,7 +18,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, get_args
 
-from swarm_consensus.decision.replicated import Applied
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Notice, Output
+from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
+from swarm_consensus.core.state.replicated import Applied
+from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.tasks.messages import (
     DrainRequest,
     DrainResponse,
@@ -49,11 +54,6 @@ from swarm_consensus.features.tasks.runtime.held_tasks import worker_to_come
 from swarm_consensus.features.tasks.runtime.late_reports import LateReports
 from swarm_consensus.features.tasks.runtime.reports import TaskReports
 from swarm_consensus.features.tasks.runtime.work import TaskWork
-from swarm_consensus.runtime.config import MILLISECOND, SECOND
-from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import Notice, Output
-from swarm_consensus.runtime.features import NEVER, Feature, ticks_until
-from swarm_consensus.transport.guard import Receipt
 
 # Maximum number of tasks per page.
 RECORDS_MAX = 1_000

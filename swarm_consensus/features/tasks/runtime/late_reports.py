@@ -8,13 +8,13 @@ reports the result.
 
 from __future__ import annotations
 
-from swarm_consensus.decision.replicated import Outcome, ReplicatedState
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.proposals import Proposals
+from swarm_consensus.core.state.replicated import Outcome, ReplicatedState
 from swarm_consensus.features.tasks.messages import TaskEnded
 from swarm_consensus.features.tasks.protocol.operations import Award, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.runtime.commands import TASKS
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.proposals import Proposals
 
 REPORTS_MAX = 100
 # Delay before retrying an award that was not committed.

@@ -10,7 +10,12 @@ from __future__ import annotations
 from dataclasses import replace
 import math
 
-from swarm_consensus.decision.replicated import Outcome
+from swarm_consensus.core.raft.status import Role
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Notice, Output
+from swarm_consensus.core.runtime.features import Feature, ticks_until
+from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.tasks.object_messages import (
     ObjectPlace,
     ObjectPlacesUpdate,
@@ -25,11 +30,6 @@ from swarm_consensus.features.tasks.protocol.operations import (
 )
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.runtime.commands import TASKS, TASKS_AT_OBJECTS
-from swarm_consensus.protocols.raft.status import Role
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import Notice, Output
-from swarm_consensus.runtime.features import Feature, ticks_until
 
 # Minimum displacement that moves a task, since every move makes the robots rebid.
 MOVED_M = 0.25

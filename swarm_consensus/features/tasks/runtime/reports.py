@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from swarm_consensus.core.runtime.events import Notice, Output
 from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.tasks.protocol.allocation.bundle import Bend
 from swarm_consensus.features.tasks.protocol.allocation.scoring import Scoring, UserPathScoring
 from swarm_consensus.features.tasks.protocol.allocation.terms import Difference
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.runtime.events import Notice, Output
 
 # Maximum number of missing capabilities to report.
 MISSING_MAX = 64

@@ -7,7 +7,10 @@ committed.
 
 from __future__ import annotations
 
-from swarm_consensus.decision.replicated import Outcome
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.tasks.messages import TaskEnded, TaskGo, TaskRenewal, TaskStop
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.features.tasks.protocol.operations import Report, ReportKind, TaskResult
@@ -16,9 +19,6 @@ from swarm_consensus.features.tasks.runtime.commands import TASKS
 from swarm_consensus.features.tasks.runtime.duty import TaskDuty
 from swarm_consensus.features.tasks.runtime.held_tasks import HeldTask, needs_s
 from swarm_consensus.features.tasks.runtime.late_reports import LateReports
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import Output
 
 # Delay before retrying a report that was not committed.
 RETRY_NS = SECOND // 4

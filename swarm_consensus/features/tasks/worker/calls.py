@@ -17,8 +17,8 @@ from rclpy.action import ActionClient
 from rclpy.action.client import ClientGoalHandle
 from rclpy.client import Client
 
+from swarm_consensus.core.ros.action_client import goal_id
 from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
-from swarm_consensus.nodes.action_client import goal_id
 
 # A server counts as gone after this long; discovery may lose it briefly.
 AWAY_S = 2.0

@@ -23,7 +23,12 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from sensor_msgs.msg import BatteryState
 
 from swarm_consensus.client import AssignedTask, ReportKind, SwarmClient, TaskEnd
-from swarm_consensus.client.polling_future import PollingFuture
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.managed import ManagedNode, StartError
+from swarm_consensus.core.ros.parameters import NodeParameters
+from swarm_consensus.core.ros.simulated_time import SimulatedClock
+from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
 from swarm_consensus.features.tasks.node.departure import DepartureDeadline
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
@@ -45,11 +50,6 @@ from swarm_consensus.features.tasks.worker.validation import validate_worker
 from swarm_consensus.features.tasks.worker.work_clients import WorkClients
 from swarm_consensus.features.tasks.worker.works import ARGUMENTS, CallKind, Work
 from swarm_consensus.msg import StopState
-from swarm_consensus.nodes.executor import program
-from swarm_consensus.nodes.managed import ManagedNode, StartError
-from swarm_consensus.nodes.parameters import NodeParameters
-from swarm_consensus.nodes.simulated_time import SimulatedClock
-from swarm_consensus.nodes.state_subscriptions import StateSubscriptions
 
 SECOND = 1_000_000_000
 # Timer periods for task execution and for background checks.

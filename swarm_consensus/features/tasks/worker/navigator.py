@@ -19,10 +19,10 @@ from rclpy.node import Node
 from rclpy.qos import qos_profile_action_status_default
 from std_msgs.msg import Header
 
+from swarm_consensus.core.ros.action_client import ActionClient
 from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
 from swarm_consensus.features.tasks.worker.calls import ActionCall, ServerPresence, Told
 from swarm_consensus.features.tasks.worker.nav2_errors import robot_fault
-from swarm_consensus.nodes.action_client import ActionClient
 
 NAME = 'navigate_to_pose'
 # Nav2 runs only one of its navigators at a time.

@@ -11,7 +11,8 @@ import importlib
 from importlib.util import find_spec
 from typing import Any
 
-from swarm_consensus.composition.topic_names import validate_topic
+from swarm_consensus.core.graph.topic_names import validate_topic
+from swarm_consensus.core.ros.message_fields import fill
 from swarm_consensus.features.tasks.worker.works import (
     ARGUMENTS,
     CallKind,
@@ -19,7 +20,6 @@ from swarm_consensus.features.tasks.worker.works import (
     filled,
     works_from,
 )
-from swarm_consensus.nodes.message_fields import fill
 
 # Arguments of the right types, to try the fields before there is a task.
 _SAMPLE = dict.fromkeys(ARGUMENTS, 1.0) | {'task': '', 'group': '', 'order': 1, 'data': ''}

@@ -7,6 +7,8 @@ from typing import Any
 
 from rclpy.callback_groups import CallbackGroup
 
+from swarm_consensus.core.ros.action_client import ActionClient
+from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
 from swarm_consensus.features.tasks.worker.calls import (
     ActionCall,
@@ -17,8 +19,6 @@ from swarm_consensus.features.tasks.worker.calls import (
 )
 from swarm_consensus.features.tasks.worker.validation import message_of, type_of
 from swarm_consensus.features.tasks.worker.works import CallKind, Work
-from swarm_consensus.nodes.action_client import ActionClient
-from swarm_consensus.nodes.managed import ManagedNode
 
 DEPTH = 10
 

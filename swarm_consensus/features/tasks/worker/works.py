@@ -13,8 +13,8 @@ from typing import Any
 
 import yaml
 
-from swarm_consensus.composition.problems import did_you_mean
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.settings.problems import did_you_mean
 
 # Task fields that a call can reference, such as `$x`.
 ARGUMENTS = ('task', 'x', 'y', 'z', 'work', 'worth', 'payload', 'group', 'order', 'data')

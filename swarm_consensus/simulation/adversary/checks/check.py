@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import NoReturn
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.agreed.protocol.messages import InstanceMessage, Statement
-from swarm_consensus.protocols.values import value
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 
 Vector = tuple[bytes | None, ...]

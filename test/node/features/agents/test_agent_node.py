@@ -25,8 +25,8 @@ from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.swarm_processes import SwarmProcesses
 
 from swarm_consensus.client import Status, SwarmClient
+from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION
 from swarm_consensus.msg import Belief
-from swarm_consensus.nodes.managed import EXIT_CONFIGURATION
 
 KEY = 'sk-not-for-logs'
 LABELS = ['open', 'closed']

@@ -8,9 +8,9 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import LABELS, SWARM, RobotProcesses, names
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
+from swarm_consensus.core.transport.dealing import deal
+from swarm_consensus.core.transport.key_files import write_keys
 from swarm_consensus.msg import Decision, Misbehaviour
-from swarm_consensus.transport.dealing import deal
-from swarm_consensus.transport.key_files import write_keys
 
 LIAR = 'robot_4'
 BATCH = 25

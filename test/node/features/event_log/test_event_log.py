@@ -20,8 +20,8 @@ from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.client import Status, SwarmClient
+from swarm_consensus.core.ros.definitions import definition
 from swarm_consensus.msg import Decision
-from swarm_consensus.nodes.definitions import definition
 
 # One swarm for all tests here: each has streams of its own, and the last ends one of the robots.
 PARAMETERS = {

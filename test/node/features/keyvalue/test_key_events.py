@@ -13,11 +13,11 @@ from rclpy.lifecycle import LifecycleNode
 from rclpy.qos import DurabilityPolicy, QoSProfile
 from swarm_testing.patience import WAIT_S
 
+from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.features.keyvalue.node import convert
 from swarm_consensus.features.keyvalue.node.key_events import KeyEvents
 from swarm_consensus.features.keyvalue.protocol.watch import Event, EventKind
 from swarm_consensus.msg import KeyEvent
-from swarm_consensus.nodes.participant import destroy_last_node
 
 LATCHED = QoSProfile(depth=100, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 DEPTH = 3

@@ -31,7 +31,10 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.seeds import seeds
 from vision_msgs.msg import Detection3DArray
 
-from swarm_consensus.composition.consensus_parameters import CONSENSUS_PARAMETERS
+from swarm_consensus.core.node.consensus_parts import track_topics
+from swarm_consensus.core.node.node_part import PartContext
+from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.features.objects.messages import (
     WIDE_PAGE_KIND,
     ObjectPageNotification,
@@ -43,9 +46,6 @@ from swarm_consensus.features.objects.node import thumbnails as object_pictures
 from swarm_consensus.features.objects.node.place_topics import PlaceTopics
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.msg import ObjectMap
-from swarm_consensus.nodes.consensus_parts import track_topics
-from swarm_consensus.nodes.managed import ManagedNode
-from swarm_consensus.nodes.node_part import PartContext
 
 ROBOTS = ('robot_1', 'robot_2')
 DEFAULTS = {each.name: each.default for each in (*INFERENCE_PARAMETERS, *CONSENSUS_PARAMETERS)}

@@ -25,13 +25,13 @@ from swarm_testing.seen_things import CAMERA, Thing, box_of, camera_at, cloud_of
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3DArray
 
+from swarm_consensus.core.node.consensus_parts import track_topics
+from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.features.objects.node.place_topics import PlaceTopics, settings_from
 from swarm_consensus.features.objects.perception.rigid import quaternion
 from swarm_consensus.inference.detection.detector import Detector
 from swarm_consensus.inference.node.inference_node import InferenceNode
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
-from swarm_consensus.nodes.consensus_parts import track_topics
-from swarm_consensus.nodes.managed import ManagedNode
 
 DEFAULTS = {each.name: each.default for each in INFERENCE_PARAMETERS}
 LATCHED = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)

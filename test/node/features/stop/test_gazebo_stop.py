@@ -13,9 +13,9 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.client import MissionStatus, SwarmClient, TaskStatus
-from swarm_consensus.composition.node_commands import node_commands
-from swarm_consensus.composition.supervisor import Supervisor
-from swarm_consensus.composition.swarm_file import load_swarm
+from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.processes.supervisor import Supervisor
+from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.simulation.gazebo.plan import GazeboOptions, prepare
 
 pytestmark = pytest.mark.alone

@@ -20,8 +20,8 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.client import FleetMotion, Motion, Status, SwarmClient
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.features.stop.node.velocity_gate import STAMPED
-from swarm_consensus.runtime.formats import NEWEST_FORMAT
 
 
 @pytest.fixture

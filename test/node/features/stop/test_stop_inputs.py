@@ -13,9 +13,9 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
 
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.features.stop.node.velocity_topics import twist_of
 from swarm_consensus.msg import GateState, RobotMotion, StopState, WorkerState
-from swarm_consensus.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.srv import ReleaseStop
 from swarm_consensus.views.live.listener import Listener
 

@@ -23,7 +23,7 @@ from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.client import AsyncioSwarmClient, Status, SwarmClient, TaskStatus
-from swarm_consensus.nodes.participant import destroy_last_node
+from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.srv import CancelTask
 
 # Any type with a text for the name of the task will do.

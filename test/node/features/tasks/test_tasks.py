@@ -17,8 +17,8 @@ from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.client import Status, SwarmClient, TaskStatus
+from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.msg import TaskOrder, WorkerState
-from swarm_consensus.nodes.participant import destroy_last_node
 from swarm_consensus.srv import ReportTask
 
 RELIABLE = QoSProfile(depth=20, reliability=ReliabilityPolicy.RELIABLE)

@@ -15,12 +15,12 @@ from swarm_testing.seeds import seeds
 from swarm_testing.simulations.allocation.crew import Crew
 from swarm_testing.simulations.allocation.storm import Storm
 
+from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.features.tasks.messages import TaskRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.operations import AddTask, Renew
 from swarm_consensus.features.tasks.runtime.feature import TaskFeature
-from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.world import World
 

@@ -12,6 +12,8 @@ from random import Random
 import pytest
 from swarm_testing.seeds import seeds
 
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.features.tasks.messages import (
     TaskChanged,
     TaskEnded,
@@ -25,8 +27,6 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task, Work
 from swarm_consensus.features.tasks.protocol.operations import AddTask, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.runtime.feature import TaskFeature
-from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.runtime.events import Output
 from swarm_consensus.simulation.fuse import CrashPoint, Fuse
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.world import World

@@ -11,6 +11,8 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any
 
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.events import Input
 from swarm_consensus.features.missions.engine.context import Mission
 from swarm_consensus.features.missions.engine.payload import pack, unpack
 from swarm_consensus.features.missions.engine.registry import Registry
@@ -18,8 +20,6 @@ from swarm_consensus.features.missions.messages import ActivityEnded, ActivityJo
 from swarm_consensus.features.missions.protocol.activity_policy import ANY_ROBOT, Delivery
 from swarm_consensus.features.missions.protocol.operations import BeginMission, EndKind
 from swarm_consensus.features.missions.runtime.goal_journal import GoalJournal
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Input
 from swarm_testing.simulations.event_log.fragile_folder import FragileFolder
 
 ACTION = 'move'

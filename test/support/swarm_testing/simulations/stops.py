@@ -13,7 +13,12 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from random import Random
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime.events import NameTaken, Output
+from swarm_consensus.core.runtime.robot import RobotRuntime
 from swarm_consensus.features.missions.messages import (
     ActivityJob,
     ActivityStop,
@@ -32,11 +37,6 @@ from swarm_consensus.features.stop.messages import (
 from swarm_consensus.features.stop.protocol.gate import VelocityGate
 from swarm_consensus.features.stop.protocol.messages import Motion, Stop
 from swarm_consensus.features.stop.runtime.feature import StopFeature
-from swarm_consensus.protocols.raft.entry import Restored
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.runtime.events import NameTaken, Output
-from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.nemesis.clocks import Stalls
 from swarm_consensus.simulation.nemesis.power import Blackouts, Crashes

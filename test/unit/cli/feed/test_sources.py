@@ -31,7 +31,7 @@ from swarm_consensus.cli._feed.source import (
 )
 from swarm_consensus.cli._feed.video import VideoFile, VideoWriter, Webcam
 from swarm_consensus.cli.feed import add_arguments
-from swarm_consensus.recording.journal import JournalWriter
+from swarm_consensus.core.recording.journal import JournalWriter
 
 LOGGED_NS = 1_700_000_000 * SECOND
 

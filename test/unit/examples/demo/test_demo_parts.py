@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 from rich.console import Console
 
-from swarm_consensus.composition.swarm_file import load_swarm
+from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.examples.demo.digits import LABELS, TrainedModel, train
 from swarm_consensus.examples.demo.display import line, picture
 from swarm_consensus.examples.demo.report import plot, rows

@@ -12,6 +12,7 @@ import pytest
 from swarm_testing.virtual_swarm import policy
 
 from swarm_consensus.cli.main import main
+from swarm_consensus.core.runtime.events import Input
 from swarm_consensus.examples.demo.search import report
 from swarm_consensus.examples.demo.search.mission import (
     FoundObject,
@@ -29,7 +30,6 @@ from swarm_consensus.features.tasks.object_messages import TaskAtObjectRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
-from swarm_consensus.runtime.events import Input
 from swarm_consensus.simulation.embedded import physics as physics_module
 from swarm_consensus.simulation.embedded.arena import Arena, draw, rooms
 from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M, RAYS, Physics

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.composition.problems import SwarmFileError
+from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.features.agents.judge.examples import read_examples
 
 LABELS = ['yes', 'no', '7']

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 
 import pytest
 
-from swarm_consensus.composition.problems import SwarmFileError
-from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.agents.assistant.grants import Grants
 
 

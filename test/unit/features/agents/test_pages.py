@@ -12,6 +12,7 @@ from rclpy.serialization import serialize_message
 from sensor_msgs.msg import LaserScan, NavSatFix
 
 from swarm_consensus.client import LogRecord
+from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.features.agents.assistant.answers import event
 from swarm_consensus.features.agents.assistant.pages import (
     ANSWER_BYTES_MAX,
@@ -20,7 +21,6 @@ from swarm_consensus.features.agents.assistant.pages import (
     page,
     position_of,
 )
-from swarm_consensus.protocols.json_text import json_text
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,7 @@ from swarm_testing import gazebo
 import yaml
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.simulation.gazebo import floor_plan, installation, sdf
 from swarm_consensus.simulation.gazebo.bodies import GazeboBodies
 from swarm_consensus.simulation.gazebo.plan import BRIDGE_FILE, WORLD_FILE, GazeboOptions, prepare

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 from scipy.sparse.csgraph import connected_components
 
-from swarm_consensus.composition.value_check import check_value
+from swarm_consensus.core.settings.value_check import check_value
 from swarm_consensus.simulation.embedded.arena import Arena, draw
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS

@@ -12,12 +12,12 @@ from visualization_msgs.msg import MarkerArray
 
 from swarm_consensus import msg
 from swarm_consensus.cli.main import main
-from swarm_consensus.composition.graph_name import NameKind
-from swarm_consensus.composition.renaming import resolved
-from swarm_consensus.composition.swarm import Swarm
-from swarm_consensus.composition.swarm_file import load_swarm, parse_swarm
-from swarm_consensus.composition.topics import NAMES
-from swarm_consensus.transport.frame import TrafficClass
+from swarm_consensus.core.graph.name import NameKind
+from swarm_consensus.core.graph.renaming import resolved
+from swarm_consensus.core.graph.topics import NAMES
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
+from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.views.foxglove import CLASSES, foxglove_layout
 
 MESSAGES = 'swarm_consensus/msg/'

@@ -24,8 +24,8 @@ from swarm_consensus.client import (
     RobotNotFoundError,
     Status,
 )
-from swarm_consensus.client.values import with_stamp
-from swarm_consensus.decision.types import Decision, Level
+from swarm_consensus.core.client.values import with_stamp
+from swarm_consensus.core.decisions.types import Decision, Level
 from swarm_consensus.views.live import server
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.server import (

@@ -20,10 +20,10 @@ from collections.abc import Callable, Sequence
 
 import numpy as np
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.field import Flags, Floats, OpenTasks
 from swarm_consensus.features.tasks.protocol.allocation.scoring import PlannedRoute, Scoring
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.protocols.values import value
 
 # Relative tolerance within which a gain above the previous bid is a rounding error.
 _ROUNDING = 1e-9

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from enum import Enum
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.messages import BUNDLE_MAX
-from swarm_consensus.protocols.values import value
 
 
 class Method(Enum):

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.messages import Message
-from swarm_consensus.protocols.values import value
 
 
 @value

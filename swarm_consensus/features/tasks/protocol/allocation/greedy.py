@@ -12,12 +12,12 @@ from collections.abc import Callable, Sequence
 
 import numpy as np
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.bundle import Bundle, NextTask
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.field import Flags, Floats, OpenTasks
 from swarm_consensus.features.tasks.protocol.allocation.scoring import PlannedRoute, Scoring
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
-from swarm_consensus.protocols.values import value
 
 
 @value

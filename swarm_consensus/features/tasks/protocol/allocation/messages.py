@@ -13,9 +13,9 @@ from __future__ import annotations
 
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX, Worker
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
 
 BUNDLE_MAX = 64
 STATEMENTS_MAX = 256

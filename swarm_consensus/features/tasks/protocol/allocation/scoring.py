@@ -17,10 +17,10 @@ from typing import Any
 
 import numpy as np
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError, ScoringError
 from swarm_consensus.features.tasks.protocol.allocation.field import Flags, Floats, OpenTasks
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX, Worker
-from swarm_consensus.protocols.values import value
 
 # User-defined rule that maps a robot and a path's ordered tasks to a score. The arguments are
 # created per call; see docs/tasks.md.

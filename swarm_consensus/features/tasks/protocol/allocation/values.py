@@ -12,9 +12,9 @@ from __future__ import annotations
 import math
 from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
-from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.values import value
 
 ID_CHARACTERS_MAX = 128
 CAPABILITIES_MAX = 32

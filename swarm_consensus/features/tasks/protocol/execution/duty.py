@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 SECOND = 1_000_000_000
 # The battery level becomes unknown after this long without a message.

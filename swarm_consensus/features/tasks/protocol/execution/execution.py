@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from enum import Enum
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 
 SECOND = 1_000_000_000
 # Index of the navigation call; the work steps follow it.

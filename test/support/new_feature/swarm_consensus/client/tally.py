@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from std_srvs.srv import SetBool
 
-from swarm_consensus.client.methods import ClientMethods
-from swarm_consensus.client.polling_future import PollingFuture
-from swarm_consensus.client.twins import Twin, awaited
+from swarm_consensus.core.client.methods import ClientMethods
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.client.twins import Twin, awaited
 
 
 class Tally(ClientMethods):

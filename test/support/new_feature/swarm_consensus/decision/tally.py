@@ -5,12 +5,12 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import ClassVar, Self
 
-from swarm_consensus.decision.replicated_type import (
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.state.replicated_type import (
     OperationCommand,
     OperationOutcome,
     ReplicatedType,
 )
-from swarm_consensus.protocols.values import value
 
 
 class TallyStatus(IntEnum):

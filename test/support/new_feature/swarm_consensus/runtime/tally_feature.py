@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from swarm_consensus.decision.replicated import EXPIRED
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.runtime.features import Feature
+from swarm_consensus.core.runtime.proposals import OperationKind
+from swarm_consensus.core.state.replicated import EXPIRED
 from swarm_consensus.decision.tally import AddToTally, Tally, TallyOutcome, TallyStatus
-from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
-from swarm_consensus.runtime.features import Feature
-from swarm_consensus.runtime.proposals import OperationKind
 
 
 @value

@@ -12,6 +12,8 @@ from dataclasses import dataclass
 import math
 from random import Random
 
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.features.tasks.messages import (
     TaskChanged,
     TaskEnded,
@@ -22,8 +24,6 @@ from swarm_consensus.features.tasks.messages import (
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Output
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.world import World
 

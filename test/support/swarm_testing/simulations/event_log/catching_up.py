@@ -9,6 +9,11 @@ from collections.abc import Callable
 from random import Random
 from statistics import median
 
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.membership.messages import TransferRequest
+from swarm_consensus.core.raft.status import Role
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.features.event_log.protocol.holders import holders
 from swarm_consensus.features.event_log.protocol.records import (
     Channel,
@@ -21,11 +26,6 @@ from swarm_consensus.features.event_log.store.book import Key
 from swarm_consensus.features.event_log.store.transfers import OutgoingBatch
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
-from swarm_consensus.protocols.raft.status import Role
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.membership_events import TransferRequest
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.probe import Probe
 from swarm_testing.simulations.event_log.robots import EPOCH_NS, RobotLogs

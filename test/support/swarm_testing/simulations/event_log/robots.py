@@ -10,6 +10,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from random import Random
 
+from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.storage.memory import SimulatedCrash
 from swarm_consensus.features.event_log.messages import (
     StreamLetters,
     StreamMessageReceived,
@@ -26,13 +31,8 @@ from swarm_consensus.features.event_log.store.copies import Copies
 from swarm_consensus.features.event_log.store.errors import StreamError
 from swarm_consensus.features.event_log.store.files import Files
 from swarm_consensus.features.event_log.store.transfers import OutgoingBatch
-from swarm_consensus.protocols.raft.entry import Restored
-from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.world import World
-from swarm_consensus.storage.memory import SimulatedCrash
 from swarm_testing.simulations.event_log.fragile_folder import FragileFolder
 
 DISK_NS = 2 * MILLISECOND

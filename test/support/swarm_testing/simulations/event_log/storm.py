@@ -10,6 +10,9 @@ from collections.abc import Callable
 from functools import partial
 from random import Random
 
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.membership.messages import VoterChangeRequest
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.features.event_log.protocol.holders import holders
 from swarm_consensus.features.event_log.protocol.records import (
     Appended,
@@ -21,9 +24,6 @@ from swarm_consensus.features.event_log.protocol.records import (
 )
 from swarm_consensus.features.event_log.store.book import Key
 from swarm_consensus.features.event_log.store.stream import Stream
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.runtime.membership_events import VoterChangeRequest
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.nemesis.power import Blackouts, Crashes
 from swarm_consensus.simulation.nemesis.radio import Clogs, Cuts, Gaps, Weather

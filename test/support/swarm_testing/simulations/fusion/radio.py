@@ -7,7 +7,7 @@ from collections.abc import Collection
 from random import Random
 from typing import Generic, TypeVar
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
 from swarm_testing.simulations.fusion.graphs import Graph
 
 MessageT = TypeVar('MessageT')

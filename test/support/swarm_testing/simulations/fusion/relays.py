@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from random import Random
 
-from swarm_consensus.protocols.fusion.messages import Hello, Items, RelayItem, Vector
-from swarm_consensus.protocols.fusion.relay import FOR_EVER, Relay
-from swarm_consensus.protocols.fusion.relay_records import RelayConfig
-from swarm_consensus.runtime.wire import MESSAGES
+from swarm_consensus.core.fusion.protocol.messages import Hello, Items, RelayItem, Vector
+from swarm_consensus.core.fusion.protocol.relay import FOR_EVER, Relay
+from swarm_consensus.core.fusion.protocol.relay_records import RelayConfig
+from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_testing.simulations.fusion.graphs import Graph
 from swarm_testing.simulations.fusion.radio import Radio, RadioFaults
 

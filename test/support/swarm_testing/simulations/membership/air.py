@@ -14,12 +14,12 @@ import hashlib
 import heapq
 from random import Random
 
-from swarm_consensus.protocols.gossip.swim.config import SwimConfig
-from swarm_consensus.protocols.gossip.swim.effects import MemberEvent, SwimEffects
-from swarm_consensus.protocols.gossip.swim.messages import Message
-from swarm_consensus.protocols.gossip.swim.swim import Swim
-from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.wire import MESSAGES
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.membership.protocol.config import SwimConfig
+from swarm_consensus.core.membership.protocol.effects import MemberEvent, SwimEffects
+from swarm_consensus.core.membership.protocol.messages import Message
+from swarm_consensus.core.membership.protocol.swim import Swim
+from swarm_consensus.core.runtime.wire import MESSAGES
 
 # Number of times a leaving robot announces its departure.
 FAREWELLS = 3

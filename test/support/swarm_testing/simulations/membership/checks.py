@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-from swarm_consensus.protocols.gossip.swim.effects import MemberEvent, News
-from swarm_consensus.protocols.gossip.swim.messages import MemberState
+from swarm_consensus.core.membership.protocol.effects import MemberEvent, News
+from swarm_consensus.core.membership.protocol.messages import MemberState
 from swarm_testing.simulations.membership.air import Air, Robot
 
 

@@ -6,9 +6,9 @@ from __future__ import annotations
 
 from random import Random
 
-from swarm_consensus.protocols.gossip.swim.config import SwimConfig
-from swarm_consensus.protocols.gossip.swim.effects import MemberEvent
-from swarm_consensus.protocols.values import value
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.membership.protocol.config import SwimConfig
+from swarm_consensus.core.membership.protocol.effects import MemberEvent
 from swarm_testing.simulations.membership.air import Air, Radio
 from swarm_testing.simulations.membership.checks import Checks, Violation
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.composition.compose import compose
-from swarm_consensus.composition.problems import SwarmFileError
-from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 
 KEY = 'sk-secret'
 SUBJECT = '{labels: [open, closed], deadline: 60 s, evidence_age_max: 30 s}'

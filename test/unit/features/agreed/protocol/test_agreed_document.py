@@ -11,13 +11,13 @@ import sys
 from ballot_cases import GOALS, doubles, numbers_of, settle
 import pytest
 
-from swarm_consensus.composition.swarm_file import parse_swarm
-from swarm_consensus.decision.entry_point import load_rule
-from swarm_consensus.decision.rule_names import AGREED_RULES
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.entry_point import load_rule
+from swarm_consensus.core.decisions.rule_names import AGREED_RULES
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.core.transport.dealing import deal
+from swarm_consensus.core.transport.key_files import write_keys
 from swarm_consensus.features.agreed.protocol.ballots import Ballot
-from swarm_consensus.transport.dealing import deal
-from swarm_consensus.transport.key_files import write_keys
 
 RULE = 'team_rules.meeting:closest'
 

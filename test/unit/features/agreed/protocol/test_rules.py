@@ -28,10 +28,16 @@ import numpy as np
 import pytest
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.decision.fusion import RULES, fuse
-from swarm_consensus.decision.pooling import POOLING, bounded, pool
-from swarm_consensus.decision.rule_names import AGREED_RULES, FUSION_RULES, POOLS, rule_problem
-from swarm_consensus.decision.types import Level, Status
+from swarm_consensus.core.decisions.fusion import RULES, fuse
+from swarm_consensus.core.decisions.pooling import POOLING, bounded, pool
+from swarm_consensus.core.decisions.rule_names import (
+    AGREED_RULES,
+    FUSION_RULES,
+    POOLS,
+    rule_problem,
+)
+from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.agreed.protocol.ballots import (
     Ballot,
     EpochOutcome,
@@ -40,7 +46,6 @@ from swarm_consensus.features.agreed.protocol.ballots import (
     in_force,
 )
 from swarm_consensus.features.agreed.protocol.rules import judge
-from swarm_consensus.transport.codec import Codec
 
 WIRE: Codec[Ballot | EpochOutcome] = Codec({1: Ballot, 2: EpochOutcome})
 

@@ -7,13 +7,13 @@ from random import Random
 import pytest
 from swarm_testing.agreed_swarm import AgreedSwarm
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.events import Misbehaved, Notice
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.transport.compression import Expander
 from swarm_consensus.features.agreed.protocol.messages import Piece, Statement
-from swarm_consensus.runtime.events import Misbehaved, Notice
-from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.simulation.fuse import CrashPoint, Fuse
 from swarm_consensus.simulation.network import Faults
-from swarm_consensus.transport.compression import Expander
 
 SURE_OF_CAT = (0.9, 0.05, 0.05)
 EXPANDER = Expander()

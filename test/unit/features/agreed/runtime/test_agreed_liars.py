@@ -8,14 +8,14 @@ import pytest
 from swarm_testing.agreed_swarm import AgreedSwarm
 from swarm_testing.liar import Liar, accusation
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.events import Misbehaved, Notice
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.transport.frame import Frame, TrafficClass
+from swarm_consensus.core.transport.signing import Verifier
 from swarm_consensus.features.agreed.protocol.messages import Statement, StatementKind
 from swarm_consensus.features.agreed.runtime.accusations import Accusation
-from swarm_consensus.runtime.events import Misbehaved, Notice
-from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.simulation.network import Faults
-from swarm_consensus.transport.frame import Frame, TrafficClass
-from swarm_consensus.transport.signing import Verifier
 
 HONEST = ('r1', 'r2', 'r3')
 

@@ -10,14 +10,14 @@ import pytest
 from swarm_testing.agreed_swarm import AgreedSwarm
 from swarm_testing.liar import Liar
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.wire import BALLOTS, OUTCOMES
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, RequestEnd
 from swarm_consensus.features.agreed.runtime.outcomes import (
     ballot_of,
     encode_outcome,
     within_bounds,
 )
-from swarm_consensus.runtime.wire import BALLOTS, OUTCOMES
 
 SURE_OF_CAT = (0.9, 0.05, 0.05)
 

@@ -8,7 +8,7 @@ from random import Random
 import pytest
 from swarm_testing.agreed_swarm import AgreedSwarm
 
-from swarm_consensus.decision.types import Decision, Status
+from swarm_consensus.core.decisions.types import Decision, Status
 from swarm_consensus.simulation.network import Faults
 
 

@@ -8,7 +8,8 @@ import pytest
 from swarm_testing.agreed_swarm import AgreedSwarm
 from swarm_testing.liar import Liar, accusation
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.events import Misbehaved
 from swarm_consensus.features.agreed.protocol.broadcast import digest
 from swarm_consensus.features.agreed.protocol.messages import (
     OutcomeNotification,
@@ -20,7 +21,6 @@ from swarm_consensus.features.agreed.protocol.messages import (
     StatementKind,
     Vote,
 )
-from swarm_consensus.runtime.events import Misbehaved
 from swarm_consensus.simulation.fuse import CrashPoint, Fuse
 from swarm_consensus.simulation.network import Faults
 

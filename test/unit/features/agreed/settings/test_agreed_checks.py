@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from swarm_consensus.composition.problems import SwarmFileError
-from swarm_consensus.composition.swarm import Swarm
-from swarm_consensus.composition.swarm_file import parse_swarm
-from swarm_consensus.decision.rule_names import AGREED_RULES
+from swarm_consensus.core.decisions.rule_names import AGREED_RULES
+from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 
 
 def read(

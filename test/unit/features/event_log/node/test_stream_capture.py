@@ -11,9 +11,9 @@ from rclpy.serialization import deserialize_message
 from std_msgs.msg import Int32, String
 from swarm_testing.patience import WAIT_S
 
+from swarm_consensus.core.ros.executor import make_context
+from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.features.event_log.node.capture import Capture
-from swarm_consensus.nodes.executor import make_context
-from swarm_consensus.nodes.participant import destroy_last_node
 
 LATCHED = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 

@@ -9,9 +9,9 @@ import pytest
 from rclpy.duration import Duration
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy, qos_profile_sensor_data
 
+from swarm_consensus.core.ros.offered_qos import playback_qos, qos_text
 from swarm_consensus.features.event_log.node.player import Player
 from swarm_consensus.features.event_log.protocol.records import Channel, StreamPage, StreamRecord
-from swarm_consensus.nodes.offered_qos import playback_qos, qos_text
 
 LATCHED = QoSProfile(
     depth=1,

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from swarm_testing.simulations.event_log.robots import BOOT_RECORDS, RobotLogs
 
+from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.features.event_log.protocol.holders import holders
 from swarm_consensus.features.event_log.protocol.messages import FORMAT
 from swarm_consensus.features.event_log.protocol.records import (
@@ -16,7 +17,6 @@ from swarm_consensus.features.event_log.protocol.records import (
     StreamSettings,
 )
 from swarm_consensus.features.event_log.store.book import Key
-from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 
 ROBOTS = ('r1', 'r2', 'r3')
 OTHER = holders('r1', 'notes', 2, ROBOTS)[1]

@@ -19,6 +19,7 @@ import time
 import pytest
 from swarm_testing.simulations.event_log.fragile_folder import FragileFolder
 
+from swarm_consensus.core.storage.memory import SimulatedCrash
 from swarm_consensus.features.event_log.protocol.records import (
     Channel,
     NewRecord,
@@ -29,7 +30,6 @@ from swarm_consensus.features.event_log.protocol.records import (
 from swarm_consensus.features.event_log.store.errors import StreamFullError
 from swarm_consensus.features.event_log.store.files import Folder
 from swarm_consensus.features.event_log.store.stream import Stream
-from swarm_consensus.storage.memory import SimulatedCrash
 
 SECOND = 1_000_000_000
 NOTES = Channel('/notes', 'json')

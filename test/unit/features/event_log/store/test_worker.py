@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 from swarm_testing.patience import WAIT_S
 
+from swarm_consensus.core.storage.turns import Turns
 from swarm_consensus.features.event_log.protocol.records import (
     Appended,
     Channel,
@@ -26,7 +27,6 @@ from swarm_consensus.features.event_log.store.worker import (
     StreamReport,
     StreamWorker,
 )
-from swarm_consensus.storage.turns import Turns
 
 NOTES = Channel('/notes')
 SETTINGS = {'notes': StreamSettings(record_bytes_max=100), 'other': StreamSettings()}

@@ -9,6 +9,7 @@ from keyvalue_twin import KEYS, TwinStore, random_operation
 import pytest
 from swarm_testing.seeds import seeds
 
+from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.features.keyvalue.protocol import leases as leases_module
 from swarm_consensus.features.keyvalue.protocol import store as store_module
 from swarm_consensus.features.keyvalue.protocol.operations import (
@@ -30,7 +31,6 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
 )
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.keyvalue.protocol.watch import Event, EventKind
-from swarm_consensus.protocols.images import ImageError
 
 
 class Log:

@@ -9,9 +9,19 @@ import pytest
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import Swarm
 
-from swarm_consensus.decision import ledger as ledger_module
-from swarm_consensus.decision.replicated import EXPIRED, ReplicatedState
-from swarm_consensus.decision.types import Status, keyvalue_command
+from swarm_consensus.core.decisions import ledger as ledger_module
+from swarm_consensus.core.decisions.types import Status, keyvalue_command
+from swarm_consensus.core.membership.log_members import LogMembers
+from swarm_consensus.core.raft.config import RaftConfig
+from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.raft.raft import Raft
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.feature_table import COMMANDS
+from swarm_consensus.core.runtime.proposals import ID_USED, Proposals
+from swarm_consensus.core.runtime.request_ids import RequestIds
+from swarm_consensus.core.state.replicated import EXPIRED, ReplicatedState
+from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
     KeyValueResponse,
@@ -36,16 +46,6 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
 )
 from swarm_consensus.features.keyvalue.protocol.watch import EventKind, WatchEnd, WatchEnded
 from swarm_consensus.features.keyvalue.runtime import KeyValueRequests
-from swarm_consensus.protocols.raft.config import RaftConfig
-from swarm_consensus.protocols.raft.entry import Restored
-from swarm_consensus.protocols.raft.raft import Raft
-from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.feature_table import COMMANDS
-from swarm_consensus.runtime.log_members import LogMembers
-from swarm_consensus.runtime.proposals import ID_USED, Proposals
-from swarm_consensus.runtime.request_ids import RequestIds
-from swarm_consensus.runtime.snapshots import encode_state, restore_state
 from swarm_consensus.simulation.network import Faults
 
 

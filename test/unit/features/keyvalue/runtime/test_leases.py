@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from swarm_testing.virtual_swarm import Swarm
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
 
 
 def choices(swarm: Swarm, key: int) -> list[str]:

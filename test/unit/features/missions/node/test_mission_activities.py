@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from swarm_testing.patience import WAIT_S
 
+from swarm_consensus.core.runtime.events import Input
 from swarm_consensus.features.missions.messages import (
     ActivityEnded,
     ActivityHeartbeat,
@@ -21,7 +22,6 @@ from swarm_consensus.features.missions.messages import (
 from swarm_consensus.features.missions.node import activities as mission_activities
 from swarm_consensus.features.missions.protocol.operations import EndKind
 from swarm_consensus.missions import MissionError, Registry
-from swarm_consensus.runtime.events import Input
 
 KEY = ActivityKey('m', 1, 2, 3, 4)
 

@@ -7,8 +7,11 @@ from random import Random
 import pytest
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.decision.replicated import ReplicatedState
-from swarm_consensus.decision.types import MissionCommand, TimeCommand, keyvalue_command
+from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.decisions.types import MissionCommand, TimeCommand, keyvalue_command
+from swarm_consensus.core.runtime.feature_table import COMMANDS
+from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.keyvalue.protocol.operations import Grant, KeepAlive, Revoke
 from swarm_consensus.features.missions.protocol import bounds
 from swarm_consensus.features.missions.protocol.activity_policy import Delivery, Retry
@@ -58,9 +61,6 @@ from swarm_consensus.features.missions.protocol.operations import (
 )
 from swarm_consensus.features.missions.protocol.rows import ActivityState, MissionRow
 from swarm_consensus.features.missions.protocol.table import Missions
-from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.runtime.feature_table import COMMANDS
-from swarm_consensus.runtime.snapshots import encode_state, restore_state
 
 DONE = MissionResultStatus.DONE
 CONFLICT = MissionResultStatus.CONFLICT

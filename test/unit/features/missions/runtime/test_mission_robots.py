@@ -10,6 +10,7 @@ import pytest
 from swarm_testing.mission_swarm import MissionSwarm
 from swarm_testing.seeds import seeds
 
+from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.features.missions.engine.payload import unpack
 from swarm_consensus.features.missions.messages import MissionsRequest, MissionsResponse
 from swarm_consensus.features.missions.protocol.events import MissionCompleted, MissionStatus
@@ -25,7 +26,6 @@ from swarm_consensus.features.tasks.messages import (
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import AddTask, ReportKind
 from swarm_consensus.missions import Delivery, Mission, Registry, RobotLostError, TimedOutError
-from swarm_consensus.runtime.config import SECOND
 
 STEPS = 5
 

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from swarm_testing.mission_swarm import MissionSwarm
 
+from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.missions.messages import (
@@ -35,7 +36,6 @@ from swarm_consensus.missions import (
     Registry,
     Retry,
 )
-from swarm_consensus.runtime.config import SECOND
 
 COMPLETED = MissionStatus.COMPLETED
 

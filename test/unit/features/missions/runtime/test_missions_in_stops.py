@@ -3,12 +3,12 @@
 import pytest
 from swarm_testing.mission_swarm import MissionSwarm
 
+from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.features.missions.engine.registry import RegistryError
 from swarm_consensus.features.missions.messages import MissionsRequest, MissionsResponse
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.stop.messages import ReleaseRequest, StopRequest
 from swarm_consensus.missions import Delivery, Registry, Retry
-from swarm_consensus.runtime.config import SECOND
 
 
 async def step(mission, options):

@@ -11,8 +11,10 @@ import pytest
 from swarm_testing.onnx_models import linear_model
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.composition.consensus_parameters import CONSENSUS_PARAMETERS
-from swarm_consensus.composition.parameter import Value
+from swarm_consensus.core.node.consensus_settings import models_from, trials_from
+from swarm_consensus.core.runtime.events import Input
+from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
+from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.features.models.messages import (
     ModelContributed,
     ModelDamaged,
@@ -27,8 +29,6 @@ from swarm_consensus.features.models.protocol.exchange import Make, Ready
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
 from swarm_consensus.features.models.protocol.quantise import Encoding
 from swarm_consensus.inference.parameter_file import arrays_from_bytes, arrays_to_bytes, read_arrays
-from swarm_consensus.nodes.consensus_settings import models_from, trials_from
-from swarm_consensus.runtime.events import Input
 
 WEIGHTS = np.random.default_rng(0).normal(size=(100, 4)).astype(np.float32)
 INCARNATION = 7
@@ -157,7 +157,7 @@ def test_what_cannot_be_made_is_told_with_the_reason(place: Place) -> None:
 
 
 def test_files_and_chunks_that_nothing_needs_go(place: Place, monkeypatch) -> None:
-    from swarm_consensus.storage import chunks
+    from swarm_consensus.core.storage import chunks
 
     monkeypatch.setattr(chunks, 'YOUNG_S', 0.0)
     first = place.ready(0, place.initial)

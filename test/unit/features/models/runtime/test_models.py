@@ -6,6 +6,8 @@ import numpy as np
 import pytest
 from swarm_testing.virtual_swarm import Swarm
 
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.events import Notice
 from swarm_consensus.features.models.messages import (
     ModelApplied,
     ModelChunksUsed,
@@ -34,8 +36,6 @@ from swarm_consensus.features.models.protocol.wire import ContributionNotificati
 from swarm_consensus.features.models.runtime import feature as model_feature
 from swarm_consensus.features.models.runtime.feature import ModelFeature
 from swarm_consensus.features.models.runtime.setup import ModelSetup
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Notice
 from swarm_consensus.simulation.network import Faults
 
 # Three chunks of parameters.

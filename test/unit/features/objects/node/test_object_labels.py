@@ -10,7 +10,7 @@ import pytest
 from rclpy.serialization import deserialize_message
 from swarm_testing.virtual_swarm import policy
 
-from swarm_consensus.decision.types import Decision, Level, Status
+from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.node.convert import map_to_serialized

@@ -11,6 +11,8 @@ import numpy as np
 import pytest
 from swarm_testing.released import SECOND_RELEASE, sources_of
 
+from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.frames import placement, way_of
 from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
@@ -20,8 +22,6 @@ from swarm_consensus.features.objects.node.saved_map import ObjectMemory
 from swarm_consensus.features.objects.perception.detections import Detections
 from swarm_consensus.features.objects.perception.errors import Problems
 from swarm_consensus.features.objects.perception.tracker import SECOND, Tracker, TrackerSettings
-from swarm_consensus.transport.codec import Codec
-from swarm_consensus.transport.errors import MalformedError
 
 ROBOTS = ('a', 'b', 'c')
 ORIGINS = {

@@ -8,6 +8,8 @@ from random import Random
 import msgspec
 import pytest
 
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.recall.protocol.effects import (
     Fetch,
     LocalSearch,
@@ -27,8 +29,6 @@ from swarm_consensus.features.recall.protocol.messages import (
 from swarm_consensus.features.recall.protocol.responder import QUESTIONS_MAX
 from swarm_consensus.features.recall.protocol.steps import Question
 from swarm_consensus.features.recall.protocol.team import REQUESTS_MAX, TeamRecall
-from swarm_consensus.runtime.wire import MESSAGES
-from swarm_consensus.transport.errors import MalformedError
 
 REPEAT = 5
 

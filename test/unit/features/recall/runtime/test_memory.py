@@ -8,8 +8,8 @@ import gc
 import pytest
 from swarm_testing.virtual_swarm import Swarm
 
-from swarm_consensus.decision import ledger as ledger_module
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions import ledger as ledger_module
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.keyvalue.protocol import watch as watch_module
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 

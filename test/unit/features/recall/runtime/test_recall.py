@@ -11,7 +11,8 @@ import pytest
 from swarm_testing.remembering_team import Team, memory, texts
 from swarm_testing.virtual_swarm import Swarm
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.features.recall.messages import (
     MemoryFetched,
     MemorySearched,
@@ -30,7 +31,6 @@ from swarm_consensus.features.recall.protocol.messages import (
 )
 from swarm_consensus.features.recall.protocol.steps import Question
 from swarm_consensus.features.recall.store.sharing import KindRules
-from swarm_consensus.runtime.config import SECOND
 
 
 @pytest.fixture

@@ -9,10 +9,10 @@ from dataclasses import replace
 import pytest
 from swarm_testing.remembering_team import Team, memory, texts
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.features.recall.protocol.messages import Query
 from swarm_consensus.features.recall.protocol.steps import parse_steps
-from swarm_consensus.runtime.config import SECOND
 
 ALL, LATEST = Query(), Query(latest=True)
 

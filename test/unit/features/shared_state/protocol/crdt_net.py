@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from random import Random
 
+from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.shared_state.protocol.config import ReplicaConfig
 from swarm_consensus.features.shared_state.protocol.context import Dot
 from swarm_consensus.features.shared_state.protocol.effects import (
@@ -24,7 +25,6 @@ from swarm_consensus.features.shared_state.protocol.messages import (
 )
 from swarm_consensus.features.shared_state.protocol.replica import Replica
 from swarm_consensus.features.shared_state.protocol.settlement import Settlement
-from swarm_consensus.transport.codec import Codec
 
 CODEC: Codec[Message] = Codec(dict(enumerate(MESSAGE_TYPES, start=96)))
 TICK_MS = 20

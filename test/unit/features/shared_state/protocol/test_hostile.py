@@ -9,6 +9,7 @@ from crdt_net import CODEC, Net
 from crdt_ops import deltas, random_op, replica
 import pytest
 
+from swarm_consensus.core.transport.errors import EncodeError, MalformedError
 from swarm_consensus.features.shared_state.protocol.clock import (
     COUNTER_BITS,
     HybridClock,
@@ -41,7 +42,6 @@ from swarm_consensus.features.shared_state.protocol.messages import (
     StateDigest,
 )
 from swarm_consensus.features.shared_state.protocol.replica import Replica
-from swarm_consensus.transport.errors import EncodeError, MalformedError
 
 ID = replica_id('r9', 0, 1, 9)
 OTHER = replica_id('r8', 0, 1, 8)

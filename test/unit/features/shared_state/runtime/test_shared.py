@@ -7,7 +7,10 @@ from collections.abc import Callable
 import pytest
 from swarm_testing.virtual_swarm import Swarm
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.events import Notice, StatusReport
+from swarm_consensus.core.storage.memory import DurabilityPoint
 from swarm_consensus.features.shared_state.messages import (
     SharedKeyChange,
     SharedNotification,
@@ -31,10 +34,7 @@ from swarm_consensus.features.shared_state.runtime.feature import (
     SharedFeature,
 )
 from swarm_consensus.features.shared_state.runtime.requests import REMEMBERED_MAX
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Notice, StatusReport
 from swarm_consensus.simulation.network import Faults
-from swarm_consensus.storage.memory import DurabilityPoint
 
 
 class SharedSwarm(Swarm):

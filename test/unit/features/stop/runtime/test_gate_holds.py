@@ -6,6 +6,7 @@ import math
 
 from swarm_testing.virtual_swarm import Swarm
 
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.features.stop.messages import (
     ButtonUpdate,
     GateUpdate,
@@ -14,7 +15,6 @@ from swarm_consensus.features.stop.messages import (
     StopResponse,
 )
 from swarm_consensus.features.stop.protocol.gate import VelocityGate
-from swarm_consensus.runtime.config import MILLISECOND, SECOND
 
 
 class GatedSwarm:

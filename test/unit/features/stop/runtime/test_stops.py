@@ -9,7 +9,8 @@ import pytest
 from swarm_testing.virtual_gates import run_gates
 from swarm_testing.virtual_swarm import Swarm
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.features.stop.messages import (
     GateUpdate,
     ReleaseRequest,
@@ -21,7 +22,6 @@ from swarm_consensus.features.stop.messages import (
 from swarm_consensus.features.stop.protocol.gate import VelocityGate
 from swarm_consensus.features.stop.protocol.messages import Motion, Stop
 from swarm_consensus.features.stop.runtime.feature import StopFeature
-from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.simulation.network import Faults
 
 

@@ -11,7 +11,7 @@ import pytest
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.client import AssignedTask, KeyRange, ReportKind, Status, TaskEnd
-from swarm_consensus.client.loops import AsyncioLoop
+from swarm_consensus.core.client.loops import AsyncioLoop
 from swarm_consensus.features.keyvalue.protocol.operations import Item
 from swarm_consensus.features.tasks.client import worker as task_worker
 from swarm_consensus.features.tasks.client.worker import ReportAnswer, TaskWorker

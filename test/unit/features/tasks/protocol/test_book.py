@@ -7,6 +7,7 @@ from random import Random
 
 import pytest
 
+from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.features.tasks.protocol import book as book_module
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.book import TaskBook
@@ -20,7 +21,6 @@ from swarm_consensus.features.tasks.protocol.operations import (
     TaskResultStatus,
 )
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
-from swarm_consensus.protocols.images import ImageError
 
 TTL = 1_000
 

@@ -6,13 +6,13 @@ import itertools
 
 from swarm_testing.virtual_swarm import Swarm
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.proposals import NOT_ALL_KNOW
 from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.data import data_key
 from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskWithData, CancelTask
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.proposals import NOT_ALL_KNOW
 
 _keys = itertools.count(1)
 

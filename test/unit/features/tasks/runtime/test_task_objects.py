@@ -6,7 +6,8 @@ import itertools
 
 from swarm_testing.virtual_swarm import Swarm
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.features.tasks.messages import (
     TaskEnded,
     TaskRenewal,
@@ -23,7 +24,6 @@ from swarm_consensus.features.tasks.protocol.data import object_key
 from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskAtObject, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.features.tasks.runtime.config import TaskSettings
-from swarm_consensus.runtime.config import SECOND
 
 _keys = itertools.count(1)
 

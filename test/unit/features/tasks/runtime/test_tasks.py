@@ -8,7 +8,9 @@ import itertools
 import pytest
 from swarm_testing.virtual_swarm import Swarm
 
-from swarm_consensus.decision.types import Status
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.events import Notice, StatusReport
 from swarm_consensus.features.tasks.messages import (
     DrainRequest,
     DrainResponse,
@@ -32,8 +34,6 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task, Work
 from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.features.tasks.runtime.config import TaskSettings
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Notice, StatusReport
 
 # The user's nodes of these tests say but once where they are.
 PATIENT = TaskSettings(silence_ns=3600 * SECOND)

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from swarm_consensus.composition.compose import compose
-from swarm_consensus.composition.problems import SwarmFileError
-from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.tasks.worker.works import filled, works_from
 from swarm_consensus.simulation.node.simulated import simulated
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.ros.executor import make_context
+from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
 from swarm_consensus.features.tasks.worker.work_clients import WorkClients
 from swarm_consensus.features.tasks.worker.works import ARGUMENTS, works_from
-from swarm_consensus.nodes.executor import make_context
-from swarm_consensus.nodes.managed import ManagedNode
-from swarm_consensus.nodes.participant import destroy_last_node
 
 
 def test_a_task_that_does_not_fit_into_the_message_of_a_work_is_rejected(

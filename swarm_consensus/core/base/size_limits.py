@@ -1,0 +1,49 @@
+"""Limits on the size of input, and the message for input that exceeds one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
+from swarm_consensus.core.settings.parameter import Parameter
+from swarm_consensus.features.event_log.settings import STREAM_PARAMETERS
+
+
+class SizeLimit(NamedTuple):
+    """
+    The largest size of some input.
+
+    :param advice: what to do instead, if there is an alternative.
+    :param described: replaces the number in messages, if the limit is a setting.
+    """
+
+    maximum: int
+    unit: str = 'bytes'
+    advice: str = ''
+    described: str = ''
+
+    def exceeded(self, what: str, size: int | None) -> str:
+        """
+        Return the message for input that is too large.
+
+        :param size: None if the input was not read to its end.
+        """
+        amount = f'more than {self.maximum:,}' if size is None else f'{size:,}'
+        limit = self.described or f'{self.maximum:,}'
+        advice = f'; {self.advice}' if self.advice else ''
+        return f'{what} has {amount} {self.unit}, and the limit is {limit}{advice}'
+
+
+def _setting(parameters: Iterable[Parameter], name: str) -> SizeLimit:
+    """Return the largest value that a setting can have as a limit."""
+    parameter = next(each for each in parameters if each.name == name)
+    assert isinstance(parameter.maximum, int)
+    described = f'{name} ({parameter.default:,} by default, at most {parameter.maximum:,})'
+    return SizeLimit(parameter.maximum, described=described)
+
+
+VALUE = _setting(CONSENSUS_PARAMETERS, 'value_bytes_max')
+RECORD = _setting(STREAM_PARAMETERS, 'record_bytes_max')
+# As much as a stream keeps by default, and four times the largest record.
+APPEND = SizeLimit(64 << 20, 'bytes of data and keys', 'write the records in several appends')

@@ -1,0 +1,1 @@
+"""Argument parsing and output shared by all verbs."""

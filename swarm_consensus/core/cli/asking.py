@@ -1,0 +1,81 @@
+"""Shared code of the verbs that query a robot: robot selection, timeout and errors."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+from collections.abc import Awaitable, Callable
+import os
+import sys
+from typing import TYPE_CHECKING, Any
+
+from swarm_consensus.core.base.garbage import paused_garbage_collector
+from swarm_consensus.core.cli.arguments import seconds
+
+if TYPE_CHECKING:
+    from swarm_consensus.client import AsyncioSwarmClient
+
+
+def add_robot_arguments(parser: argparse.ArgumentParser, timeout: float) -> None:
+    """
+    Add the arguments that select the robot to query.
+
+    :param timeout: default of --timeout, s.
+    """
+    parser.add_argument('--robot', required=True, help='the robot to ask; any one will do')
+    parser.add_argument('--namespace', help='its namespace, if that is not its name')
+    parser.add_argument(
+        '--timeout', type=seconds, default=timeout, help='how long to wait, s (default %(default)s)'
+    )
+
+
+def robot_actions(
+    parser: argparse.ArgumentParser, timeout: float
+) -> Callable[[str, str], argparse.ArgumentParser]:
+    """
+    Add subcommands that address a robot; the chosen one is in `arguments.action`.
+
+    :param timeout: as in `add_robot_arguments`.
+    :returns: a function that adds one subcommand, given its name and help text.
+    """
+    actions = parser.add_subparsers(
+        title='actions', dest='action', metavar='<action>', required=True
+    )
+
+    def action(name: str, text: str) -> argparse.ArgumentParser:
+        below = actions.add_parser(name, help=text, description=text)
+        add_robot_arguments(below, timeout)
+        return below
+
+    return action
+
+
+def ask(
+    arguments: argparse.Namespace, question: Callable[[AsyncioSwarmClient], Awaitable[int]]
+) -> int:
+    """
+    Run `question` against the robot and return its exit code, or 1 if it is unreachable.
+
+    The domain and middleware come from the environment, as for any ROS program.
+    """
+    # Restrict discovery to localhost unless the environment overrides it.
+    os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
+    # Imported late, so that `swarm --help` does not wait for ROS.
+    with paused_garbage_collector():
+        from swarm_consensus.client import SwarmClient, SwarmClientError
+        from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
+
+    where: dict[str, Any] = {'namespace': arguments.namespace} if arguments.namespace else {}
+    if arguments.timeout > DISCOVERY_TIMEOUT_S:
+        where['timeout'] = arguments.timeout
+    robot = '' if arguments.namespace else arguments.robot
+
+    async def asking() -> int:
+        async with SwarmClient.connect(robot, **where) as client:
+            return await question(client)
+
+    try:
+        return asyncio.run(asking())
+    except (SwarmClientError, ValueError) as error:
+        print(error, file=sys.stderr)
+        return 1

@@ -1,0 +1,1 @@
+"""Connection, calls and watches that the client methods of all features build on."""

@@ -1,0 +1,444 @@
+"""
+A client's connection to a robot's services, actions and topics. With several robots, it fails over
+to another when the current one is gone (`failover.py`).
+
+Each entity is created on first use. Closing the connection destroys all entities and ends all
+pending calls.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+import itertools
+from typing import Any, ParamSpec, TypeVar
+import uuid
+
+from rclpy.callback_groups import CallbackGroup, MutuallyExclusiveCallbackGroup
+from rclpy.client import Client
+from rclpy.node import Node
+from rclpy.publisher import Publisher
+from rclpy.qos import QoSProfile, ReliabilityPolicy
+from rclpy.subscription import Subscription
+
+from swarm_consensus.core.client.calls import FirstMessageCall, FoundCall, GoalCall, ServiceCall
+from swarm_consensus.core.client.discovery import robots_there
+from swarm_consensus.core.client.errors import RobotNotFoundError
+from swarm_consensus.core.client.failover import Robots, watch_robots
+from swarm_consensus.core.client.given import maker, namespace_of
+from swarm_consensus.core.client.limits import refusal
+from swarm_consensus.core.client.loops import NodeLoop
+from swarm_consensus.core.client.open_calls import OpenCalls
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.client.robot_topics import RobotTopics, errors_to
+from swarm_consensus.core.client.vendors import foreign
+from swarm_consensus.core.client.watches import Watch, WatchIterator
+from swarm_consensus.core.ros.action_client import ActionClient
+from swarm_consensus.core.ros.message_fields import fit
+from swarm_consensus.core.ros.request_qos import REQUESTS
+from swarm_consensus.msg import SwarmStatus
+from swarm_consensus.srv import Read
+
+T = TypeVar('T')
+P = ParamSpec('P')
+
+
+class RobotConnection:
+    """
+    The connection to a robot; the parameters are those of `SwarmClient`.
+
+    :raises ValueError: both robot and namespace are given, or a name is invalid.
+    :ivar node: the node that owns the entities.
+    :ivar robots: the robots that can be queried.
+    :ivar topics: topics of the current robot.
+    :ivar group: callback group for the client's internal callbacks. User callbacks run in the
+        node's default group.
+    :ivar loop: runs coroutines.
+    """
+
+    def __init__(
+        self, node: Node, *, robot: str | Sequence[str], namespace: str, discovery_timeout: float
+    ) -> None:
+        if robot and namespace:
+            raise ValueError(f"robot is '{robot}' and namespace is '{namespace}'; give one of them")
+        names = (robot,) if isinstance(robot, str) else tuple(dict.fromkeys(robot))
+        if not all(names) and names != ('',):
+            raise ValueError(f'the name of a robot is empty in {list(names)}')
+        found = [namespace_of(namespace or name) for name in names if namespace or name]
+        self.node = node
+        self.robots = Robots(found or [node.get_namespace()])
+        self.group = MutuallyExclusiveCallbackGroup()
+        # Names in the node's own namespace stay relative, so that they can be remapped.
+        self._prefixes = [f'{each.rstrip("/")}/' for each in found] or ['']
+        self.topics = RobotTopics(node, self.robots, self._prefixes)
+        self._discovery_timeout = discovery_timeout
+        self._calls = OpenCalls(node, self.group)
+        self.loop = NodeLoop(node, self._calls)
+        # Service clients by name, one per robot.
+        self._clients: dict[str, list[Client]] = {}
+        # Each action client has five endpoints.
+        self._actions: dict[str, list[ActionClient]] = {}
+        self._publishers: dict[str, Publisher] = {}
+        self._watches: set[Watch] = set()
+        # Seed once: a system call per request would release the GIL to other threads.
+        self._request_ids = itertools.count(uuid.uuid4().int)
+        self._closed = False
+        if self.robots.several:
+            self._watch_robots()
+
+    @property
+    def namespace(self) -> str:
+        """Return the namespace of the current robot."""
+        return self.robots.namespaces[self.robots.current]
+
+    @property
+    def _prefix(self) -> str:
+        return self._prefixes[self.robots.current]
+
+    # -- requests ----------------------------------------------------------------------------------
+
+    def request_id(self, given: str = '') -> str:
+        """Return the given id, or a new unique one if it is empty."""
+        return given or f'{next(self._request_ids):032x}'
+
+    def ask(
+        self,
+        kind: Any,
+        name: str,
+        request: Any,
+        *,
+        convert: Callable[[Any], T],
+        otherwise: Callable[[str], T],
+        timeout: float,
+        anywhere: bool = True,
+    ) -> PollingFuture[T]:
+        """
+        Ask a service. A request past a size limit is not sent: its result is a refusal.
+
+        :param kind: service type.
+        :param request: request message, whose `timeout` field is set if present; or a function that
+            builds the message from the remaining time in seconds.
+        :param convert: converts the response to the result.
+        :param otherwise: builds the result from the reason if no response arrives.
+        :param timeout: time to wait for the response once the robot is found, s.
+        :param anywhere: whether to retry on another robot if the first does not respond.
+        :raises ValueError: a field of the request has an invalid value.
+        :raises ClientClosedError: the client was closed.
+        """
+        self.check_open()
+        make = maker(request, timeout)
+        refused = refusal(kind, make(timeout) if callable(request) else request)
+        if refused is not None:
+            return self._completed(convert(refused))
+        return self._calls.start(
+            ServiceCall(
+                self._chooser(kind, name, anywhere),
+                request=make,
+                convert=convert,
+                otherwise=lambda: otherwise(self._unanswered(timeout)),
+                timeout=timeout,
+                discovery_timeout=self._discovery_timeout,
+                missing=self._missing,
+            )
+        )
+
+    def run(
+        self,
+        kind: Any,
+        name: str,
+        goal: Any,
+        *,
+        convert: Callable[[Any], T],
+        otherwise: Callable[[str], T],
+        rejected: Callable[[str], T],
+        feedback: Callable[[Any], None] | None,
+        timeout: float,
+        call: Callable[..., GoalCall[T]] = GoalCall,
+    ) -> PollingFuture[T]:
+        """
+        Send an action goal; see `ask` for the other parameters.
+
+        :param rejected: builds the result from the reason if the robot rejects the goal.
+        :param feedback: callback for each feedback message, or None.
+        :param call: the `GoalCall` class to use.
+        """
+        self.check_open()
+        make = maker(goal, timeout)
+        clients = self._actions.get(name)
+        if clients is None:
+            clients = self._actions[name] = [
+                ActionClient(
+                    self.node,
+                    kind,
+                    prefix + name,
+                    callback_group=self.group,
+                    goal_service_qos_profile=REQUESTS,
+                    result_service_qos_profile=REQUESTS,
+                )
+                for prefix in self._prefixes
+            ]
+        return self._calls.start(
+            call(
+                clients[self.robots.current],
+                choose=lambda: clients[self.robots.current],
+                goal=make,
+                convert=convert,
+                otherwise=lambda: otherwise(self._unanswered(timeout)),
+                rejected=lambda: rejected(f'consensus_node of {self.namespace} is not active'),
+                feedback=feedback,
+                timeout=timeout,
+                discovery_timeout=self._discovery_timeout,
+                missing=self._missing,
+            )
+        )
+
+    def clients(self, kind: Any, name: str) -> list[Client]:
+        """Return the clients of a service, one per robot; creating them starts discovery."""
+        clients = self._clients.get(name)
+        if clients is None:
+            clients = self._clients[name] = [
+                self.node.create_client(
+                    kind, prefix + name, qos_profile=REQUESTS, callback_group=self.group
+                )
+                for prefix in self._prefixes
+            ]
+        return clients
+
+    def _chooser(self, kind: Any, name: str, anywhere: bool) -> Callable[[int], Client]:
+        clients = self.clients(kind, name)
+        if len(clients) == 1:
+            return lambda _: clients[0]
+
+        def choose(sending: int) -> Client:
+            nonlocal clients
+            chosen = self.robots.choose(clients, Client.service_is_ready, sending)
+            if not anywhere and chosen.service_is_ready():
+                clients = [chosen]
+            return chosen
+
+        return choose
+
+    def find(self, found: T, timeout: float | None) -> PollingFuture[T]:
+        """
+        Wait until one of the robots is found.
+
+        :param found: result to return on success.
+        :param timeout: timeout in seconds; None uses the discovery timeout.
+        """
+        clients = self.clients(Read, 'read')
+
+        def settled() -> T:
+            self.robots.settle(lambda place: clients[place].service_is_ready())
+            return found
+
+        return self._calls.start(
+            FoundCall(
+                self._chooser(Read, 'read', True),
+                settled,
+                self._discovery_timeout if timeout is None else timeout,
+                self._missing,
+            )
+        )
+
+    def _watch_robots(self) -> None:
+        """Track the robots' status, and fail over when the current robot is gone."""
+
+        def subscribe(place: int) -> Subscription:
+            return self.topics.subscribe_at(
+                place,
+                SwarmStatus,
+                'swarm_status',
+                lambda message: self.robots.heard(place, message),
+                self.group,
+                depth=1,
+                past=True,
+            )
+
+        self.watch(watch_robots(self.node, self.group, self.robots, subscribe))
+
+    def publish(self, name: str, message: Any) -> PollingFuture[None]:
+        """
+        Publish on a topic that the robot subscribes to.
+
+        :raises ValueError: a field of the message has an invalid value, or the client has several
+            robots.
+        :raises ClientClosedError: the client was closed.
+        """
+        self.check_open()
+        if self.robots.several:
+            names = ', '.join(self.robots.namespaces)
+            raise ValueError(
+                f'this is about one robot, and the client is of {names}: make one for that robot'
+            )
+        fit(message)
+        publisher = self._publishers.get(name)
+        if publisher is None:
+            qos = QoSProfile(depth=1, reliability=ReliabilityPolicy.RELIABLE)
+            publisher = self._publishers[name] = self.node.create_publisher(
+                type(message), self._prefix + name, qos
+            )
+        publisher.publish(message)
+        return self._completed(None)
+
+    def _completed(self, result: T) -> PollingFuture[T]:
+        future: PollingFuture[T] = PollingFuture(self.node)
+        future.set_result(result)
+        return future
+
+    # -- watching -----------------------------------------------------------------------------
+
+    def newest(
+        self,
+        kind: Any,
+        name: str,
+        convert: Callable[[Any], T],
+        timeout: float,
+        *,
+        otherwise: Callable[[str], T] | None = None,
+    ) -> PollingFuture[T]:
+        """
+        Return a future for the latest message on a latched topic.
+
+        :param otherwise: builds the result from the namespace if the robot is found but lacks the
+            topic; None if all robots have the topic.
+        """
+        robots = self.clients(Read, 'read')
+
+        def unanswered() -> T:
+            if otherwise is None:
+                raise self._missing()
+            return otherwise(self.namespace)
+
+        return self._calls.start(
+            FirstMessageCall(
+                lambda callback: self.topics.subscribe(kind, name, callback, self.group, depth=1),
+                convert=convert,
+                # The fallback result describes the robot, so the robot must be found first.
+                found=lambda: otherwise is None or robots[self.robots.current].service_is_ready(),
+                otherwise=unanswered,
+                timeout=timeout,
+                discovery_timeout=self._discovery_timeout,
+                missing=self._missing,
+            )
+        )
+
+    def listen(
+        self,
+        kind: Any,
+        name: str,
+        callback: Callable[[Any], object],
+        group: CallbackGroup,
+        *,
+        depth: int,
+        past: bool = True,
+        latched: bool = True,
+        moved: Callable[[], object] | None = None,
+    ) -> Watch:
+        """Return a watch that calls a function for each message; see `RobotTopics`."""
+        self.check_open()
+        return self.watch(
+            self.topics.subscribe(
+                *(kind, name, callback, group), depth=depth, past=past, latched=latched, moved=moved
+            )
+        )
+
+    def watch(self, stop: Callable[[], object]) -> Watch:
+        """Return a watch that is closed with the client."""
+
+        def end() -> None:
+            self._watches.discard(watch)
+            stop()
+
+        watch = Watch(end)
+        self._watches.add(watch)
+        return watch
+
+    def stream(
+        self,
+        begin: Callable[[Callable[[T], None], CallbackGroup], Watch],
+        *,
+        newest_only: bool = False,
+    ) -> WatchIterator[T]:
+        """
+        Return a watch as an iterator that is closed with the client.
+
+        :param begin: starts the watch, given a callback for the values and its callback group.
+        """
+
+        def end() -> None:
+            self._watches.discard(stream)
+            watch.close()
+
+        stream: WatchIterator[T] = WatchIterator(end, newest_only=newest_only, node=self.node)
+        with errors_to(stream.fail):
+            watch = begin(stream.push, self.group)
+        self._watches.add(stream)
+        return stream
+
+    def known(self, convert: Callable[[Any], T], what: str) -> Callable[[Any], T | None]:
+        """
+        Wrap `convert` so that unknown messages are skipped with a warning.
+
+        :param convert: raises ValueError for values that only newer versions know.
+        :param what: description of the message, used in the warning.
+        """
+        warned = False
+
+        def converted(message: Any) -> T | None:
+            nonlocal warned
+            try:
+                return convert(message)
+            except ValueError as error:
+                if not warned:
+                    warned = True
+                    self.node.get_logger().warning(
+                        f'{what} of {self.namespace} is passed over: {error}; is that robot of a '
+                        'newer version?'
+                    )
+                return None
+
+        return converted
+
+    # -- shutdown ----------------------------------------------------------------------------------
+
+    def check_open(self) -> None:
+        """Raise ClientClosedError if the client is closed."""
+        self._calls.check_open()
+
+    def close(self) -> None:
+        """Abort pending calls and destroy the entities; idempotent."""
+        if self._closed:
+            return
+        self._closed = True
+        for watch in tuple(self._watches):
+            watch.close()
+        self._calls.close()
+        while self._clients:
+            for client in self._clients.popitem()[1]:
+                self.node.destroy_client(client)
+        while self._actions:
+            for action in self._actions.popitem()[1]:
+                action.destroy()
+        while self._publishers:
+            self.node.destroy_publisher(self._publishers.popitem()[1])
+
+    # -- diagnosing missing responses --------------------------------------------------------------
+
+    def foreign(self) -> str:
+        """Return why requests cannot reach the robot, or '' if no cause is known."""
+        return foreign(self.node, f'{self._prefix}swarm_status')
+
+    def _unanswered(self, timeout: float) -> str:
+        why = self.foreign() or 'it may have been restarted, or is cut off'
+        return f'consensus_node of {self.namespace} gave no answer within {timeout:g} s: {why}'
+
+    def _missing(self) -> RobotNotFoundError:
+        why = self.foreign()
+        if why:
+            return RobotNotFoundError(f'consensus_node of {self.namespace} gives no answer: {why}')
+        domain = self.node.context.get_domain_id()
+        there = robots_there(self.node)
+        others = f'there are: {", ".join(there)}' if there else 'there is no other either'
+        return RobotNotFoundError(
+            f'no consensus_node answers in {", ".join(self.robots.namespaces)} on ROS_DOMAIN_ID '
+            f'{domain}; {others}'
+        )

@@ -1,0 +1,280 @@
+"""Client methods for subjects: propose values, read decisions and watch the status."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from rclpy.callback_groups import CallbackGroup
+
+from swarm_consensus.action import Decide
+from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
+from swarm_consensus.core.client.from_now import FromNow
+from swarm_consensus.core.client.given import carried, octets
+from swarm_consensus.core.client.in_force import InForce, watch_chosen
+from swarm_consensus.core.client.methods import ClientMethods
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.client.twins import Twin, awaited, iterated
+from swarm_consensus.core.client.values import (
+    Decision,
+    Progress,
+    Reading,
+    decision_from,
+    reading_from,
+    with_stamp,
+)
+from swarm_consensus.core.client.watches import (
+    DecisionFilter,
+    Watch,
+    WatchIterator,
+    as_subscription,
+)
+from swarm_consensus.core.decisions.types import ANY_REVISION, Level, Status, no_answer
+from swarm_consensus.core.ros.convert import status_from_message
+from swarm_consensus.core.ros.same_fields import from_message
+from swarm_consensus.core.runtime.events import RobotStatus
+from swarm_consensus.msg import Decision as DecisionMessage
+from swarm_consensus.msg import SwarmStatus
+from swarm_consensus.srv import Propose, Read
+
+# Matches the number of decisions that consensus_node keeps for late subscribers by default.
+DECISIONS_DEPTH = 100
+
+
+class DecisionMethods(ClientMethods):
+    """`SwarmClient` methods for the subjects that the swarm decides."""
+
+    # -- requests ----------------------------------------------------------------------------------
+
+    def propose(
+        self,
+        subject: str,
+        choice: str,
+        value: bytes | str = b'',
+        *,
+        expected_revision: int = ANY_REVISION,
+        timeout: float = 2.0,
+        request_id: str = '',
+    ) -> PollingFuture[Decision]:
+        """
+        Propose a value for a subject, and wait for the decision.
+
+        :param choice: the proposed value as a short text.
+        :param value: additional bytes, opaque to the swarm; a string is sent as UTF-8.
+        :param expected_revision: accept the proposal only if the subject has this revision; 0 means
+            not yet decided.
+        :param timeout: seconds until the status becomes NO_QUORUM or UNKNOWN.
+        :param request_id: a proposal is applied once per id, however often it is sent; empty
+            generates a new id. After UNKNOWN, retry with the same id.
+        :returns: the `Decision`; if REFUSED, the current decision with the reason.
+        """
+        return self._connection.ask(
+            Propose,
+            'propose',
+            Propose.Request(
+                subject=subject,
+                choice=choice,
+                value=octets(value),
+                expected_revision=expected_revision,
+                request_id=self._connection.request_id(request_id),
+            ),
+            convert=lambda response: decision_from(response.decision),
+            otherwise=lambda why: _unknown(subject, f'{why}; it may yet be decided'),
+            timeout=timeout,
+        )
+
+    def decide(
+        self,
+        subject: str,
+        *,
+        revision_min: int = 1,
+        timeout: float = 10.0,
+        on_progress: Callable[[Progress], object] | None = None,
+    ) -> PollingFuture[Decision]:
+        """
+        Wait until the swarm has decided a subject.
+
+        :param revision_min: lowest revision to wait for.
+        :param timeout: seconds until the status becomes UNDECIDED, NO_QUORUM or UNKNOWN.
+        :param on_progress: called when the evidence on the subject changes.
+        :returns: the `Decision`; cancel the call to stop waiting.
+        """
+        feedback = None
+        if on_progress is not None:
+            tell = on_progress
+
+            def feedback(message: Decide.Feedback) -> None:
+                tell(from_message(Progress, message))
+
+        return self._connection.run(
+            Decide,
+            'decide',
+            Decide.Goal(subject=subject, revision_min=revision_min),
+            convert=lambda result: decision_from(result.decision),
+            otherwise=lambda why: _unknown(subject, why),
+            rejected=lambda why: _no_answer(subject, Status.REFUSED, why),
+            feedback=feedback,
+            timeout=timeout,
+        )
+
+    def read(
+        self, subject: str, *, linearizable: bool = True, timeout: float = 2.0
+    ) -> PollingFuture[Reading]:
+        """
+        Read the current decision on a subject.
+
+        :param linearizable: True includes every decision acknowledged before the call; False
+            returns this robot's local state immediately, even without a quorum.
+        :param timeout: seconds until the status becomes NO_QUORUM or UNKNOWN.
+        :returns: the `Reading`.
+        :raises ValueError: empty subject.
+        """
+        if not subject:
+            raise ValueError('the subject is empty; read_log() reads all subjects')
+        return self._read(Read.Request(subject=subject, linearizable=linearizable), timeout)
+
+    def read_log(
+        self,
+        from_index: int = 1,
+        count_max: int = 1000,
+        *,
+        linearizable: bool = True,
+        timeout: float = 2.0,
+    ) -> PollingFuture[Reading]:
+        """
+        Read decisions in log order.
+
+        :param from_index: first log index to read; for the next page, the last decision's index +
+            1.
+        :returns: the `Reading`.
+        """
+        request = Read.Request(
+            from_index=from_index, count_max=count_max, linearizable=linearizable
+        )
+        return self._read(request, timeout)
+
+    def _read(self, request: Read.Request, timeout: float) -> PollingFuture[Reading]:
+        subject = request.subject
+        return self._connection.ask(
+            Read,
+            'read',
+            request,
+            convert=lambda response: reading_from(subject, response),
+            otherwise=lambda why: Reading(subject, Status.UNKNOWN, why, 0, '', ()),
+            timeout=timeout,
+        )
+
+    def status(self, *, timeout: float = DISCOVERY_TIMEOUT_S) -> PollingFuture[RobotStatus]:
+        """
+        Read the status of the swarm, as the robot sees it.
+
+        :param timeout: seconds until `RobotNotFoundError` is raised.
+        :returns: the `RobotStatus`.
+        """
+        return self._connection.newest(SwarmStatus, 'swarm_status', status_from_message, timeout)
+
+    # -- watching -----------------------------------------------------------------------------
+
+    def on_decision(
+        self,
+        subject: str,
+        callback: Callable[[Decision], object],
+        *,
+        past: bool | None = None,
+        answered_only: bool = True,
+    ) -> Watch:
+        """
+        Call a function with the current decision on a subject, and with each new one.
+
+        :param subject: subject to watch, including instances such as 'sign/7' for 'sign'; empty for
+            all.
+        :param callback: function or coroutine function; runs in the default callback group of the
+            node.
+        :param past: True starts with all decisions that the robot still publishes, oldest first;
+            False delivers only new ones; None starts with the current decision.
+        :param answered_only: skip decisions without an answer, such as NO_QUORUM.
+        :returns: the subscription; `close()` ends it.
+        """
+        group = self._connection.node.default_callback_group
+        return self._watch_decisions(callback, group, subject, past, answered_only)
+
+    def decisions(
+        self, subject: str = '', *, past: bool | None = None, answered_only: bool = True
+    ) -> WatchIterator[Decision]:
+        """
+        Iterate over decisions as they arrive; see `on_decision` for the parameters.
+
+        :raises OverrunError: during iteration, if the program is too slow; use `read_log` to catch
+            up.
+        """
+        return self._connection.stream(
+            lambda push, group: self._watch_decisions(push, group, subject, past, answered_only)
+        )
+
+    def _watch_decisions(
+        self,
+        callback: Callable[[Decision], object],
+        group: CallbackGroup,
+        subject: str,
+        past: bool | None,
+        answered_only: bool,
+    ) -> Watch:
+        connection = self._connection
+        connection.check_open()
+        chosen = DecisionFilter(carried(subject), answered_only)
+        wants = chosen.concerns if past is None else chosen.wants
+        known = connection.known(decision_from, 'a decision')
+
+        def convert(message: DecisionMessage) -> Decision | None:
+            decision = known(message)
+            return decision if decision is not None and wants(decision) else None
+
+        if past:
+            receive = as_subscription(callback, convert)
+            return connection.listen(
+                DecisionMessage, 'decision', receive, group, depth=DECISIONS_DEPTH
+            )
+        return watch_chosen(
+            connection,
+            InForce(self, subject) if past is None else FromNow(self),
+            callback,
+            convert,
+            group,
+            depth=DECISIONS_DEPTH,
+            past=past is None,
+        )
+
+    def on_status(self, callback: Callable[[RobotStatus], object]) -> Watch:
+        """Call a function with the status of the swarm whenever it changes."""
+        return self._watch_status(callback, self._connection.node.default_callback_group)
+
+    def statuses(self) -> WatchIterator[RobotStatus]:
+        """
+        Iterate over changes of the swarm status; a slow reader gets only the latest.
+        """
+        return self._connection.stream(self._watch_status, newest_only=True)
+
+    def _watch_status(
+        self, callback: Callable[[RobotStatus], object], group: CallbackGroup
+    ) -> Watch:
+        receive = as_subscription(callback, status_from_message)
+        return self._connection.listen(SwarmStatus, 'swarm_status', receive, group, depth=1)
+
+
+class AsyncioDecisionMethods(Twin):
+    """`DecisionMethods` for asyncio programs."""
+
+    propose = awaited(DecisionMethods.propose)
+    decide = awaited(DecisionMethods.decide)
+    read = awaited(DecisionMethods.read)
+    read_log = awaited(DecisionMethods.read_log)
+    status = awaited(DecisionMethods.status)
+    decisions = iterated(DecisionMethods.decisions)
+    statuses = iterated(DecisionMethods.statuses)
+
+
+def _unknown(subject: str, reason: str) -> Decision:
+    return _no_answer(subject, Status.UNKNOWN, reason)
+
+
+def _no_answer(subject: str, status: Status, reason: str) -> Decision:
+    return with_stamp(no_answer(subject, Level.COMMITTED, status, reason))

@@ -1,0 +1,70 @@
+"""Client errors; each message says how to fix the problem."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.decisions.types import Status
+    from swarm_consensus.features.event_log.protocol.records import Missing
+
+
+class SwarmClientError(Exception):
+    """Base class of all client errors."""
+
+
+class RobotNotFoundError(SwarmClientError):
+    """The consensus_node was not found, or it does not offer the requested interface."""
+
+
+class ClientClosedError(SwarmClientError):
+    """The client was closed, or its thread has failed, before the request was answered."""
+
+
+class OverrunError(SwarmClientError):
+    """Values were lost because they arrived faster than the program consumed them."""
+
+
+class LockLostError(SwarmClientError):
+    """
+    A lock was lost while it was held: another client may have it.
+
+    :param key: key of the lock.
+    :param reason: how it was lost.
+    """
+
+    def __init__(self, key: str, reason: str) -> None:
+        super().__init__(f"the lock on '{key}' was lost: {reason}")
+        self.key = key
+        self.reason = reason
+
+
+class NoAnswerError(SwarmClientError):
+    """
+    The swarm gave no answer; raised only by `raise_for_status()`.
+
+    :param status: status of the response.
+    """
+
+    def __init__(self, subject: str, status: Status, reason: str) -> None:
+        super().__init__(f'{subject or "the log"}: {status.name}: {reason}')
+        self.subject = subject
+        self.status = status
+        self.reason = reason
+
+
+class RecordsGoneError(SwarmClientError):
+    """
+    Raised during iteration when the next records of a stream no longer exist.
+
+    Continuing the iteration yields the records after the gap.
+
+    :param missing: the missing range and the reason.
+    """
+
+    def __init__(self, stream: str, missing: Missing) -> None:
+        super().__init__(
+            f'stream {stream}: records {missing.first} to {missing.end - 1} are gone: '
+            f'{missing.reason.text}'
+        )
+        self.missing = missing

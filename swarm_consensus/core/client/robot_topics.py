@@ -1,0 +1,139 @@
+"""Subscriptions to the current robot's topics, which follow a failover."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+from functools import wraps
+import threading
+from typing import Any
+
+from rclpy.callback_groups import CallbackGroup
+from rclpy.node import Node
+from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
+from rclpy.subscription import Subscription
+
+from swarm_consensus.core.client.failover import Robots
+from swarm_consensus.core.client.watches import NO_EVENTS
+
+_failed: ContextVar[Callable[[Exception], object] | None] = ContextVar('failed', default=None)
+
+
+@contextmanager
+def errors_to(failed: Callable[[Exception], object]) -> Iterator[None]:
+    """Pass callback errors of the subscriptions created in this block to `failed`."""
+    token = _failed.set(failed)
+    try:
+        yield
+    finally:
+        _failed.reset(token)
+
+
+def guarded(callback: Callable[..., object]) -> Callable[..., object]:
+    """Return a callback whose errors go to the enclosing `errors_to`, if there is one."""
+    failed = _failed.get()
+    if failed is None:
+        return callback
+
+    # rclpy inspects the signature to choose the arguments.
+    @wraps(callback)
+    def receive(*arguments: Any) -> None:
+        try:
+            callback(*arguments)
+        except Exception as error:  # noqa: BLE001 -- raised by the iterator that it feeds
+            failed(error)
+
+    return receive
+
+
+class RobotTopics:
+    """
+    Subscribes to topics of robots.
+
+    :param prefixes: topic name prefixes, one per robot.
+    """
+
+    def __init__(self, node: Node, robots: Robots, prefixes: Sequence[str]) -> None:
+        self._node = node
+        self._robots = robots
+        self._prefixes = prefixes
+
+    def subscribe(
+        self,
+        kind: Any,
+        name: str,
+        callback: Callable[[Any], object],
+        group: CallbackGroup,
+        *,
+        depth: int,
+        past: bool = True,
+        latched: bool = True,
+        moved: Callable[[], object] | None = None,
+    ) -> Callable[[], None]:
+        """
+        Subscribe to a topic of the current robot; return an unsubscribe function.
+
+        After a failover, the new robot's past messages are delivered too, so the callback can catch
+        up.
+
+        :param past: also receive messages published before the subscription.
+        :param latched: False if robots keep no history on this topic; a subscription that requested
+            history would receive nothing.
+        :param moved: called after a failover, before the new robot's first message.
+        """
+        callback = guarded(callback)
+
+        def begin(past: bool) -> Subscription:
+            place = self._robots.current
+            return self.subscribe_at(place, kind, name, callback, group, depth=depth, past=past)
+
+        held = [begin(past and latched)]
+        # `moved` or another thread may unsubscribe during a move, which empties `held`.
+        lock = threading.RLock()
+
+        def move() -> None:
+            with lock:
+                if not held:
+                    return
+                self._node.destroy_subscription(held[0])
+                if moved is not None:
+                    moved()
+                if held:
+                    held[0] = begin(latched)
+
+        forget = self._robots.on_move(move)
+
+        def stop() -> None:
+            forget()
+            with lock:
+                self._node.destroy_subscription(held.pop())
+
+        return stop
+
+    def subscribe_at(
+        self,
+        place: int,
+        kind: Any,
+        name: str,
+        callback: Callable[[Any], object],
+        group: CallbackGroup,
+        *,
+        depth: int,
+        past: bool,
+    ) -> Subscription:
+        """
+        Subscribe to a topic of one specific robot, regardless of failover.
+
+        :param place: index of the robot in the client's list.
+        :param past: as for `subscribe`.
+        """
+        durability = DurabilityPolicy.TRANSIENT_LOCAL if past else DurabilityPolicy.VOLATILE
+        return self._node.create_subscription(
+            kind,
+            self._prefixes[place] + name,
+            callback,
+            QoSProfile(depth=depth, reliability=ReliabilityPolicy.RELIABLE, durability=durability),
+            callback_group=group,
+            event_callbacks=NO_EVENTS,
+        )

@@ -1,0 +1,155 @@
+"""Immutable result types of the client, built from consensus_node's messages."""
+
+from __future__ import annotations
+
+from dataclasses import fields
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.answers import Answer
+from swarm_consensus.core.client.errors import NoAnswerError
+from swarm_consensus.core.decisions import types
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.ros.convert import decision_from_message, stamp_to_ns
+from swarm_consensus.core.ros.same_fields import from_message
+from swarm_consensus.msg import Decision as DecisionMessage
+from swarm_consensus.srv import Read
+
+_DECISION_FIELDS = tuple(field.name for field in fields(types.Decision))
+
+
+@value
+class Decision(types.Decision):
+    """
+    A decision of the swarm, or the reason why there is none.
+
+    :param stamp_ns: when the queried robot learned of it, in ns on its ROS clock; 0 if unknown.
+    """
+
+    stamp_ns: int = 0
+
+    @property
+    def answered(self) -> bool:
+        """Whether the status is DECIDED or LOW_CONFIDENCE."""
+        return self.status.answered
+
+    def raise_for_status(self) -> Decision:
+        """
+        Return self if the decision has an answer.
+
+        :raises NoAnswerError: there is no answer; includes the status and reason.
+        """
+        if not self.answered:
+            raise NoAnswerError(self.subject, self.status, self.reason)
+        return self
+
+
+def with_stamp(decision: types.Decision, stamp_ns: int = 0) -> Decision:
+    """Return a decision as the client's type."""
+    fields = {name: getattr(decision, name) for name in _DECISION_FIELDS}
+    return Decision(**fields, stamp_ns=stamp_ns)
+
+
+def decision_from(message: DecisionMessage) -> Decision:
+    """
+    Return the decision in a message.
+
+    :raises ValueError: the level or status is unknown to this version.
+    """
+    return with_stamp(decision_from_message(message), stamp_to_ns(message.stamp))
+
+
+@value
+class Reading:
+    """
+    The result of a read.
+
+    :param status: DECIDED if the read was served; otherwise NO_QUORUM, REFUSED or UNKNOWN.
+    :param applied_index: log index of the state that was read.
+    :param applied_digest: hash chain over the log up to that index, hex.
+    :param decisions: decisions in log order; for a subject, only its current decision, if any.
+    :param history_from: decisions before this log index have been discarded, unless they are still
+        current.
+    """
+
+    subject: str
+    status: Status
+    reason: str
+    applied_index: int
+    applied_digest: str
+    decisions: tuple[Decision, ...]
+    history_from: int = 0
+
+    @property
+    def decision(self) -> Decision | None:
+        """Return the newest decision that was read, or None if there is none."""
+        return self.decisions[-1] if self.decisions else None
+
+    def raise_for_status(self) -> Reading:
+        """
+        Return self if the read was served, even if it found no decision.
+
+        :raises NoAnswerError: the read was not served; includes the status and reason.
+        """
+        if self.status is not Status.DECIDED:
+            raise NoAnswerError(self.subject, self.status, self.reason)
+        return self
+
+
+def reading_from(subject: str, response: Read.Response) -> Reading:
+    """
+    Convert a `Read` response to a `Reading`.
+
+    :raises ValueError: the level or status is unknown to this version.
+    """
+    decisions = tuple(map(decision_from, response.decisions))
+    return from_message(Reading, response, subject=subject, decisions=decisions)
+
+
+@value
+class Leadership(Answer):
+    """
+    The result of a leadership transfer.
+
+    :param status: DECIDED if the target leads; otherwise REFUSED, NO_QUORUM or UNKNOWN.
+    :param leader: current leader as known to the queried robot; '' if there is none.
+    """
+
+    _asked = 'leadership'
+
+    status: Status
+    reason: str
+    leader: str
+
+
+@value
+class Members(Answer):
+    """
+    The result of a membership change.
+
+    :param status: DECIDED if the change is in effect; otherwise REFUSED, NO_QUORUM or UNKNOWN.
+    :param voters: current voters as known to the queried robot.
+    :param learners: robots that replicate the log without voting.
+    """
+
+    _asked = 'membership'
+
+    status: Status
+    reason: str
+    voters: tuple[str, ...]
+    learners: tuple[str, ...]
+
+
+@value
+class Progress:
+    """
+    The evidence on a subject while you wait for its decision.
+
+    :param robots: robots with evidence.
+    :param leading: most likely label; empty if there is no evidence yet.
+    :param confidence: probability of that label, 0..1.
+    """
+
+    robots: tuple[str, ...]
+    leading: str
+    confidence: float
+    has_quorum: bool

@@ -1,0 +1,211 @@
+"""Watches, which deliver events to a client by callback or async iterator."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import AsyncIterator, Callable, Coroutine
+import inspect
+import threading
+from typing import Any, Generic, TypeVar
+
+from rclpy.event_handler import SubscriptionEventCallbacks
+from rclpy.node import Node
+from rclpy.task import Future
+
+from swarm_consensus.core.client.errors import OverrunError
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.client.values import Decision
+from swarm_consensus.core.decisions.types import Level
+
+T = TypeVar('T')
+
+# Maximum number of values that an iterator buffers for a slow consumer.
+BACKLOG_MAX = 10_000
+# For subscriptions destroyed while the node spins. In a MultiThreadedExecutor, another thread may
+# be building its wait set; rclpy tolerates a destroyed subscription there, but a destroyed event
+# handler makes spin() raise.
+NO_EVENTS = SubscriptionEventCallbacks(use_default_callbacks=False)
+
+
+def concerns(decision: Decision, subject: str) -> bool:
+    """
+    Return whether a decision is about a subject or an instance of it.
+
+    :param subject: subject to match; 'sign' also matches 'sign/object_17'. Empty matches all.
+    """
+    return not subject or decision.subject == subject or decision.subject.startswith(f'{subject}/')
+
+
+def overrun() -> OverrunError:
+    """Return the error for a consumer that is too slow."""
+    return OverrunError(
+        f'more than {BACKLOG_MAX} values waited to be taken; read the log or the keys for the rest'
+    )
+
+
+class DecisionFilter:
+    """
+    Forwards the decisions that match a watch, once each.
+
+    A restarted robot republishes its log; these duplicates are detected by log index.
+
+    :param answered_only: skip NO_QUORUM, UNDECIDED and other statuses without an answer.
+    """
+
+    def __init__(self, subject: str, answered_only: bool) -> None:
+        self._subject = subject
+        self._answered_only = answered_only
+        self._last_index = 0
+
+    def concerns(self, decision: Decision) -> bool:
+        """Return whether a decision matches the watch."""
+        return concerns(decision, self._subject) and (decision.answered or not self._answered_only)
+
+    def wants(self, decision: Decision) -> bool:
+        """Return whether to forward a decision, and record it as seen."""
+        if not self.concerns(decision):
+            return False
+        if decision.level is Level.COMMITTED and decision.answered:
+            if decision.index <= self._last_index:
+                return False
+            self._last_index = decision.index
+        return True
+
+
+class Watch:
+    """
+    A user's subscription, which ends with `close()` or when its client closes.
+
+    :param stop: releases the underlying resources; called once.
+    """
+
+    def __init__(self, stop: Callable[[], object]) -> None:
+        self._stop = stop
+        self._lock = threading.Lock()
+        self._closed = False
+
+    @property
+    def closed(self) -> bool:
+        """Whether the watch is closed."""
+        return self._closed
+
+    def close(self) -> None:
+        """Close the watch; idempotent."""
+        with self._lock:
+            if self._closed:
+                return
+            self._closed = True
+        self._stop()
+
+
+class WatchIterator(Watch, AsyncIterator[T], Generic[T]):
+    """
+    A watch as an async iterator for coroutines that an rclpy executor runs.
+
+    :param newest_only: buffer only the newest value for a slow consumer. Otherwise all are
+        buffered, and the iterator raises OverrunError on overflow.
+    :param node: node whose executor runs the coroutines.
+    """
+
+    def __init__(
+        self, stop: Callable[[], object], newest_only: bool, node: Node | None = None
+    ) -> None:
+        super().__init__(stop)
+        self._node = node
+        self._held: deque[T] = deque()
+        self._receive: Callable[[T], object] | None = None
+        self.newest_only = newest_only
+        self._overrun = False
+        self._error: Exception | None = None
+        self._failed: Callable[[Exception], object] | None = None
+        self._waiting: Future | None = None
+
+    def push(self, value: T) -> None:
+        """Add a value; call this in the executor's thread."""
+        if self._error is not None:
+            return
+        if self._receive is not None:
+            self._receive(value)
+            return
+        if self.newest_only:
+            self._held.clear()
+        elif len(self._held) >= BACKLOG_MAX:
+            self._overrun = True
+            return
+        self._held.append(value)
+        self._wake()
+
+    def fail(self, error: Exception) -> None:
+        """Make the iterator raise an error after its buffered values, and then end."""
+        if self._error is None:
+            self._error = error
+            if self._failed is not None:
+                self._failed(error)
+            self._wake()
+
+    def forward(
+        self, receive: Callable[[T], object], failed: Callable[[Exception], object] | None = None
+    ) -> None:
+        """Redirect all values and any later error to callbacks; call in the executor's thread."""
+        self._receive, self._failed = receive, failed
+        while self._held:
+            receive(self._held.popleft())
+
+    def _wake(self) -> None:
+        waiting, self._waiting = self._waiting, None
+        if waiting is not None and not waiting.done():
+            waiting.set_result(None)
+
+    def close(self) -> None:
+        """Close the stream; iteration ends after the buffered values."""
+        super().close()
+        self._wake()
+
+    async def aclose(self) -> None:
+        """Close the stream, like `aclose` of an asynchronous generator."""
+        self.close()
+
+    async def __anext__(self) -> T:
+        while not self._held:
+            if self._overrun:
+                self._overrun = False
+                raise overrun()
+            if self.closed:
+                raise StopAsyncIteration
+            if self._error is not None:
+                self.close()
+                raise self._error
+            waiting = self._waiting
+            if waiting is None:
+                # Check again: another thread may have pushed a value before the future existed.
+                self._waiting = PollingFuture(self._node)
+            else:
+                await waiting
+        return self._held.popleft()
+
+
+def as_subscription(
+    callback: Callable[[T], object], convert: Callable[[Any], T | None]
+) -> Callable[[Any], None] | Callable[[Any], Coroutine[Any, Any, None]]:
+    """
+    Return a subscription callback that converts each message and forwards it.
+
+    :param callback: function or coroutine function. The result is of the same kind, since executors
+        detect coroutines by inspecting the function.
+    :param convert: converts a message to a value, or returns None to skip it.
+    """
+    if inspect.iscoroutinefunction(callback):
+
+        async def receive_async(message: Any) -> None:
+            value = convert(message)
+            if value is not None:
+                await callback(value)
+
+        return receive_async
+
+    def receive(message: Any) -> None:
+        value = convert(message)
+        if value is not None:
+            callback(value)
+
+    return receive

@@ -1,0 +1,1 @@
+"""Subjects and their policies: from evidence to a decision."""

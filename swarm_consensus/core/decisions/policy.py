@@ -1,0 +1,114 @@
+"""Policies that define when a subject has enough evidence for a decision."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Gossip, Level
+
+# Size of the policy cache; larger than the number of concurrently open subjects.
+FOUND_MAX = 2048
+# Maximum size of evidence in a batch excluding its numbers (names have at most 256 characters), and
+# the size of each number.
+EVIDENCE_BYTES = 2_200
+NUMBER_BYTES = 9
+
+
+def labels_max(frame_bytes_max: int) -> int:
+    """Return the maximum number of labels whose evidence fits in a frame."""
+    return (frame_bytes_max - EVIDENCE_BYTES) // NUMBER_BYTES
+
+
+def quorum_of(rule: str, robots: int) -> int:
+    """
+    Return how many robots must contribute.
+
+    :param rule: 'majority', 'all' or a positive integer.
+    :param robots: size of the swarm.
+    :raises ValueError: the rule is invalid or exceeds the swarm size.
+    """
+    if rule == 'majority':
+        return robots // 2 + 1
+    if rule == 'all':
+        return robots
+    try:
+        number = int(rule)
+    except ValueError:
+        raise ValueError(
+            f"quorum is '{rule}', must be 'majority', 'all' or a whole number"
+        ) from None
+    if not 1 <= number <= robots:
+        raise ValueError(f'quorum is {number}, must be from 1 to the {robots} robots of the swarm')
+    return number
+
+
+@value
+class Policy:
+    """
+    Policy of a subject and its instances ('sign' also applies to 'sign/7').
+
+    :param labels: possible answers, in order; empty if only proposals decide the subject.
+    :param labels_hash: hash of `labels`; evidence with another hash is refused.
+    :param quorum: number of robots that must contribute.
+    :param confidence: probability the winner must have after fusion, 0..1.
+    :param settle_ns: time to wait after quorum for live robots that have not contributed.
+    :param deadline_ns: time from the first evidence until `decide_at_deadline` applies.
+    :param decide_at_deadline: given a quorum, choose the best label even if it is below
+        `confidence`; otherwise the result is UNDECIDED.
+    :param revise: decide again when new evidence favours another label. Evidence that meets the
+        policy always replaces a LOW_CONFIDENCE result.
+    :param evidence_age_max_ns: maximum age of evidence; 0 means no limit.
+    :param half_life_ns: age at which the weight of evidence is halved; 0 disables decay.
+    :param gossip: how evidence spreads.
+    :param liars: number of lying robots that robust gossip tolerates.
+    :param fusion: name of the rule (rule_names.py) or, at level AGREED, of an entry point.
+    :param support: number of robots that must support a proposal at level AGREED; 0 means one more
+        than the number of tolerated liars.
+    """
+
+    name: str
+    labels: tuple[str, ...]
+    labels_hash: int
+    level: Level
+    quorum: int
+    confidence: float
+    settle_ns: int
+    deadline_ns: int
+    decide_at_deadline: bool
+    revise: bool
+    evidence_age_max_ns: int
+    fusion: str
+    support: int = 0
+    half_life_ns: int = 0
+    gossip: Gossip = Gossip.EXACT
+    liars: int = 0
+
+
+class Policies:
+    """Policies by subject; 'sign/object_17' uses the policy of 'sign'."""
+
+    def __init__(self, policies: tuple[Policy, ...]) -> None:
+        self._by_name = {policy.name: policy for policy in policies}
+        # Cached because the policy is looked up several times per piece of evidence.
+        self._found: dict[str, Policy | None] = {}
+
+    def find(self, subject: str) -> Policy | None:
+        """Return the policy of the longest prefix of the subject that has one."""
+        try:
+            return self._found[subject]
+        except KeyError:
+            if len(self._found) >= FOUND_MAX:
+                self._found.clear()
+            found = self._found[subject] = self._search(subject)
+            return found
+
+    def _search(self, subject: str) -> Policy | None:
+        name = subject
+        while name:
+            policy = self._by_name.get(name)
+            if policy is not None:
+                return policy
+            name = name.rpartition('/')[0]
+        return None
+
+    def __len__(self) -> int:
+        return len(self._by_name)

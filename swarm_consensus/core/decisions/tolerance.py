@@ -1,0 +1,72 @@
+"""Number and kind of faulty robots that the agreed level tolerates."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.features.agreed.protocol.messages import ROBOTS_MAX
+from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes, faults_most
+
+# Fault models: arbitrary behavior, crashes only, or `auto`, which is Byzantine if the robots have
+# keys and crash-only otherwise.
+ASSUMPTIONS = ('auto', 'byzantine', 'crash')
+
+
+@value
+class Tolerance:
+    """
+    Fault tolerance of the agreed level.
+
+    :param lies: whether faulty robots may behave arbitrarily; otherwise they only crash.
+    :param faults: maximum number of faulty robots.
+    """
+
+    lies: bool
+    faults: int
+
+
+def tolerance(assumption: str, faults_max: int, robots: int, *, has_keys: bool) -> Tolerance:
+    """
+    Return how many faulty robots the swarm tolerates, and of what kind.
+
+    :param assumption: one of ASSUMPTIONS.
+    :param faults_max: number of faulty robots to tolerate; -1 means as many as possible.
+    :param robots: size of the swarm.
+    :param has_keys: whether the robots have signing keys.
+    :raises ValueError: the swarm cannot tolerate that many; the message suggests a fix.
+    """
+    lies = assumption == 'byzantine' or (assumption == 'auto' and has_keys)
+    if problem := too_many(robots):
+        raise ValueError(problem)
+    if faults_max >= 0:
+        if problem := tolerance_problem(robots, faults_max, lies):
+            raise ValueError(problem)
+        return Tolerance(lies, faults_max)
+    faults = faults_most(robots, lies)
+    # A single robot has no peer to lie to. With more, tolerating 0 liars guarantees nothing.
+    if lies and not faults and robots > 1:
+        said = '' if assumption == 'byzantine' else ', which is byzantine where there are keys'
+        raise ValueError(
+            f'agreed_faults is {assumption}{said}, but {robots} robots bear none that lies: with '
+            f'n = 3f robots or fewer, f liars can tell each half of the others what suits it. Make '
+            'it 4 robots, or write `agreed_faults: crash` if no robot can lie'
+        )
+    return Tolerance(lies, faults)
+
+
+def tolerance_problem(robots: int, faults: int, lies: bool) -> str:
+    """Return why a swarm cannot tolerate this many faults and the fix, or '' if it can."""
+    try:
+        QuorumSizes(robots, faults, lies)
+    except ValueError as error:
+        instead = 'add robots, or lower agreed_faults_max'
+        if lies and faults <= faults_most(robots, False):
+            instead += ', or write `agreed_faults: crash` if no robot can lie'
+        return f'agreed_faults_max is {faults}, but {error}: {instead}'
+    return ''
+
+
+def too_many(robots: int) -> str:
+    """Return why a swarm is too large for the agreed level, or '' if it is not."""
+    if robots <= ROBOTS_MAX:
+        return ''
+    return f'the level agreed serves {ROBOTS_MAX} robots, and these are {robots}'

@@ -1,0 +1,361 @@
+"""Value types shared by evidence, policies, the log and user code."""
+
+from __future__ import annotations
+
+from enum import Enum, IntEnum
+from typing import Annotated, final
+
+from swarm_consensus.core.base.bounds import SIGNED, Bounds, Kinds
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.state.replicated_type import OperationCommand
+from swarm_consensus.features.keyvalue.protocol.operations import (
+    ELAPSED_MS_MAX,
+    Delete,
+    Grant,
+    KeepAlive,
+    Operation,
+    Put,
+    Revoke,
+    Transaction,
+)
+from swarm_consensus.features.missions.protocol.operations import AnyOperation
+from swarm_consensus.features.tasks.protocol.operations import (
+    AddTask,
+    AddTaskAtObject,
+    AddTaskWithData,
+    Award,
+    CancelTask,
+    MoveTasks,
+    Renew,
+    Report,
+)
+from swarm_consensus.features.tasks.protocol.operations import Operation as TaskOperation
+
+ANY_REVISION = -1
+
+
+class Level(IntEnum):
+    """Consistency level of a decision; the values match msg/Decision.msg."""
+
+    FUSED = 1
+    AGREED = 2
+    COMMITTED = 3
+
+
+class Gossip(Enum):
+    """Gossip mode for evidence; the values match swarm.yaml."""
+
+    EXACT = 'exact'
+    AVERAGING = 'averaging'
+    ROBUST = 'robust'
+
+
+class Status(IntEnum):
+    """Status of a decision; the values match msg/Decision.msg."""
+
+    DECIDED = 1
+    LOW_CONFIDENCE = 2
+    UNDECIDED = 3
+    NO_QUORUM = 4
+    REFUSED = 5
+    UNKNOWN = 6
+    NOT_ROBUST = 7
+
+    @property
+    def answered(self) -> bool:
+        """Return whether a decision with this status contains an answer."""
+        return self in (Status.DECIDED, Status.LOW_CONFIDENCE)
+
+
+@value
+class RobotEvidence:
+    """
+    One robot's latest evidence on one subject, as sent between robots.
+
+    For each robot and subject, the contribution with the larger (incarnation, sequence) wins
+    regardless of arrival order, so evidence is never counted twice.
+
+    :param labels_hash: hash of the ordered labels; contributions with different labels are not
+        mixed.
+    :param log_likelihood: natural-log likelihood of each label.
+    :param weight: exponent of this robot's evidence in the pool, > 0.
+    :param age_us: age of the sensor data at send time. Using an age instead of a timestamp means
+        that clocks need not be synchronized.
+    """
+
+    robot: str
+    incarnation: int
+    sequence: int
+    subject: str
+    labels_hash: int
+    log_likelihood: tuple[float, ...]
+    weight: float
+    age_us: int
+
+
+@value
+class Verdict:
+    """
+    Result of the evidence on one robot once the policy is met or its deadline passes.
+
+    :param robots: number of contributing robots.
+    :param oldest_ns: age of the oldest evidence.
+    :param spread: disagreement between the robots (fusion.spread).
+    :param reason: explanation if the result is not guaranteed.
+    """
+
+    status: Status
+    choice: str
+    confidence: float
+    voters: tuple[str, ...]
+    robots: int = 0
+    oldest_ns: int = 0
+    spread: float = 0.0
+    reason: str = ''
+
+
+@value
+class Command:
+    """
+    Log command that decides a choice for a subject.
+
+    :param request_id: each ID is applied once, even if the log contains duplicates
+        (core/state/sessions.py).
+    :param expected_revision: apply only if the subject has this revision; ANY_REVISION skips the
+        check.
+    :param elapsed_us: time from the first evidence to the proposal, measured by the proposer.
+    :param acked: as in protocols.sessions.Sessions.admit.
+    :param base_index: as in protocols.sessions.Sessions.admit.
+    """
+
+    request_id: str
+    proposer: str
+    subject: str
+    expected_revision: Annotated[int, SIGNED]
+    status: Status
+    choice: str
+    value: bytes
+    confidence: float
+    voters: tuple[str, ...]
+    elapsed_us: int
+    acked: int = 0
+    base_index: int = 0
+
+
+@value
+class KeyValueCommand:
+    """
+    Log command for one operation on the key-value store.
+
+    :param request_id: as in Command.
+    :raises ValueError: the command does not have exactly one operation.
+    """
+
+    request_id: str
+    acked: int = 0
+    base_index: int = 0
+    put: Put | None = None
+    delete: Delete | None = None
+    grant: Grant | None = None
+    keep_alive: KeepAlive | None = None
+    revoke: Revoke | None = None
+
+    def __post_init__(self) -> None:
+        if (self.put, self.delete, self.grant, self.keep_alive, self.revoke).count(None) != 4:
+            raise ValueError('a command of the key-value store has exactly one operation')
+
+    @property
+    def operation(self) -> Operation:
+        """Return the operation that is set."""
+        operation = self.put or self.delete or self.grant or self.keep_alive or self.revoke
+        assert operation is not None
+        return operation
+
+
+@value
+class TransactionCommand:
+    """
+    Log command for a transaction on the key-value store.
+
+    :param request_id: as in Command.
+    """
+
+    request_id: str
+    acked: int
+    base_index: int
+    operation: Transaction
+
+
+@final
+@value
+class TimeCommand:
+    """
+    Log command that advances the time of the leases.
+
+    If two commands have the same predecessor, only the first counts, so no session is needed.
+
+    :param previous_index: log index of the preceding TimeCommand; 0 if there is none.
+    :param elapsed_ms: time since the preceding TimeCommand, measured by the leader.
+    """
+
+    request_id: str
+    previous_index: int
+    elapsed_ms: Annotated[int, Bounds(maximum=ELAPSED_MS_MAX)]
+
+
+@value
+class MissionCommand:
+    """
+    Log command for one operation on missions.
+
+    :param request_id: as in Command.
+    """
+
+    request_id: str
+    acked: int
+    base_index: int
+    operation: AnyOperation
+
+
+@value
+class TaskCommand:
+    """
+    Log command for one operation on the task book.
+
+    :param request_id: as in Command.
+    :raises ValueError: the command does not have exactly one operation.
+    """
+
+    request_id: str
+    acked: int = 0
+    base_index: int = 0
+    add: AddTask | None = None
+    cancel: CancelTask | None = None
+    renew: Renew | None = None
+    award: Award | None = None
+    report: Report | None = None
+
+    def __post_init__(self) -> None:
+        if sum(each is not None for each in self._operations) != 1:
+            raise ValueError('a command of the book of tasks has exactly one operation')
+
+    @property
+    def _operations(self) -> tuple[TaskOperation | None, ...]:
+        return self.add, self.cancel, self.renew, self.award, self.report
+
+    @property
+    def operation(self) -> TaskOperation:
+        """Return the operation that is set."""
+        return next(each for each in self._operations if each is not None)
+
+
+@value
+class TaskWithDataCommand:
+    """
+    Log command that adds a task with its data.
+
+    :param request_id: as in Command.
+    """
+
+    request_id: str
+    acked: int
+    base_index: int
+    operation: AddTaskWithData
+
+
+@value
+class ObjectTaskCommand:
+    """
+    Log command for an operation on tasks at map objects.
+
+    :param request_id: as in Command.
+    """
+
+    request_id: str
+    acked: int
+    base_index: int
+    operation: Annotated[AddTaskAtObject | MoveTasks, Kinds(((1, AddTaskAtObject), (2, MoveTasks)))]
+
+
+AnyCommand = (
+    Command
+    | KeyValueCommand
+    | TransactionCommand
+    | TimeCommand
+    | MissionCommand
+    | TaskCommand
+    | TaskWithDataCommand
+    | ObjectTaskCommand
+    | OperationCommand
+)
+
+
+def keyvalue_command(
+    request_id: str, operation: Operation, acked: int, base_index: int
+) -> KeyValueCommand:
+    """Wrap a key-value operation in a command."""
+    # By far the most common case.
+    if isinstance(operation, Put):
+        return KeyValueCommand(request_id, acked, base_index, operation)
+    field = _KEYVALUE_FIELDS[type(operation)]
+    return KeyValueCommand(request_id, acked, base_index, **{field: operation})  # type: ignore[arg-type]
+
+
+def task_command(
+    request_id: str, operation: TaskOperation, acked: int, base_index: int
+) -> TaskCommand:
+    """Wrap a task operation in a command."""
+    field = _TASK_FIELDS[type(operation)]
+    return TaskCommand(request_id, acked, base_index, **{field: operation})  # type: ignore[arg-type]
+
+
+_KEYVALUE_FIELDS: dict[type, str] = {
+    Put: 'put',
+    Delete: 'delete',
+    Grant: 'grant',
+    KeepAlive: 'keep_alive',
+    Revoke: 'revoke',
+}
+_TASK_FIELDS: dict[type, str] = {
+    AddTask: 'add',
+    CancelTask: 'cancel',
+    Renew: 'renew',
+    Award: 'award',
+    Report: 'report',
+}
+
+
+@value
+class Decision:
+    """
+    An answer with its level, status and supporting robots (msg/Decision.msg).
+
+    :param latency_s: time from the first evidence or proposal until this robot knew the answer.
+    :param robots: number of contributing robots.
+    :param oldest_age_s: age of the oldest evidence at decision time; -1 (unknown) except at level
+        FUSED.
+    :param spread: disagreement between the robots, 0..1 (fusion.spread); -1 (unknown) except at
+        level FUSED.
+    """
+
+    subject: str
+    revision: int
+    choice: str
+    value: bytes
+    confidence: float
+    level: Level
+    status: Status
+    index: int
+    term: int
+    proposer: str
+    voters: tuple[str, ...]
+    latency_s: float
+    reason: str
+    robots: int = 0
+    oldest_age_s: float = -1.0
+    spread: float = -1.0
+
+
+def no_answer(subject: str, level: Level, status: Status, reason: str) -> Decision:
+    """Return a decision with a status and a reason but no answer."""
+    return Decision(subject, 0, '', b'', 0.0, level, status, 0, 0, '', (), 0.0, reason)

@@ -1,0 +1,1 @@
+"""Spreads evidence between robots and fuses it."""

@@ -1,0 +1,137 @@
+"""
+Subjects fused by averaging: this robot's contribution and the convergence check.
+
+The sums are trusted once the estimated robot count is stable. The count starts as far from its true
+value as the other sums and converges with them, but is unaffected by changes in evidence.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from dataclasses import dataclass, field
+import itertools
+from random import Random
+
+from swarm_consensus.core.decisions.averages import components, pooled, width
+from swarm_consensus.core.decisions.coordinator import DecisionCoordinator
+from swarm_consensus.core.decisions.fusion import fading
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.subjects import Fused
+from swarm_consensus.core.decisions.types import Gossip
+from swarm_consensus.core.fusion.fused_subjects import FusedSubjects
+from swarm_consensus.core.fusion.protocol.averaging import Averaging, AveragingConfig
+from swarm_consensus.core.fusion.protocol.messages import Shares
+from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
+from swarm_consensus.core.runtime.config import RuntimeConfig
+
+# The count is stable if, over this many rounds, it varies by less than the absolute or relative
+# limit.
+STEADY_ROUNDS = 3
+STEADY_ROBOTS, STEADY_SHARE = 0.05, 0.0005
+# Number of rounds without any evidence after which this robot closes a subject.
+EMPTY_ROUNDS = 50
+
+
+@dataclass(slots=True)
+class _Average:
+    policy: Policy
+    protocol: Averaging
+    round: int = 0
+    counts: deque[float] = field(default_factory=lambda: deque(maxlen=STEADY_ROUNDS + 1))
+    empty_rounds: int = 0
+
+
+class Averages(FusedSubjects[_Average]):
+    """One robot's averages by subject; see `FusedSubjects` for the parameters."""
+
+    gossip = Gossip.AVERAGING
+
+    def __init__(
+        self,
+        config: RuntimeConfig,
+        incarnation: int,
+        deciding: DecisionCoordinator,
+        neighbours: Neighbours,
+        random: Random,
+    ) -> None:
+        super().__init__(config, incarnation, deciding, neighbours, random)
+        self._sessions = itertools.count(1)
+
+    def begin(self, subject: str, policy: Policy) -> _Average | None:
+        """Join the averaging of a subject; return None if too many subjects are open."""
+        found = self._works.get(subject)
+        if found is None:
+            if len(self._works) >= self._config.subjects_open_max:
+                self._deciding.dropped['FULL'] += 1
+                return None
+            config = AveragingConfig(
+                subject,
+                self._incarnation,
+                width(policy.fusion, len(policy.labels)),
+                max(1, self._config.tick_ns // 1000),
+                self.round_ticks,
+            )
+            protocol = Averaging(config, self._neighbours, self._random, self._sessions, self._now)
+            found = self._works[subject] = _Average(policy, protocol)
+        return found
+
+    def receive(self, sender: str, message: Shares) -> None:
+        """Process the shares received from a peer."""
+        policy = self._deciding.policy(message.topic)
+        if policy is None or policy.gossip is not Gossip.AVERAGING:
+            self._deciding.dropped['NOT_AVERAGED'] += 1
+            return
+        found = self._works.get(message.topic)
+        if found is None and message.oldest_us >= 0:
+            # Join only if some robot has a belief; otherwise peers that are still running would
+            # restart a closed subject.
+            found = self.begin(message.topic, policy)
+        if found is not None:
+            found.protocol.receive(sender, message)
+
+    def step(self, now_ns: int) -> list[str]:
+        """Contribute this robot's current beliefs and return the updated subjects."""
+        news: list[str] = []
+        for subject, each in list(self._works.items()):
+            if each.protocol.idle_ticks() > 1 and each.protocol.rounds == each.round:
+                continue
+            self._put(subject, each, now_ns)
+            if each.protocol.rounds != each.round:
+                each.round = each.protocol.rounds
+                self._judge(subject, each, now_ns)
+                news.append(subject)
+        return news
+
+    def _put(self, subject: str, each: _Average, now_ns: int) -> None:
+        own = self._deciding.evidence(subject, now_ns)
+        if own is None:
+            each.protocol.put(None)
+            return
+        contribution, age_ns = own
+        weight = contribution.weight * fading(age_ns, each.policy.half_life_ns)
+        vector = components(each.policy.fusion, contribution.log_likelihood, weight)
+        each.protocol.put(vector, age_ns // 1000)
+
+    def _judge(self, subject: str, each: _Average, now_ns: int) -> None:
+        sums = each.protocol.sums()
+        if sums is None:
+            each.counts.clear()
+            self._deciding.give(subject, None, now_ns)
+            return
+        count = float(sums[-1])
+        each.counts.append(count)
+        robots = round(count)
+        steady = len(each.counts) > STEADY_ROUNDS and max(each.counts) - min(each.counts) < max(
+            STEADY_ROBOTS, STEADY_SHARE * count
+        )
+        each.empty_rounds = each.empty_rounds + 1 if steady and not robots else 0
+        if each.empty_rounds > EMPTY_ROUNDS:
+            del self._works[subject]
+            self._deciding.end(subject, now_ns)
+            return
+        found = pooled(each.policy.fusion, sums[:-1], len(each.policy.labels))
+        if not steady or not robots or found is None:
+            self._deciding.give(subject, None, now_ns)
+            return
+        oldest_ns = max(0, each.protocol.oldest_us()) * 1000
+        self._deciding.give(subject, Fused(found[0], robots, (), oldest_ns, found[1]), now_ns)

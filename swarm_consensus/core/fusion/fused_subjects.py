@@ -1,0 +1,109 @@
+"""
+Shared base for fusion methods that do not pool all evidence: one round-based neighbour protocol per
+subject (averages.py, robust_fusion.py).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from random import Random
+from typing import ClassVar, Generic, Protocol, TypeVar
+
+from swarm_consensus.core.decisions.coordinator import DecisionCoordinator
+from swarm_consensus.core.decisions.types import Gossip
+from swarm_consensus.core.fusion.protocol.effects import FusionEffects
+from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
+from swarm_consensus.core.runtime.config import RuntimeConfig
+
+
+class Machine(Protocol):
+    """Interface of one subject's protocol."""
+
+    dropped: Counter[str]
+
+    def pass_time(self, ticks: int) -> None:
+        """Advance the timers by `ticks`."""
+
+    def idle_ticks(self) -> int:
+        """Return the number of ticks, at least 1, until the next timer is due."""
+
+    def take_effects(self) -> FusionEffects | None:
+        """Return the messages to send now."""
+
+
+class SubjectState(Protocol):
+    """State kept for one subject."""
+
+    @property
+    def protocol(self) -> Machine:
+        """Return the subject's protocol."""
+
+
+WorkT = TypeVar('WorkT', bound=SubjectState)
+
+
+def ticks(config: RuntimeConfig, time_ns: int) -> int:
+    """Convert a duration to whole ticks, at least 1."""
+    return max(1, time_ns // config.tick_ns)
+
+
+def hello_ticks(config: RuntimeConfig, resend_ns: int) -> int:
+    """Return the hello interval in ticks; hellos double as heartbeats and are as frequent."""
+    return ticks(config, min(resend_ns, config.presence_period_ns))
+
+
+class FusedSubjects(Generic[WorkT]):
+    """
+    The subjects of one robot that use the same fusion method.
+
+    :param neighbours: the robots in range.
+    :cvar gossip: gossip mode in the policies of these subjects.
+    :ivar used: whether any subject uses this method.
+    :ivar round_ticks: number of ticks between rounds.
+    """
+
+    gossip: ClassVar[Gossip]
+
+    def __init__(
+        self,
+        config: RuntimeConfig,
+        incarnation: int,
+        deciding: DecisionCoordinator,
+        neighbours: Neighbours,
+        random: Random,
+    ) -> None:
+        self._config = config
+        self._incarnation = incarnation
+        self._deciding = deciding
+        self._neighbours = neighbours
+        self._random = random
+        self._works: dict[str, WorkT] = {}
+        self._now = 0
+        self.used = any(policy.gossip is self.gossip for policy in config.policies)
+        self.round_ticks = hello_ticks(config, config.belief_resend_ns)
+
+    def pass_time(self, ticks: int) -> None:
+        """Advance the timers by `ticks`."""
+        self._now += ticks
+        for each in self._works.values():
+            each.protocol.pass_time(ticks)
+
+    def idle_ticks(self) -> int:
+        """Return the number of ticks, at least 1, until the next timer is due."""
+        if not self._works:
+            return 2**62
+        return min([each.protocol.idle_ticks() for each in self._works.values()])
+
+    def step(self, now_ns: int) -> list[str]:
+        """Contribute this robot's current beliefs and return the updated subjects."""
+        raise NotImplementedError
+
+    def take_effects(self) -> list[FusionEffects | None]:
+        """Return the messages to send now."""
+        found: list[FusionEffects | None] = []
+        for each in self._works.values():
+            found.append(each.protocol.take_effects())
+            if each.protocol.dropped:
+                self._deciding.dropped.update(each.protocol.dropped)
+                each.protocol.dropped.clear()
+        return found

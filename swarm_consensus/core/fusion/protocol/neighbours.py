@@ -1,0 +1,243 @@
+"""
+Tracking of neighbours, two-hop neighbours and more distant robots.
+
+From its neighbours' hellos, a robot knows the graph within two hops, which determines who needs an
+item relayed (relay.py). Distant robots are tracked by gossiped heartbeat counters; a robot whose
+counter stops increasing is gone (van Renesse, Minsky and Hayden, 1998, section 2).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+import hashlib
+
+from swarm_consensus.core.fusion.protocol.messages import ROBOTS_MAX, SIGNS_MAX, Hello, Sign
+
+
+def roster_hash(robots: Sequence[str]) -> int:
+    """Return a 63-bit hash of the sorted names of all robots."""
+    digest = hashlib.blake2b(b'swarm_consensus/roster/1', digest_size=8)
+    for robot in robots:
+        name = robot.encode()
+        digest.update(len(name).to_bytes(4, 'big') + name)
+    return int.from_bytes(digest.digest(), 'big') & (2**63 - 1)
+
+
+@dataclass(slots=True)
+class _Neighbour:
+    """
+    A robot in radio range.
+
+    :ivar hears: mask of the robots that it hears, including itself; 0 if it has a different roster.
+    """
+
+    at: int
+    hears: int
+
+
+@dataclass(slots=True)
+class _Signs:
+    """
+    The newest heartbeat of another robot.
+
+    :ivar told: the last counter that this robot relayed.
+    :ivar told_at: tick of that relay.
+    """
+
+    incarnation: int
+    beat: int
+    at: int
+    told: tuple[int, int] = (0, 0)
+    told_at: int = -1
+
+
+class Neighbours:
+    """
+    One robot's view of its neighbourhood.
+
+    :param robots: names of all robots of the swarm; only these have an index in wire masks. Any
+        other robot, possibly this one, is a guest with a local index.
+    :param near_ticks: time after which a silent neighbour counts as out of range.
+    :param far_ticks: time without a new heartbeat after which a robot counts as gone.
+    :raises ValueError: there are more robots than fit in a mask.
+    """
+
+    def __init__(self, robot: str, robots: Sequence[str], near_ticks: int, far_ticks: int) -> None:
+        if len(robots) > ROBOTS_MAX:
+            raise ValueError(f'{len(robots)} robots; evidence travels among {ROBOTS_MAX} at most')
+        self.robot = robot
+        self.robots = tuple(sorted(robots))
+        self.places = {name: place for place, name in enumerate(self.robots)}
+        self.roster = roster_hash(self.robots)
+        self._named_mask = (1 << len(self.robots)) - 1
+        self.join(robot)
+        self._near_ticks = near_ticks
+        self._far_ticks = far_ticks
+        self._near: dict[str, _Neighbour] = {}
+        self._near_mask = 0
+        # Incremented whenever the neighbours or their own neighbours change.
+        self.changes = 0
+        # Cached mask of the robots that all neighbours hear, and the `changes` value it is valid
+        # for.
+        self._common, self._common_at = 0, -1
+        self._signs: dict[str, _Signs] = {}
+        # Cached set of reachable robots, and its expiry tick unless a robot appears.
+        self._there: frozenset[str] = frozenset()
+        self._there_until = -1
+
+    def join(self, robot: str) -> None:
+        """Assign an index to a robot that has none."""
+        if robot not in self.places:
+            taken = set(self.places.values())
+            self.places[robot] = next(n for n in range(len(taken) + 1) if n not in taken)
+
+    def leave(self, robot: str) -> None:
+        """Remove a guest robot."""
+        place = self.places.get(robot, 0)
+        if robot == self.robot or place < len(self.robots):
+            return
+        del self.places[robot]
+        self._signs.pop(robot, None)
+        self._there_until = -1
+        if self._near.pop(robot, None) is not None:
+            self._near_mask &= ~(1 << place)
+            self.changes += 1
+
+    def greeted(self, sender: str, hello: Hello, now: int) -> bool:
+        """
+        Process a hello.
+
+        :returns: whether the sender is a new neighbour.
+        """
+        same = hello.roster == self.roster
+        heard = int.from_bytes(hello.heard, 'little') & self._named_mask
+        hears = heard | 1 << self.places[sender] if same else 0
+        before = self._near.get(sender)
+        new = before is None
+        if before is None or before.hears != hears:
+            self.changes += 1
+        self._near[sender] = _Neighbour(now, hears)
+        self._near_mask |= 1 << self.places[sender]
+        self.sign(sender, hello.incarnation, hello.beat, now)
+        if same:
+            for place, incarnation, beat in hello.signs:
+                # Ignore relayed heartbeats of neighbours; direct ones are more recent.
+                if place < len(self.robots) and not self._near_mask >> place & 1:
+                    self.sign(self.robots[place], incarnation, beat, now)
+        return new
+
+    def sign(self, robot: str, incarnation: int, beat: int, now: int) -> None:
+        """Record another robot's heartbeat, direct or relayed."""
+        if robot == self.robot or robot not in self.places:
+            return
+        before = self._signs.get(robot)
+        if before is None:
+            self._signs[robot] = _Signs(incarnation, beat, now)
+        elif (incarnation, beat) > (before.incarnation, before.beat):
+            before.incarnation, before.beat, before.at = incarnation, beat, now
+        else:
+            return
+        self._is_there(robot)
+
+    def touch(self, robot: str, now: int) -> None:
+        """Record that new data from a robot has arrived by any route."""
+        if robot != self.robot:
+            self._signs.setdefault(robot, _Signs(0, 0, now)).at = now
+            self._is_there(robot)
+
+    def _is_there(self, robot: str) -> None:
+        if robot not in self._there:
+            self._there_until = -1
+
+    def expire(self, now: int) -> bool:
+        """Remove neighbours that have timed out; return whether there were any."""
+        silent = [n for n, each in self._near.items() if now - each.at > self._near_ticks]
+        for name in silent:
+            del self._near[name]
+            self._near_mask &= ~(1 << self.places[name])
+            self.changes += 1
+        return bool(silent)
+
+    def heard(self, sender: str, now: int) -> None:
+        """Refresh a neighbour on any message other than a hello."""
+        if sender in self._near:
+            self._near[sender].at = now
+
+    def is_near(self, robot: str) -> bool:
+        """Return whether a robot is in radio range."""
+        return robot in self._near
+
+    @property
+    def near(self) -> frozenset[str]:
+        """Return the robots in radio range."""
+        return frozenset(self._near)
+
+    @property
+    def count(self) -> int:
+        """Return the number of robots in radio range."""
+        return len(self._near)
+
+    def reachable(self, now: int) -> frozenset[str]:
+        """Return this robot and all robots with a recent heartbeat, direct or relayed."""
+        if now > self._there_until:
+            # The set stays valid until the oldest heartbeat expires or a robot appears.
+            far = self._far_ticks
+            there = {robot: s.at for robot, s in self._signs.items() if now - s.at <= far}
+            self._there_until = min(there.values(), default=now) + far
+            self._there = frozenset((*there, self.robot))
+        return self._there
+
+    def mask(self) -> bytes:
+        """Return the neighbours as the shortest possible mask."""
+        mask = self._near_mask & self._named_mask
+        return mask.to_bytes((mask.bit_length() + 7) // 8, 'little')
+
+    def deaf_to(self, speaker: str) -> Iterator[str]:
+        """Yield the neighbours, other than `speaker`, that are not known to hear it."""
+        bit = 1 << self.places[speaker]
+        if self._common_at != self.changes:
+            self._common, self._common_at = -1, self.changes
+            for each in self._near.values():
+                self._common &= each.hears
+        if self._common & bit:
+            # Fast path: in a fully connected swarm this applies to almost every item.
+            return
+        for name, each in self._near.items():
+            if name != speaker and not each.hears & bit:
+                yield name
+
+    def hearing(self, speaker: str) -> Iterator[str]:
+        """Yield the neighbours known to hear `speaker`, including it if it is a neighbour."""
+        bit = 1 << self.places[speaker]
+        for name, each in self._near.items():
+            if name == speaker or each.hears & bit:
+                yield name
+
+    def hears(self) -> dict[int, int]:
+        """Return each non-guest neighbour's mask of heard robots, by index."""
+        return {
+            place: each.hears
+            for name, each in self._near.items()
+            if (place := self.places[name]) < len(self.robots)
+        }
+
+    def signs_to_tell(self, now: int) -> tuple[Sign, ...]:
+        """Return the unrelayed heartbeats of robots that some neighbour cannot hear."""
+        everybody_hears = -1
+        for each in self._near.values():
+            everybody_hears &= each.hears
+        news = [
+            (signs.told_at, place, signs)
+            for robot, signs in self._signs.items()
+            if (signs.incarnation, signs.beat) > signs.told
+            and (place := self.places[robot]) < len(self.robots)
+            and not everybody_hears >> place & 1
+        ]
+        # Longest waiting first, because in a large swarm they do not all fit into one hello.
+        news.sort(key=lambda each: each[:2])
+        told: list[Sign] = []
+        for _, place, signs in news[:SIGNS_MAX]:
+            signs.told, signs.told_at = (signs.incarnation, signs.beat), now
+            told.append((place, signs.incarnation, signs.beat))
+        return tuple(told)

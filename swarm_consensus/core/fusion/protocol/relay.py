@@ -1,0 +1,481 @@
+"""
+The exact mode: each robot's newest item on a topic is relayed to all robots.
+
+The protocol is epidemic, with two layers (Demers et al., 1987). *Push*: robots whose neighbours
+cannot have received a new item rebroadcast it after a random delay. On overhearing a rebroadcast, a
+robot discounts the neighbours it covered and stays silent if none remain (Peng and Lu, 2000), so a
+fully connected swarm never rebroadcasts. *Anti-entropy*: hellos carry a digest per topic; on a
+mismatch, one robot sends its version vector and the other sends exactly the missing items. Requests
+and repairs are also randomly delayed, and suppressed if another robot sends them first (Floyd et
+al., 1997).
+
+Despite loss, delay, duplication and reordering: only the newest item per robot and topic is held;
+only locally admitted items are relayed; and all robots converge if the graph stays connected.
+Memory is bounded by `topics_max` times the number of robots. Traffic is bounded by one batch per
+tick and one vector per topic and hello interval.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, OrderedDict
+from collections.abc import Callable, Collection, Iterable
+from dataclasses import replace
+from functools import lru_cache
+import hashlib
+import heapq
+from random import Random
+
+from swarm_consensus.core.fusion.protocol.effects import FusionEffects, FusionSend
+from swarm_consensus.core.fusion.protocol.messages import (
+    DIGESTS_MAX,
+    ITEMS_MAX,
+    TRAVEL_US_MAX,
+    Hello,
+    Items,
+    RelayItem,
+    RelayMessage,
+    Vector,
+    Version,
+)
+from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
+from swarm_consensus.core.fusion.protocol.relay_records import Known, RelayConfig, RelayTopic
+
+# Special results of `admit`, which otherwise returns an item's lifetime in ticks.
+FOR_EVER = 2**62
+KNOWN = 0  # not live, but its version is recorded so that peers do not resend it
+REFUSED = -1  # treated as never received
+
+# Maximum size of an item in a batch, excluding its strings and bytes.
+_ITEM_OVERHEAD_BYTES = 48
+# Maximum number of ticks over which responses are spread.
+_WINDOW_MAX = 50
+
+
+class Relay:
+    """
+    The relay of one robot.
+
+    :param random: random generator, seeded differently for every robot and boot.
+    :param admit: callback that validates a new item, given its age; returns its lifetime in ticks,
+        or FOR_EVER, KNOWN or REFUSED.
+    :param vouch: returns whether an item really comes from its origin. Called before admitting a
+        relayed item and before relaying any item.
+    :param wants: returns whether a topic that is not yet held is needed here.
+    :ivar dropped: number of invalid messages from peers, by reason.
+    :ivar for_voters: set if origins reach all robots and hellos go to only a few. This disables
+        push, sends repairs only to their recipients, and skips comparing topics for which it
+        returns True.
+    """
+
+    def __init__(
+        self,
+        config: RelayConfig,
+        random: Random,
+        admit: Callable[[RelayItem], int],
+        vouch: Callable[[RelayItem], bool] = lambda item: True,
+        wants: Callable[[str], bool] = lambda topic: True,
+    ) -> None:
+        self._config = config
+        self._random = random
+        self._admit = admit
+        self._vouch = vouch
+        self._wants = wants
+        self.neighbours = Neighbours(
+            config.robot, config.robots, config.near_ticks, config.far_ticks
+        )
+        self.hello_ticks = config.hello_ticks
+        self.dropped: Counter[str] = Counter()
+        self.for_voters: Callable[[str], bool] | None = None
+        self._topics: OrderedDict[str, RelayTopic] = OrderedDict()
+        self._pending: set[tuple[str, str]] = set()
+        self._vectors: set[str] = set()
+        # (expiry tick, topic, origin, version) of items with a limited lifetime.
+        self._ends: list[tuple[int, str, str, Version]] = []
+        self._live = 0
+        self._own: Version = (config.incarnation, 0)
+        self._out: list[FusionSend] = []
+        self._now = 0
+        self._beat = 0
+        self._hello_due = random.randrange(config.hello_ticks)
+        self._present = frozenset(config.robots)
+        self._next_topic = ''
+
+    # -- queries -----------------------------------------------------------------------------------
+
+    @property
+    def now(self) -> int:
+        """Return the number of elapsed ticks."""
+        return self._now
+
+    def held(self, topic: str) -> dict[str, RelayItem]:
+        """Return a topic's live items with their current age, by robot."""
+        found = self._topics.get(topic)
+        if found is None:
+            return {}
+        return {
+            origin: self._aged(each)
+            for origin, each in found.known.items()
+            if each.item is not None
+        }
+
+    def digest(self, topic: str) -> int:
+        """Return the digest of a topic's items, or 0 if there are none."""
+        found = self._topics.get(topic)
+        return 0 if found is None else found.digest
+
+    def vector(self, topic: str) -> Vector:
+        """Return a topic's version vector, to which peers respond with newer items."""
+        known = self._topics[topic].known if topic in self._topics else {}
+        return Vector(topic, tuple((origin, *known[origin].version) for origin in sorted(known)))
+
+    def _compared(self, topic: str) -> bool:
+        return self.for_voters is None or not self.for_voters(topic)
+
+    def reachable(self) -> frozenset[str]:
+        """Return the robots with a recent heartbeat, direct or relayed."""
+        return self.neighbours.reachable(self._now)
+
+    def idle_ticks(self) -> int:
+        """Return the number of ticks (at least 1) until the next timer fires."""
+        due = self._hello_due
+        for topic, origin in self._pending:
+            due = min(due, self._topics[topic].known[origin].due)
+        for topic in self._vectors:
+            due = min(due, self._topics[topic].vector_due)
+        return max(1, due - self._now)
+
+    # -- inputs -----------------------------------------------------------------------------------
+
+    def put(self, item: RelayItem, life: int = FOR_EVER) -> None:
+        """
+        Publish an item and broadcast it to the neighbours immediately.
+
+        :param item: an item of this robot and boot, with a higher sequence than all earlier ones on
+            its topic.
+        :param life: lifetime in ticks.
+        """
+        self._own = max(self._own, item.version)
+        known = self._keep(item, life)
+        known.vouched = True
+        known.relayed = self._now
+        self._out.append(FusionSend(Items((item,)), f'item {item.topic}'))
+
+    def receive(self, sender: str, message: RelayMessage) -> None:
+        """Process a message received directly from the neighbour `sender`."""
+        if sender not in self.neighbours.places or sender == self._config.robot:
+            self.dropped['STRANGER'] += 1
+        elif isinstance(message, Items):
+            for item in message.items:
+                self._take(sender, item)
+        elif isinstance(message, Vector):
+            self._compare(sender, message)
+        else:
+            self._greet(sender, message)
+
+    def pass_time(self, ticks: int) -> None:
+        """Advance time by `ticks`."""
+        self._now += ticks
+
+    def forget(self, topic: str) -> None:
+        """Release a topic's items, keeping their versions so they are not fetched again."""
+        found = self._topics.get(topic)
+        if found is not None:
+            for origin, known in found.known.items():
+                self._end(topic, found, origin, known)
+
+    def set_present(self, present: Collection[str]) -> None:
+        """
+        Set the robots that are present.
+
+        A robot's items are dropped when it leaves and fetched again when it returns.
+        """
+        new = frozenset(present) | {self._config.robot}
+        if new == self._present:
+            return
+        gone, back = self._present - new, new - self._present
+        self._present = new
+        for topic, found in self._topics.items():
+            for origin in gone & found.known.keys():
+                self._end(topic, found, origin, found.known[origin])
+            for origin in back & found.known.keys():
+                if found.known[origin].item is None:
+                    del found.known[origin]
+
+    # -- push -------------------------------------------------------------------------------------
+
+    def _take(self, sender: str, item: RelayItem) -> None:
+        origin = item.origin
+        if origin not in self.neighbours.places:
+            self.dropped['STRANGER'] += 1
+            return
+        if origin == self._config.robot and item.incarnation >= self._config.incarnation:
+            # No peer can have a newer item from this boot than this robot has.
+            if item.version > self._own:
+                self.dropped['FORGED'] += 1
+                return
+            if item.topic not in self._topics:
+                return
+        found = self._topics.get(item.topic)
+        known = None if found is None else found.known.get(origin)
+        if known is not None and item.version <= known.version:
+            if item.version == known.version:
+                self._heard_again(item.topic, known, origin, sender)
+            elif known.item is not None:
+                self._needs(item.topic, origin, known, (sender,))
+            return
+        if origin != sender and not self._vouch(item):
+            self.dropped['FORGED'] += 1
+            return
+        life = self._admit(item)
+        if life == REFUSED:
+            return
+        # A new item shows that its origin is present.
+        self.neighbours.touch(origin, self._now)
+        self._present |= {origin}
+        known = self._keep(item, life)
+        known.vouched = origin != sender
+        if known.item is not None and self.for_voters is None:
+            others = (n for n in self.neighbours.deaf_to(sender) if n != origin)
+            self._needs(item.topic, origin, known, others)
+
+    def _keep(self, item: RelayItem, life: int) -> Known:
+        """Store an item, replacing its predecessor."""
+        found = self._open(item.topic)
+        self._topics.move_to_end(item.topic)
+        before = found.known.get(item.origin)
+        known = found.known[item.origin] = Known(item.version, None, self._now)
+        if before is not None:
+            known.relayed = before.relayed
+            # Keep the due tick, so that a frequently replaced item is still relayed eventually.
+            known.due = before.due
+            self._end(item.topic, found, item.origin, before)
+        if life > 0:
+            known.item = item
+            found.digest ^= item_hash(item.origin, item.version)
+            found.live += 1
+            self._live += 1
+            if life < FOR_EVER:
+                end = (self._now + life, item.topic, item.origin, item.version)
+                heapq.heappush(self._ends, end)
+            self._hello_due = min(self._hello_due, self._now + self.hello_ticks)
+        return known
+
+    def _end(self, topic: str, found: RelayTopic, origin: str, known: Known) -> None:
+        """Expire an item but keep its version."""
+        self._satisfied(topic, origin, known)
+        if known.item is not None:
+            found.digest ^= item_hash(origin, known.version)
+            found.live -= 1
+            self._live -= 1
+            known.item = None
+
+    def _satisfied(self, topic: str, origin: str, known: Known) -> None:
+        known.needy.clear()
+        known.due = -1
+        self._pending.discard((topic, origin))
+
+    def _open(self, topic: str) -> RelayTopic:
+        """Return a topic, creating it if needed; topics without live items are evicted first."""
+        found = self._topics.get(topic)
+        if found is not None:
+            return found
+        while len(self._topics) >= self._config.topics_max:
+            idle = (name for name, each in self._topics.items() if not each.live)
+            victim = next(idle, next(iter(self._topics)))
+            self.forget(victim)
+            del self._topics[victim]
+            self._vectors.discard(victim)
+        found = self._topics[topic] = RelayTopic()
+        return found
+
+    def _needs(self, topic: str, origin: str, known: Known, robots: Iterable[str]) -> None:
+        """Record that neighbours appear to lack an item."""
+        known.needy.update(robots)
+        known.needy.discard(origin)
+        place = (topic, origin)
+        if known.needy and place not in self._pending:
+            self._pending.add(place)
+            if known.due < 0:
+                delay = self._random.randint(0, self._window)
+                known.due = max(self._now + delay, known.relayed + self._config.relay_ticks)
+
+    def _heard_again(self, topic: str, known: Known, origin: str, speaker: str) -> None:
+        """Record an overheard broadcast of an item, which covers the sender's neighbours."""
+        if known.needy and self.for_voters is None:
+            known.needy.difference_update(self.neighbours.hearing(speaker))
+            if not known.needy:
+                self._satisfied(topic, origin, known)
+
+    @property
+    def _window(self) -> int:
+        """Jitter window in ticks for messages that several robots could send."""
+        others = self.neighbours.count
+        if others <= 2:
+            return 0
+        return min(max(self._config.spread_ticks, others // 4), _WINDOW_MAX)
+
+    # -- anti-entropy -----------------------------------------------------------------------------
+
+    def _greet(self, sender: str, hello: Hello) -> None:
+        if self.neighbours.greeted(sender, hello, self._now):
+            # Send a hello soon, so that the new neighbour knows it is heard.
+            soon = self._now + self._random.randint(1, 1 + self._window)
+            self._hello_due = min(self._hello_due, soon)
+        for topic, digest in hello.digests:
+            found = self._topics.get(topic)
+            if found is None and not self._wants(topic):
+                continue
+            if digest != (0 if found is None else found.digest):
+                self._want_vector(topic)
+
+    def _want_vector(self, topic: str) -> None:
+        found = self._open(topic)
+        if found.vector_due < 0:
+            earliest = found.vector_sent + self.hello_ticks
+            found.vector_due = max(self._now + self._random.randint(0, self._window), earliest)
+            self._vectors.add(topic)
+
+    def _compare(self, sender: str, vector: Vector) -> None:
+        found = self._topics.get(vector.topic)
+        if found is None:
+            if vector.entries and self._wants(vector.topic) and self._compared(vector.topic):
+                self._want_vector(vector.topic)
+            return
+        theirs = {origin: (incarnation, seq) for origin, incarnation, seq in vector.entries}
+        equal = len(theirs) == len(found.known)
+        for origin, known in found.known.items():
+            version = theirs.get(origin, (0, 0))
+            equal &= version == known.version
+            if known.item is None:
+                continue
+            if version < known.version:
+                self._needs(vector.topic, origin, known, (sender,))
+            elif sender in known.needy:
+                known.needy.discard(sender)
+                if not known.needy:
+                    self._satisfied(vector.topic, origin, known)
+        if equal:
+            # Another robot already sent an identical vector, so suppress ours.
+            found.vector_due = -1
+            self._vectors.discard(vector.topic)
+        elif self._lacks(found, theirs) and self._compared(vector.topic):
+            self._want_vector(vector.topic)
+
+    def _lacks(self, found: RelayTopic, theirs: dict[str, Version]) -> bool:
+        for origin, version in theirs.items():
+            known = found.known.get(origin)
+            if origin in self.neighbours.places and (known is None or known.version < version):
+                return True
+        return False
+
+    # -- output ------------------------------------------------------------------------------------
+
+    def take_effects(self, hold: bool = False) -> FusionEffects | None:
+        """
+        Return the messages to send now, or None.
+
+        :param hold: whether the radio is congested; deferrable messages such as relays are then
+            held.
+        """
+        while self._ends and self._ends[0][0] <= self._now:
+            _, topic, origin, version = heapq.heappop(self._ends)
+            found = self._topics.get(topic)
+            if found is not None and origin in found.known:
+                known = found.known[origin]
+                if known.version == version:
+                    self._end(topic, found, origin, known)
+        if self._pending and not hold:
+            self._say_again()
+        for topic in () if hold else sorted(self._vectors):
+            if self._topics[topic].vector_due <= self._now:
+                self._send_vector(topic)
+        if self._hello_due <= self._now:
+            self._send_hello()
+        if not self._out:
+            return None
+        effects = FusionEffects(tuple(self._out))
+        self._out = []
+        return effects
+
+    def _say_again(self) -> None:
+        """Relay as many due items as fit into one message; the rest wait for the next tick."""
+        room = self._config.batch_bytes_max
+        batch: list[RelayItem] = []
+        needy: set[str] = set()
+        due = [
+            (known.due, topic, origin, known)
+            for topic, origin in self._pending
+            if (known := self._topics[topic].known[origin]).due <= self._now
+        ]
+        for _, topic, origin, known in sorted(due, key=lambda each: each[:3]):
+            if not known.vouched and not self._vouch(known.item):  # type: ignore[arg-type]
+                # The item came directly from its origin but lacks a valid signature for relaying.
+                self.dropped['FORGED'] += 1
+                self._satisfied(topic, origin, known)
+                continue
+            known.vouched = True
+            item = self._aged(known)
+            size = _ITEM_OVERHEAD_BYTES + len(item.body) + len(item.signature)
+            size += 4 * (len(item.origin) + len(item.topic))
+            if batch and (size > room or len(batch) == ITEMS_MAX):
+                break
+            room -= size
+            batch.append(item)
+            needy |= known.needy
+            known.relayed = self._now
+            self._satisfied(topic, origin, known)
+        if batch:
+            to = () if self.for_voters is None else tuple(sorted(needy))
+            self._out.append(FusionSend(Items(tuple(batch)), to=to))
+
+    def _aged(self, known: Known) -> RelayItem:
+        """Return an item with the time spent here added, rounded up to whole ticks."""
+        item = known.item
+        assert item is not None
+        if item.origin == self._config.robot and item.incarnation == self._config.incarnation:
+            waited = self._now - known.came
+        else:
+            waited = self._now - known.came + 1
+        travel_us = min(item.travel_us + waited * self._config.tick_us, TRAVEL_US_MAX)
+        return replace(item, travel_us=travel_us)
+
+    def _send_vector(self, topic: str) -> None:
+        found = self._topics[topic]
+        found.vector_due = -1
+        found.vector_sent = self._now
+        self._vectors.discard(topic)
+        self._out.append(FusionSend(self.vector(topic), f'vector {topic}'))
+        if not found.known:
+            del self._topics[topic]
+
+    def _send_hello(self) -> None:
+        self.neighbours.expire(self._now)
+        self._beat += 1
+        hello = Hello(
+            roster=self.neighbours.roster,
+            incarnation=self._config.incarnation,
+            beat=self._beat,
+            heard=self.neighbours.mask(),
+            digests=self._digests(),
+            signs=() if self.for_voters else self.neighbours.signs_to_tell(self._now),
+        )
+        self._out.append(FusionSend(hello, 'hello'))
+        ticks = self.hello_ticks if self._live else max(self.hello_ticks, self._config.idle_ticks)
+        self._hello_due = self._now + ticks
+
+    def _digests(self) -> tuple[tuple[str, int], ...]:
+        """Return the digests of the next batch of topics, in rotation."""
+        names = sorted(n for n, each in self._topics.items() if each.live and self._compared(n))
+        if len(names) > DIGESTS_MAX:
+            first = next((n for n, name in enumerate(names) if name > self._next_topic), 0)
+            names = (names[first:] + names[:first])[:DIGESTS_MAX]
+            self._next_topic = names[-1]
+        return tuple((name, self._topics[name].digest) for name in names)
+
+
+@lru_cache(maxsize=4096)
+def item_hash(origin: str, version: Version) -> int:
+    """Return the 63-bit hash that an item contributes to its topic's digest."""
+    text = f'{version[0]}/{version[1]}/{origin}'.encode()
+    found = hashlib.blake2b(text, digest_size=8, person=b'swarm/item/1')
+    return int.from_bytes(found.digest(), 'big') & (2**63 - 1)

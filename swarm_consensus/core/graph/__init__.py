@@ -1,0 +1,1 @@
+"""Names of the nodes, topics, services and actions."""

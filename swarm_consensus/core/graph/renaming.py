@@ -1,0 +1,115 @@
+"""
+Applies the ROS name and QoS overrides of swarm.yaml to nodes.
+
+A rename becomes remapping rules, a QoS becomes the `qos_overrides` parameters that the nodes
+declare for their topics.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+
+from swarm_consensus.core.graph.name import Name, NameKind
+from swarm_consensus.core.graph.topics import NAMES
+from swarm_consensus.core.settings.parameter import Parameter, Value
+
+TOPIC_PARAMETERS: tuple[Parameter, ...] = (
+    Parameter('name', '', 'New name, relative to the namespace of the robot. Empty: no change.'),
+    Parameter(
+        'depth', 0, 'DDS history depth. 0: no change.', 'messages', minimum=0, maximum=10_000
+    ),
+    Parameter(
+        'reliability',
+        'default',
+        'DDS reliability. `default`: no change.',
+        choices=('default', 'reliable', 'best_effort'),
+    ),
+)
+
+# An action consists of five graph names, and each needs its own rule.
+_ACTION_PARTS = (
+    '/_action/send_goal',
+    '/_action/cancel_goal',
+    '/_action/get_result',
+    '/_action/feedback',
+    '/_action/status',
+)
+
+TopicSettings = Mapping[str, Mapping[str, Value]]
+
+
+def _used(executable: str, settings: TopicSettings) -> Iterator[tuple[Name, Mapping[str, Value]]]:
+    for name in NAMES:
+        if name.key in settings and any(node == executable for node, _ in name.ends):
+            yield name, settings[name.key]
+
+
+def remappings(executable: str, settings: TopicSettings) -> tuple[tuple[str, str], ...]:
+    """
+    Return the remapping rules (from, to) of a node.
+
+    :param settings: values of `TOPIC_PARAMETERS` by `Name.key`.
+    """
+    rules: list[tuple[str, str]] = []
+    for name, values in _used(executable, settings):
+        new = str(values.get('name', ''))
+        if new and name.name.startswith('~/') and not new.startswith('/'):
+            new = f'~/{new}'
+        parts = _ACTION_PARTS if name.kind is NameKind.ACTION else ('',)
+        rules += [(name.name + part, new + part) for part in parts if new]
+    return tuple(rules)
+
+
+def remappings_of_all(
+    executable: str, namespaces: Iterable[str], settings: TopicSettings
+) -> tuple[tuple[str, str], ...]:
+    """
+    Return the remapping rules of a node that serves all robots and belongs to none.
+
+    :param namespaces: absolute namespaces of the robots.
+    :param settings: values of `TOPIC_PARAMETERS` by `Name.key`.
+    """
+    spaces = tuple(namespaces)
+    rules: list[tuple[str, str]] = []
+    for name, values in _used(executable, settings):
+        if values.get('name'):
+            parts = _ACTION_PARTS if name.kind is NameKind.ACTION else ('',)
+            for space in ('',) if name.name.startswith('/') else spaces:
+                old, new = (resolved(name.key, space, each) for each in ({}, settings))
+                rules += [(old + part, new + part) for part in parts]
+    return tuple(rules)
+
+
+def resolved(key: str, namespace: str, settings: TopicSettings) -> str:
+    """
+    Return the fully qualified name of a topic, service or action.
+
+    :param key: `Name.key`.
+    :param namespace: absolute namespace of the node.
+    :param settings: values of `TOPIC_PARAMETERS` by `Name.key`.
+    """
+    declared = next(name.name for name in NAMES if name.key == key)
+    name = str(settings.get(key, {}).get('name', '')) or declared
+    return name if name.startswith('/') else f'{namespace}/{name}'
+
+
+def qos_parameters(executable: str, namespace: str, settings: TopicSettings) -> dict[str, Value]:
+    """
+    Return the `qos_overrides` parameters of a node.
+
+    :param namespace: absolute namespace of the node; the parameters use fully qualified topic
+        names.
+    :param settings: values of `TOPIC_PARAMETERS` by `Name.key`.
+    """
+    parameters: dict[str, Value] = {}
+    for name, values in _used(executable, settings):
+        full = resolved(name.key, namespace, settings)
+        ends = [end for node, end in name.ends if node == executable]
+        for key in ('depth', 'reliability'):
+            if name.overridable and values.get(key, _DEFAULTS[key]) != _DEFAULTS[key]:
+                for end in ends:
+                    parameters[f'qos_overrides.{full}.{end.value}.{key}'] = values[key]
+    return parameters
+
+
+_DEFAULTS = {parameter.name: parameter.default for parameter in TOPIC_PARAMETERS}

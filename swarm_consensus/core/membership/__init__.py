@@ -1,0 +1,1 @@
+"""Which robots are alive, which vote, and which one leads."""

@@ -1,0 +1,221 @@
+"""
+Detects membership mismatches between swarm.yaml and the log and suggests a fix.
+
+The file lists the robots that may send, the log lists those that replicate it, and only the swarm
+can change the log. A robot added to or removed from the file must therefore also be added to or
+removed from the log. The change may be unintended, so the operator is shown the command to run.
+
+Robots may also have different files. A robot ignores a peer that is missing from its file and
+notifies it, because that peer still receives all frames and would appear healthy.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.messages import DecisionReadRequest, DecisionReadResponse
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.membership.log_members import LogMembers, members_command
+from swarm_consensus.core.membership.messages import (
+    TransferRequest,
+    TransferResponse,
+    VoterChangeRequest,
+    VoterChangeResponse,
+)
+from swarm_consensus.core.membership.peer_tracker import PeerTracker
+from swarm_consensus.core.raft.quorum import majority
+from swarm_consensus.core.raft.raft import Raft
+from swarm_consensus.core.raft.status import RaftStatus, Role
+from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime.events import Input, Notice, Output
+from swarm_consensus.features.keyvalue.messages import RangeRequest, RangeResponse
+
+# Maximum number of unknown robots to track, since a sender can claim any name.
+STRANGERS_MAX = 16
+NAMED_MAX = 8
+# A new swarm elects a leader in far less time, even on a poor radio link.
+UNANSWERED_NS = 10 * SECOND
+# Resend interval of the notification, which an ignored robot cannot acknowledge.
+TELL_AGAIN_NS = 5 * SECOND
+
+
+@value
+class NotNamed:
+    """Notification that the sender ignores `robot`, which is missing from its swarm.yaml."""
+
+    robot: str
+
+
+def difference(config: RuntimeConfig, status: RaftStatus) -> str:
+    """Return advice if swarm.yaml and the log list different robots, otherwise ''."""
+    if status.outside:
+        command = members_command(config, status.outside, add=(config.robot,))
+        return (
+            f'swarm.yaml names {config.robot}, and the log of the swarm does not: it holds nothing '
+            f'of what was decided, and can decide nothing, until it is let in: {command}'
+        )
+    membership = status.membership
+    if not status.last_index or membership.joint:
+        return ''
+    # With `membership: open`, log members need not be listed in the file.
+    expected = membership.robots if config.open_membership else config.robots
+    gone = [robot for robot in membership.robots if robot not in expected]
+    left = [robot for robot in membership.voters if robot in expected]
+    if len(left) < majority(len(membership.voters)):
+        voters = ', '.join(robot for robot in membership.voters if robot in gone)
+        return (
+            f'{voters} vote in the log and are not in swarm.yaml: there is no quorum without them. '
+            'Run them once more, all robots with a swarm.yaml that names them, and let them leave: '
+            f'{members_command(config, config.robot, remove=gone)}'
+        )
+    missing = [robot for robot in config.robots if robot not in membership.robots]
+    if status.role is not Role.LEADER or not (gone or missing):
+        # Only the leader needs to report this.
+        return ''
+    found = []
+    if missing:
+        found.append(f'{_named(missing)} in swarm.yaml and not in the log')
+    if gone:
+        found.append(f'{_named(gone)} in the log and not in swarm.yaml')
+    command = members_command(config, config.robot, add=missing, remove=gone)
+    return f'{"; ".join(found)}: to change the log, type {command}'
+
+
+def _named(robots: Sequence[str]) -> str:
+    more = len(robots) - NAMED_MAX
+    names = ', '.join(robots[:NAMED_MAX]) + (f' and {more} more' if more > 0 else '')
+    return f'{names} {"is" if len(robots) == 1 else "are"}'
+
+
+def refusal(item: Input, reason: str) -> Output | None:
+    """Return a refusal if the request needs the log, otherwise None."""
+    refused = Status.REFUSED
+    if isinstance(item, DecisionReadRequest) and item.linearizable:
+        return DecisionReadResponse(item.key, refused, reason, 0, '', ())
+    if isinstance(item, RangeRequest) and item.linearizable:
+        return RangeResponse(item.key, refused, reason, 0)
+    if isinstance(item, TransferRequest):
+        return TransferResponse(item.key, refused, reason, '')
+    if isinstance(item, VoterChangeRequest):
+        return VoterChangeResponse(item.key, refused, reason, (), ())
+    return None
+
+
+class Admission:
+    """
+    Reports each membership mismatch to the operator once.
+
+    :param raft: this robot's Raft instance.
+    :param members: tracker of the reachable peers.
+    :param log_members: the robots that take part in the log.
+    """
+
+    def __init__(
+        self, config: RuntimeConfig, raft: Raft, members: PeerTracker, log_members: LogMembers
+    ) -> None:
+        self._config = config
+        self._raft = raft
+        self._members = members
+        self._log_members = log_members
+        self._told = ''
+        # Next time to notify each unknown robot that it is ignored.
+        self._strangers: dict[str, int] = {}
+        # Peers that ignore this robot, with the boot that reported it; the file is read once per
+        # boot.
+        self._deaf: dict[str, int] = {}
+        self._untold: list[str] = []
+        # Time since which a majority has been reachable without a leader or a response; otherwise
+        # -1.
+        self._unanswered_ns = -1
+        self._outside = ''
+
+    @property
+    def outside(self) -> str:
+        """Return why this robot cannot serve requests that need the log, or '' if it can."""
+        # The swarm may have admitted this robot since the last `look`.
+        return self._outside if self._outside and (self._raft.outside or self._cut_off()) else ''
+
+    def stranger(self, robot: str) -> None:
+        """Record a frame from a robot that is not listed in swarm.yaml."""
+        full = len(self._strangers) >= STRANGERS_MAX
+        if robot not in self._strangers and not full and not self._config.open_membership:
+            self._strangers[robot] = 0
+            self._untold.append(robot)
+
+    def message_to(self, robot: str, now_ns: int) -> NotNamed | None:
+        """Return the notification for an unknown robot, if one is due."""
+        if now_ns < self._strangers.get(robot, now_ns + 1):
+            return None
+        self._strangers[robot] = now_ns + TELL_AGAIN_NS
+        return NotNamed(robot)
+
+    def not_named(self, message: NotNamed, teller: str, incarnation: int) -> None:
+        """Record that a peer ignores this robot."""
+        if message.robot == self._config.robot:
+            self._deaf[teller] = incarnation
+
+    def _not_heard_by(self) -> list[str]:
+        return sorted(
+            robot
+            for robot, incarnation in self._deaf.items()
+            if self._members.silence(robot, 0)[1] == incarnation
+        )
+
+    def _cut_off(self) -> bool:
+        """Return whether too few voters accept this robot for it to reach a quorum."""
+        deaf = self._not_heard_by()
+        voters = self._raft.status().membership.voters if deaf else ()
+        return bool(deaf) and sum(each not in deaf for each in voters) < majority(len(voters))
+
+    def look(
+        self, status: RaftStatus, alive: Sequence[str], now_ns: int, outputs: list[Output]
+    ) -> str:
+        """Return the current membership problem, and emit a notice if it is new."""
+        guest = self._log_members.guest
+        problem = '' if guest else difference(self._config, status)
+        deaf = [robot for robot in self._not_heard_by() if robot in alive]
+        if deaf:
+            problem = self._not_heard(deaf)
+        cut_off = status.outside or self._cut_off()
+        self._outside = problem if cut_off and not guest else ''
+        if not deaf and not guest and self._unanswered(status, alive, now_ns):
+            others = [robot for robot in alive if robot != self._config.robot]
+            problem = (
+                f'{", ".join(others[:NAMED_MAX])} can be heard, and nobody answers this robot: '
+                f'does the swarm.yaml of all of them name {self._config.robot}?'
+            )
+        if problem and problem != self._told:
+            outputs.append(Notice(problem, warning=True))
+        self._told = problem
+        for robot in self._untold:
+            text = (
+                f'{robot!r} speaks in this swarm, and the swarm.yaml of this robot does not name '
+                f'it: it is not heard. Give all robots the same file (here: {self._names()})'
+            )
+            outputs.append(Notice(text, warning=True))
+        self._untold.clear()
+        return problem
+
+    def _not_heard(self, by: Sequence[str]) -> str:
+        """Return advice for when this robot is missing from its peers' swarm.yaml."""
+        robot = self._config.robot
+        names = ', '.join(by[:NAMED_MAX]) + (' and others' if len(by) > NAMED_MAX else '')
+        if self._config.guest:
+            return f'{names} do not hear the guest {robot}: run all robots with membership: open'
+        return (
+            f'{robot} is not in the swarm.yaml of {names}, so they do not hear it: '
+            f'start all robots with the same file (here: {self._names()})'
+        )
+
+    def _unanswered(self, status: RaftStatus, alive: Sequence[str], now_ns: int) -> bool:
+        voters = status.membership.voters
+        heard = sum(voter in alive for voter in voters)
+        if status.last_index or status.leader or status.outside or heard < majority(len(voters)):
+            self._unanswered_ns = -1
+        elif self._unanswered_ns < 0:
+            self._unanswered_ns = now_ns
+        return 0 <= self._unanswered_ns <= now_ns - UNANSWERED_NS
+
+    def _names(self) -> str:
+        return _named(self._config.robots).rpartition(' ')[0]

@@ -1,0 +1,101 @@
+"""
+Log participants: the robots listed in swarm.yaml, plus admitted guests.
+
+With `membership: open`, an unlisted robot joins as a guest. A log membership change can promote it
+to a full member or demote it again, without restarting any robot.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Any
+
+from swarm_consensus.core.membership.leadership_messages import HandoverReply, HandoverRequest
+from swarm_consensus.core.raft.entry import Membership
+from swarm_consensus.core.raft.messages import MESSAGE_TYPES, VoteRequest
+from swarm_consensus.core.raft.raft import Raft
+from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.features.models.protocol.wire import MODEL_MESSAGES
+from swarm_consensus.features.tasks.protocol.allocation.messages import (
+    MESSAGE_TYPES as ALLOCATION_MESSAGE_TYPES,
+)
+
+# First format in which an unlisted robot may replicate the log.
+GUESTS_IN_LOG_FORMAT = 10
+
+_OF_RAFT = frozenset(MESSAGE_TYPES)
+_OF_MEMBERS: frozenset[type[Any]] = frozenset(
+    {*ALLOCATION_MESSAGE_TYPES, *MODEL_MESSAGES, HandoverRequest, HandoverReply}
+)
+
+
+def members_command(
+    config: RuntimeConfig, member: str, *, add: Collection[str] = (), remove: Collection[str] = ()
+) -> str:
+    """Return the shell command that asks `member` to add or remove log members."""
+    command = f'swarm members --robot {member}'
+    if config.members_commands and member in config.robots:
+        command = config.members_commands[config.robots.index(member)]
+    for option, robots in (('add', add), ('remove', remove)):
+        if robots:
+            command += f' --{option} {" ".join(robots)}'
+    return f'`{command}`'
+
+
+class LogMembers:
+    """One robot's view of the log members."""
+
+    def __init__(self, config: RuntimeConfig, raft: Raft) -> None:
+        self._config = config
+        self._is_named = not config.guest
+        self._raft = raft
+        self._file = frozenset(config.robots)
+        self._membership: Membership | None = None
+        self._robots = self._file
+
+    @property
+    def robots(self) -> frozenset[str]:
+        """Return all log members, plus the robots in swarm.yaml that are not admitted yet."""
+        if self._config.open_membership and self._raft.membership is not self._membership:
+            self._membership = self._raft.membership
+            self._robots = self._file.union(self._membership.robots)
+        return self._robots
+
+    def among(self, robots: tuple[str, ...]) -> tuple[str, ...]:
+        """Return the subset of `robots` that takes part in the log."""
+        if not self._config.open_membership:
+            return robots
+        members = self.robots
+        return tuple(robot for robot in robots if robot in members)
+
+    @property
+    def guest(self) -> bool:
+        """Return whether this robot is a guest that does not take part in the log."""
+        return not self._is_named and self._config.robot not in self.robots
+
+    @property
+    def guest_reason(self) -> str:
+        """Return why this robot cannot serve log requests as a guest, or '' if it can."""
+        if self._is_named or not self.guest:
+            return ''
+        config = self._config
+        return (
+            f"this robot is a guest of swarm '{config.swarm}' and takes part at the level fused "
+            'only; ask one of the others, or let it into the log: '
+            f'{members_command(config, config.robots[0], add=(config.robot,))}'
+        )
+
+    def hear(self, sender: str, message: object) -> bool:
+        """
+        Return whether to accept a message if the sender or this robot is not in swarm.yaml.
+
+        A lagging robot does not know yet who was admitted, and an admitted robot learns of it from
+        the leader's first message, so Raft filters its own messages. However, robots with an empty
+        log never elect a leader together with a guest, since no log has admitted it.
+        """
+        if type(message) in _OF_RAFT:
+            if isinstance(message, VoteRequest) and not self._raft.last_index:
+                return False
+            self._raft.meet(sender)
+            return True
+        return type(message) in _OF_MEMBERS and {sender, self._config.robot} <= self.robots

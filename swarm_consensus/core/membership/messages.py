@@ -1,0 +1,76 @@
+"""Runtime inputs and outputs for leadership, voters and membership."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.membership.protocol.effects import News
+from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
+
+
+@value
+class TransferRequest(FeatureInput):
+    """
+    Local request to transfer leadership.
+
+    :param target: the new leader; '' selects the most suitable robot.
+    """
+
+    key: int
+    target: str
+    timeout_ns: int
+
+
+@value
+class VoterChangeRequest(FeatureInput):
+    """Request to change the voters and learners; both lists are complete."""
+
+    key: int
+    voters: tuple[str, ...]
+    learners: tuple[str, ...]
+    timeout_ns: int
+
+
+@value
+class TransferResponse(FeatureOutput):
+    """
+    Response to a TransferRequest; always sent.
+
+    :param leader: the leader known to this robot; '' if there is none.
+    """
+
+    key: int
+    status: Status
+    reason: str
+    leader: str
+
+
+@value
+class VoterChangeResponse(FeatureOutput):
+    """
+    Response to a VoterChangeRequest; always sent.
+
+    :param voters: the voters known to this robot.
+    :param learners: robots that replicate the log but do not vote.
+    """
+
+    key: int
+    status: Status
+    reason: str
+    voters: tuple[str, ...]
+    learners: tuple[str, ...]
+
+
+@value
+class MemberChanged(FeatureOutput):
+    """
+    Membership event for a peer, as seen by this robot (msg/MemberEvent.msg).
+
+    :param incarnation: boot that the event refers to.
+    :param accuser: for SUSPECTED and DIED, the robot that failed to reach the peer.
+    """
+
+    news: News
+    robot: str
+    incarnation: int
+    accuser: str

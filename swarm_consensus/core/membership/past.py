@@ -1,0 +1,150 @@
+"""
+Compares a robot's disk at boot with what its peers remember about it.
+
+A disk restored from an older copy looks healthy. So while a robot probes its name
+(peer_tracker.py), its peers send what they know about it: its newest boot and its Raft promises
+(core/raft/promises.py). The robot takes part only after that.
+
+A robot that was further along than its disk shows has forgotten promises: it sets its data aside
+and restarts as if it had lost its log. A robot whose boot number is below one that its peers have
+seen, e.g. with a new disk and a clock in the past, would be mistaken for an earlier boot: it
+restarts with a higher number.
+
+Peers keep this information only in memory. If they were off too, the robot trusts its disk, and a
+fork is detected when the logs meet (forks.py).
+
+For compatibility with every release, no new message type is used. A probing robot ignores all
+messages except `NameInUse`, and ignores that too if its name is empty. So a `NameInUse` with the
+prober's nonce and an empty name carries the newest boot, and the rest of the frame echoes the
+robot's own earlier messages.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from swarm_consensus.core.membership.peer_tracker import NameInUse
+from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.raft.messages import AppendReply, Message, VoteReply, VoteRequest
+from swarm_consensus.core.raft.promises import Promise, is_kept
+from swarm_consensus.core.runtime.events import BeginAgain, Notice, Output
+
+# Maximum boot number, which leaves room for later boots.
+INCARNATION_MAX = 2**62
+
+
+def remembered(
+    robot: str, nonce: int, incarnation: int, promise: Promise
+) -> tuple[NameInUse | Message, ...]:
+    """
+    Return the messages that remind a probing robot of its earlier state.
+
+    :param nonce: nonce of the probing boot, which prevents replay of earlier answers.
+    :param incarnation: newest boot seen from the robot; 0 if none was seen.
+    :param promise: result of `Promises.promise_of`, so any vote is for the robot itself or for the
+        sender.
+    """
+    newest = NameInUse('', incarnation, nonce)
+    if not promise.term:
+        return (newest,)
+    term, index, index_term = promise.term, promise.index, promise.index_term
+    if promise.vote == robot:
+        return newest, VoteRequest(term, robot, index, index_term, pre=False)
+    reply = AppendReply(term, robot, False, index, hint_term=index_term)
+    if promise.vote:
+        return newest, reply, VoteReply(term, robot, True, pre=False)
+    return newest, reply
+
+
+class Past:
+    """
+    Collects the peers' reports about this robot's earlier boots.
+
+    :param incarnation: number of this boot.
+    :param before: number of the last boot on the disk; None if unknown.
+    :param restored: state restored from the disk.
+    :ivar told: peers that have sent a report.
+    """
+
+    def __init__(
+        self, robot: str, nonce: int, incarnation: int, before: int | None, restored: Restored
+    ) -> None:
+        self._robot = robot
+        self._nonce = nonce
+        self._incarnation = incarnation
+        self._before = before
+        self._restored = restored
+        self._newest = 0
+        self._finding = ''
+        self.told: set[str] = set()
+
+    def hear(self, sender: str, messages: Iterable[object]) -> None:
+        """Process a peer's frame, which may contain a report about this robot."""
+        fresh = False
+        for message in messages:
+            if isinstance(message, NameInUse):
+                fresh = not message.robot and message.nonce == self._nonce
+                if fresh and message.incarnation <= INCARNATION_MAX:
+                    self.told.add(sender)
+                    self._newest = max(self._newest, message.incarnation)
+                    self._compare_boot(sender, message.incarnation)
+            elif fresh:
+                self._compare(sender, self._promise_in(sender, message))
+
+    def _promise_in(self, sender: str, message: object) -> Promise:
+        """Return the promise in an echoed message of ours; an empty one for other messages."""
+        if isinstance(message, (VoteRequest, VoteReply, AppendReply)):
+            if message.sender == self._robot:
+                if isinstance(message, VoteReply):
+                    return Promise(message.term, sender)
+                if isinstance(message, AppendReply):
+                    return Promise(message.term, '', message.index, message.hint_term)
+                return Promise(message.term, self._robot, message.last_index, message.last_term)
+        return Promise()
+
+    def _compare_boot(self, sender: str, newest: int) -> None:
+        if self._before is not None and newest > self._before:
+            has = f'ends with boot {self._before}' if self._before else 'is empty'
+            self._find(f'{sender} has heard boot {newest} of this robot, and its disk {has}')
+
+    def _compare(self, sender: str, promise: Promise) -> None:
+        if not is_kept(promise, self._restored):
+            what = f'entry {promise.index}' if promise.index else 'a vote'
+            self._find(
+                f'{sender} was promised {what} in term {promise.term} by this robot, and its disk '
+                'does not have it'
+            )
+
+    def _find(self, finding: str) -> None:
+        """Record what the disk is missing, unless the log is already marked as lost."""
+        if not self._restored.hard_state.lost:
+            self._finding = self._finding or finding
+
+    def verdict(self) -> BeginAgain | None:
+        """Return the required restart, or None if this robot may take part."""
+        if not self._finding and self._newest < self._incarnation:
+            return None
+        return BeginAgain(max(self._newest, self._incarnation), self._finding)
+
+
+class LossNotices:
+    """Reports on the leader which robots have lost their logs, once per loss."""
+
+    def __init__(self) -> None:
+        self._told: tuple[str, ...] = ()
+
+    def look(self, forgetful: tuple[str, ...], outputs: list[Output]) -> None:
+        """
+        Report new losses.
+
+        :param forgetful: robots that have lost their logs, as given by `Raft`.
+        """
+        for robot in forgetful:
+            if robot not in self._told:
+                text = (
+                    f'{robot} has come back without what it had acknowledged: its disk is new, '
+                    'damaged or an older copy, and its own log says which. It does not vote, and '
+                    'its copy does not count, until it is let in again as a learner'
+                )
+                outputs.append(Notice(text, error=True))
+        self._told = forgetful

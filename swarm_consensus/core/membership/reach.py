@@ -1,0 +1,228 @@
+"""
+Transfers leadership to a robot that reaches more of the swarm than the leader.
+
+Raft needs a direct link from the leader to each robot: without one, a robot gets no log and cannot
+write, even if a third robot hears both. So a leader that gets no replies from robots that the
+membership considers alive asks the eligible voters which robots they reach, and transfers
+leadership to one that reaches more. Each transfer increases the leader's reach, so the process
+terminates.
+
+The survey uses the membership's messages (SWIM's ping-req): the voter pings the other robots and
+forwards their replies, which proves that the links work in both directions.
+
+A robot of higher priority takes over only if it reaches as many robots as the leader; otherwise
+leadership would oscillate.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from swarm_consensus.core.membership.peer_tracker import PeerTracker
+from swarm_consensus.core.membership.protocol.messages import (
+    TARGETS_MAX,
+    Ack,
+    Message,
+    Nack,
+    PingRequest,
+)
+from swarm_consensus.core.raft.quorum import has_quorum
+from swarm_consensus.core.raft.raft import Raft
+from swarm_consensus.core.raft.status import Role
+from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime.events import Notice, Output
+
+# Election timeouts without a reply after which a follower counts as unreachable. Each spans several
+# heartbeats, so ordinary packet loss does not trigger it.
+SILENT_TIMEOUTS = 3
+# Maximum number of survey rounds; on lossy links, few replies arrive per round.
+ROUNDS_MAX = 10
+# Election timeouts before an unsuccessful survey is repeated; doubles each time.
+PAUSE_TIMEOUTS = 8
+PAUSE_TIMEOUTS_MAX = 128
+# The membership's own probes have smaller numbers (core/membership/protocol/probes.py).
+NUMBER_BASE = 1 << 40
+
+
+@dataclass(slots=True)
+class _Survey:
+    """
+    Survey of which robots each voter can reach.
+
+    :ivar missed: robots that the leader cannot reach; empty if the survey checks a higher-priority
+        successor.
+    :ivar reached: for each surveyed voter, the robots that replied to it.
+    """
+
+    number: int
+    missed: list[str]
+    reached: dict[str, dict[str, None]]
+    ends_ns: int = 0
+    rounds: int = 0
+
+
+class _Pauses:
+    """
+    Per-robot exponential backoff between surveys, reset after a long idle period.
+
+    :param least_ns: initial delay.
+    :param most_ns: maximum delay.
+    """
+
+    def __init__(self, least_ns: int, most_ns: int) -> None:
+        self._least_ns = least_ns
+        self._most_ns = most_ns
+        # (end of the pause, its length) by robot.
+        self._pauses: dict[str, tuple[int, int]] = {}
+
+    def over(self, robot: str, now_ns: int) -> bool:
+        """Return whether the backoff for a robot has elapsed."""
+        return robot not in self._pauses or now_ns >= self._pauses[robot][0]
+
+    def begin(self, robot: str, now_ns: int) -> None:
+        """Start the next backoff for a robot."""
+        until_ns, length_ns = self._pauses.get(robot, (now_ns, 0))
+        length_ns = min(2 * length_ns, self._most_ns) if now_ns - until_ns < length_ns else 0
+        length_ns = max(length_ns, self._least_ns)
+        self._pauses[robot] = now_ns + length_ns, length_ns
+
+    def clear(self) -> None:
+        """Reset all backoffs."""
+        self._pauses.clear()
+
+
+class Reach:
+    """
+    The leader's handling of robots that it cannot reach.
+
+    :param number: first probe number, so that replies to an earlier boot are ignored.
+    :param send: sends a message to robots.
+    """
+
+    def __init__(
+        self,
+        config: RuntimeConfig,
+        raft: Raft,
+        members: PeerTracker,
+        number: int,
+        send: Callable[[object, tuple[str, ...]], object],
+    ) -> None:
+        self._robot = config.robot
+        self._timeout_ns = config.election_ticks * config.tick_ns
+        self._silent_ticks = SILENT_TIMEOUTS * config.election_ticks
+        self._round_ns = config.probe_timeout_ns
+        self._raft = raft
+        self._members = members
+        self._number = NUMBER_BASE + number % NUMBER_BASE
+        self._send = send
+        self._leads = False
+        self._now_ns = 0
+        self._survey: _Survey | None = None
+        pauses_ns = PAUSE_TIMEOUTS * self._timeout_ns, PAUSE_TIMEOUTS_MAX * self._timeout_ns
+        self._missed_pauses = _Pauses(*pauses_ns)
+        self._heir_pauses = _Pauses(*pauses_ns)
+        # A higher-priority robot found to reach as many robots as this one, and when.
+        self._fit_heir = ('', 0)
+        raft.ask_before_handover(self._may_succeed)
+
+    def step(self, now_ns: int, outputs: list[Output]) -> None:
+        """Run the survey and transfer leadership if warranted; call on every tick."""
+        self._now_ns = now_ns
+        if self._raft.role is not Role.LEADER:
+            if self._leads:
+                self._leads = False
+                self._survey = None
+                self._fit_heir = ('', 0)
+                self._missed_pauses.clear()
+                self._heir_pauses.clear()
+            return
+        self._leads = True
+        if self._survey is None:
+            self._look_for_missed()
+        elif now_ns >= self._survey.ends_ns:
+            self._judge(self._survey, outputs)
+
+    def receive(self, sender: str, message: Message) -> bool:
+        """Process a reply and return whether it belongs to a survey."""
+        if not isinstance(message, (Ack, Nack)) or message.number < NUMBER_BASE:
+            return False
+        survey = self._survey
+        if survey is not None and message.number == survey.number and isinstance(message, Ack):
+            reached = survey.reached.get(sender)
+            if reached is not None and message.robot in self._raft.followers:
+                reached[message.robot] = None
+        return True
+
+    # -- surveys -----------------------------------------------------------------------------------
+
+    def _missed(self) -> list[str]:
+        """Return the live robots that do not reply to this leader."""
+        silent = self._raft.silent(self._silent_ticks)
+        alive = self._members.alive(self._now_ns) if silent else ()
+        return [robot for robot in silent if robot in alive]
+
+    def _look_for_missed(self) -> None:
+        missed = self._missed()
+        if not any(self._missed_pauses.over(robot, self._now_ns) for robot in missed):
+            return
+        voters = [voter for voter in self._raft.heirs() if voter not in missed]
+        if voters:
+            for robot in missed:
+                self._missed_pauses.begin(robot, self._now_ns)
+            self._begin(missed, voters)
+
+    def _may_succeed(self, heir: str) -> bool:
+        """Return whether a successor is known to reach as many robots; if not, survey it."""
+        robot, found_ns = self._fit_heir
+        if heir == robot and self._now_ns - found_ns < self._timeout_ns:
+            return True
+        if self._survey is None and self._heir_pauses.over(heir, self._now_ns):
+            self._heir_pauses.begin(heir, self._now_ns)
+            self._begin([], [heir])
+        return False
+
+    def _begin(self, missed: list[str], voters: list[str]) -> None:
+        self._number += 1
+        self._survey = _Survey(self._number, missed, {voter: {} for voter in voters})
+        self._ask(self._survey)
+
+    def _ask(self, survey: _Survey) -> None:
+        """Ask each voter to ping the robots it has not reached, starting with the missed ones."""
+        survey.rounds += 1
+        survey.ends_ns = self._now_ns + self._round_ns
+        for voter, reached in survey.reached.items():
+            wanted = self._raft.followers if reached or not survey.missed else survey.missed
+            names = [name for name in wanted if name != voter and name not in reached]
+            for first in range(0, len(names), TARGETS_MAX):
+                question = PingRequest(survey.number, tuple(names[first : first + TARGETS_MAX]))
+                self._send(question, (voter,))
+
+    def _judge(self, survey: _Survey, outputs: list[Output]) -> None:
+        """Evaluate the replies, or ask again for the missing ones."""
+        raft = self._raft
+        missed = [robot for robot in self._missed() if robot in survey.missed]
+        heard = len(raft.followers) - len(raft.silent(self._silent_ticks))
+        best = self._best(survey, heard + 1 if survey.missed else heard)
+        if (survey.missed and not missed) or (not best and survey.rounds == ROUNDS_MAX):
+            self._survey = None
+        elif not best:
+            self._ask(survey)
+        else:
+            self._survey = None
+            if not survey.missed:
+                self._fit_heir = best, self._now_ns
+            elif not raft.status().transfer:
+                gained = ', '.join(robot for robot in missed if robot in survey.reached[best])
+                outputs.append(Notice(f'{best} is to lead: unlike this robot it reaches {gained}'))
+                raft.transfer(best)
+
+    def _best(self, survey: _Survey, least: int) -> str:
+        """Return the voter that reaches the most robots (at least `least`, counting us), or ''."""
+        membership = self._raft.status().membership
+        best = ''
+        for voter, reached in survey.reached.items():
+            # The voter replied, so it also reaches this robot.
+            if len(reached) + 1 >= least and has_quorum(membership, {voter, self._robot, *reached}):
+                best, least = voter, len(reached) + 2
+        return best

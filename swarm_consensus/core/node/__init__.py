@@ -1,0 +1,1 @@
+"""The ROS node and its parts."""

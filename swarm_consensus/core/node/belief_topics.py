@@ -1,0 +1,84 @@
+"""
+Topics between consensus_node and its robot's inference nodes: `belief` carries beliefs,
+`inference_status` explains missing ones, and `flow` returns the rate limit.
+"""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+from diagnostic_msgs.msg import DiagnosticStatus
+from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
+from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
+
+from swarm_consensus.core.decisions.messages import BeliefsRefused
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros import convert
+from swarm_consensus.core.ros.inference_status import update_from_message
+from swarm_consensus.core.ros.serialized import belief_from_serialized
+from swarm_consensus.core.runtime.events import FlowNotification
+from swarm_consensus.msg import Belief, FlowControl
+
+# Beliefs are dropped when this many inputs are queued for the runtime.
+INPUTS_WAITING_MAX = 1_000
+# One image may show many objects.
+BELIEFS_DEPTH = 100
+STATUS_DEPTH = 10
+
+
+class BeliefTopics(NodePart):
+    """Node part that receives the beliefs of this robot's inference nodes."""
+
+    outputs: ClassVar[tuple[type, ...]] = (FlowNotification,)
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        self._robot = context.config.robot
+        self._refused = 0
+        self._flow = self._advertise(
+            FlowControl,
+            'flow',
+            QoSProfile(
+                depth=1,
+                reliability=ReliabilityPolicy.RELIABLE,
+                durability=DurabilityPolicy.TRANSIENT_LOCAL,
+            ),
+        )
+        one_by_one = MutuallyExclusiveCallbackGroup()
+        self._subscribe(
+            Belief,
+            'belief',
+            self._on_belief,
+            QoSProfile(depth=BELIEFS_DEPTH, reliability=ReliabilityPolicy.RELIABLE),
+            callback_group=one_by_one,
+            raw=True,
+        )
+        self._subscribe(
+            DiagnosticStatus,
+            'inference_status',
+            self._on_inference,
+            QoSProfile(depth=STATUS_DEPTH, reliability=ReliabilityPolicy.RELIABLE),
+            callback_group=one_by_one,
+        )
+
+    def deliver(self, output: FlowNotification) -> None:
+        """Publish the belief rate limit."""
+        stamp = self._node.get_clock().now().to_msg()
+        self._flow.publish(convert.flow_to_message(output, self._robot, stamp))
+
+    def _on_belief(self, data: bytes) -> None:
+        driver = self._driver
+        if driver is None:
+            return
+        if driver.waiting >= INPUTS_WAITING_MAX:
+            # Drop it: a later belief is more useful than a long backlog.
+            self._refused += 1
+            return
+        if self._refused:
+            driver.put(BeliefsRefused(self._refused))
+            self._refused = 0
+        driver.put(belief_from_serialized(data, self._node.get_clock().now().nanoseconds))
+
+    def _on_inference(self, status: DiagnosticStatus) -> None:
+        if self._driver is not None:
+            self._driver.put(update_from_message(status))

@@ -1,0 +1,392 @@
+"""
+consensus_node: reaches consensus with the other robots over DDS topics (docs/interfaces.md).
+
+The node opens the storage and starts the runtime in its own thread. Each of its parts provides the
+ROS interface of one feature (consensus_parts.py). Their callbacks convert and enqueue; the runtime
+thread runs the logic, publishes, and passes responses back to the executor.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+from random import Random, SystemRandom
+import sys
+import time
+import traceback
+from typing import Any
+
+from rclpy.callback_groups import ReentrantCallbackGroup
+from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPolicy
+from rclpy.subscription import Subscription
+
+from swarm_consensus.core.node.consensus_parts import PARTS
+from swarm_consensus.core.node.consensus_settings import (
+    folder_from,
+    named_parameters,
+    on_damage_from,
+    tuned_from,
+)
+from swarm_consensus.core.node.consensus_validation import validate_consensus
+from swarm_consensus.core.node.frame_topics import FrameTopics
+from swarm_consensus.core.node.inbox_topics import expected_receivers
+from swarm_consensus.core.node.name_conflicts import NameConflicts, is_own
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.node.recording import record_folder_from, recorded, settings_of
+from swarm_consensus.core.node.runtime_requests import RuntimeRequests
+from swarm_consensus.core.node.simulation_link import SimulationLink
+from swarm_consensus.core.node.topic_taps import TopicTaps
+from swarm_consensus.core.ros.executor import program
+from swarm_consensus.core.ros.managed import SUCCESS, ManagedNode, StartError
+from swarm_consensus.core.ros.parameters import NodeParameters
+from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime.driver import Driver, Steppable
+from swarm_consensus.core.runtime.events import BeginAgain, NameTaken, Notice, Outdated, Output
+from swarm_consensus.core.runtime.ports import Clock, Transport
+from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
+from swarm_consensus.core.storage.errors import (
+    StorageDamaged,
+    StorageError,
+    StorageForeign,
+    StorageVersionError,
+)
+from swarm_consensus.core.storage.port import Storage
+from swarm_consensus.core.storage.recovery import (
+    OnDamage,
+    SqlitePlace,
+    StorageLocation,
+    open_recovering,
+)
+from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.features.event_log.node.capture import Polled
+
+# Permanent storage errors. A lock conflict or a full disk may be temporary.
+LASTING = (StorageDamaged, StorageForeign, StorageVersionError)
+# Polling period while the parts finish their pending work for other robots.
+LEAVE_PERIOD_S = 0.005
+
+
+class ConsensusNode(ManagedNode):
+    """Lifecycle node that connects one robot to the swarm."""
+
+    def __init__(self) -> None:
+        self._name_conflicts: NameConflicts | None = None
+        super().__init__('consensus_node')
+        self._settings = NodeParameters(
+            self, changed=self._tuned, frozen=lambda: self._config is not None
+        )
+        self._config: RuntimeConfig | None = None
+        self._swarm_keys: Keys | None = None
+        self._record: Path | None = None
+        self._configured: dict[str, Any] = {}
+        self._driver: Driver | None = None
+        self._runtime: RobotRuntime | None = None
+        self._requests = RuntimeRequests(self)
+        self._again = BeginAgain(0, '')
+        # Whether the runtime has stopped, so that there is nothing to wait for.
+        self._runtime_ended = False
+        self._simulation: SimulationLink | None = None
+        self._taps = TopicTaps()
+        self._frames: FrameTopics | None = None
+        self._parts: list[NodePart] = []
+        # The part that handles each type of runtime output.
+        self._part_of: dict[type, NodePart] = {}
+        values = self._settings.declare(p for p in CONSENSUS_PARAMETERS if p.name == 'autostart')
+        self.autostart = bool(values['autostart'])
+
+    # -- lifecycle --------------------------------------------------------------------------------
+
+    def configure(self) -> None:
+        """Read the parameters and create the entities."""
+        values = self._settings.declare(p for p in CONSENSUS_PARAMETERS if p.name != 'autostart')
+        self._settings.declare(named_parameters(values))
+        self._settings.warn_of_unknown()
+        try:
+            config, self._swarm_keys = validate_consensus(
+                self._settings.values, self.resolve_topic_name
+            )
+        except ValueError as error:
+            raise StartError(str(error)) from None
+        self._record = record_folder_from(values)
+        self._create_entities(config)
+        self._config = config
+        self._configured = settings_of(self._settings.values)
+
+    def _create_entities(self, config: RuntimeConfig) -> None:
+        values = self._settings.values
+        self._name_conflicts = NameConflicts(self, config.swarm, config.robot)
+        self._simulation = SimulationLink(self, str(values['radio']), config.robot)
+        frames_qos = QoSProfile(
+            history=HistoryPolicy.KEEP_LAST,
+            depth=int(values['frames_depth']),  # type: ignore[arg-type]
+            reliability=ReliabilityPolicy.RELIABLE
+            if values['frames_reliability'] == 'reliable'
+            else ReliabilityPolicy.BEST_EFFORT,
+            durability=DurabilityPolicy.VOLATILE,
+        )
+        receivers = expected_receivers(config.robot, config.robots, config.voters_max)
+        self._frames = FrameTopics(
+            self, frames_qos, config.robot, config.robots, receivers, self._simulation.reaches
+        )
+        context = PartContext(
+            node=self,
+            config=config,
+            values=values,
+            requests=self._requests,
+            name_conflicts=self._name_conflicts,
+            group=ReentrantCallbackGroup(),
+            failed=self._failed,
+            taps=self._taps,
+            format_in_force=self._format_in_force,
+        )
+        for make in PARTS:
+            part = make(context)
+            if part is not None:
+                self._parts.append(part)
+                self._part_of.update(dict.fromkeys(part.outputs, part))
+
+    # -- entities, muted while a robot of another swarm uses the same names ------------------------
+
+    def create_lifecycle_publisher(
+        self, kind: Any, topic: str, qos: QoSProfile, **options: Any
+    ) -> Any:
+        """Create a publisher."""
+        name = self.resolve_topic_name(topic)
+        options = self._taps.options(name, options)
+        publisher = super().create_lifecycle_publisher(kind, topic, qos, **options)
+        if self._name_conflicts is not None and is_own(topic):
+            publisher = self._name_conflicts.guard_publisher(publisher, qos)
+        return self._taps.tap(kind, name, publisher)
+
+    def create_subscription(
+        self, msg_type: Any, topic: str, callback: Any, *arguments: Any, **options: Any
+    ) -> Any:
+        """Create a subscription."""
+        if self._name_conflicts is not None and is_own(topic):
+            callback = self._name_conflicts.guard_subscription(callback)
+        return super().create_subscription(msg_type, topic, callback, *arguments, **options)
+
+    def create_service(self, kind: Any, name: str, callback: Any, **options: Any) -> Any:
+        """Create a service."""
+        if self._name_conflicts is not None:
+            callback = self._name_conflicts.guard_service(callback)
+        return super().create_service(kind, name, callback, **options)
+
+    async def refusal(self) -> str:
+        """Return why this robot currently rejects goals, or '' if it accepts them."""
+        return '' if self._name_conflicts is None else await self._name_conflicts.refusal()
+
+    # -- lifecycle, while configured --------------------------------------------------------------
+
+    def activate(self) -> None:
+        """Open the storage and join the swarm."""
+        config, frames, simulation = self._config, self._frames, self._simulation
+        assert config is not None and frames is not None
+        assert simulation is not None and self._name_conflicts is not None
+        try:
+            folder = folder_from(self._settings.values)
+            on_damage = on_damage_from(self._settings.values)
+        except (ValueError, StorageError) as error:
+            raise StartError(str(error), lasting=True) from None
+        clock, inbox = simulation.begin(frames)
+        self._name_conflicts.begin(config.name_probe_ns * 1e-9)
+        frames.forget()
+        self._runtime_ended = False
+        heartbeat_s = config.heartbeat_ticks * config.tick_ns / SECOND
+        driver = Driver(
+            lambda: self._open_runtime(config, clock, frames, folder, on_damage),
+            inbox,
+            self._deliver,
+            self._failed,
+            heartbeat_s,
+        )
+        try:
+            # Start the parts first: the runtime may produce outputs immediately.
+            for part in self._parts:
+                part.begin(driver)
+            driver.start()
+        except Exception as error:
+            self._end_parts()
+            if isinstance(error, (StorageError, TimeoutError, OSError)):
+                raise StartError(str(error), lasting=isinstance(error, LASTING)) from None
+            raise
+        self._driver = driver
+        self._requests.begin(driver)
+
+    def _open_runtime(
+        self,
+        config: RuntimeConfig,
+        clock: Clock,
+        transport: Transport,
+        folder: Path,
+        on_damage: OnDamage,
+    ) -> Steppable:
+        """Create this boot's runtime, with recording if requested; runs in the runtime thread."""
+        opened = open_recovering(
+            self.storage_place(folder),
+            robot=config.robot,
+            # The clock may be wrong, so stay above the last incarnation that peers have seen.
+            now_ms=max(time.time_ns() // 1_000_000, self._again.above + 1),
+            on_damage=on_damage,
+            forgot=self._again.forgot,
+        )
+        self._again = BeginAgain(0, '')
+        if opened.notice:
+            self.get_logger().error(opened.notice)
+
+        def make(
+            clock: Clock, transport: Transport, storage: Storage, random: Random
+        ) -> RobotRuntime:
+            arguments: dict[str, Any] = {}
+            for part in self._parts:
+                arguments |= part.runtime_arguments(folder, opened.incarnation)
+            self._runtime = RobotRuntime(
+                config,
+                clock=clock,
+                transport=transport,
+                storage=storage,
+                incarnation=opened.incarnation,
+                restored=opened.restored,
+                random=random,
+                records=opened.records,
+                records_lost=opened.records_lost,
+                before=opened.before,
+                keys=self._swarm_keys,
+                **arguments,
+            )
+            return self._runtime
+
+        try:
+            if self._record is None:
+                return make(clock, transport, opened.storage, SystemRandom())
+            settings = dict(self._configured)
+            for part in self._parts:
+                settings |= part.recorded_settings()
+            return recorded(self._record, settings, opened, clock, transport, make)
+        except BaseException:
+            opened.storage.close()
+            raise
+
+    def _format_in_force(self) -> int:
+        runtime = self._runtime
+        return 1 if runtime is None else runtime.format_in_force
+
+    def storage_place(self, folder: Path) -> StorageLocation:
+        """Return the location of this robot's log; called in the runtime thread."""
+        assert self._config is not None
+        return SqlitePlace(folder, self._config.swarm, self._config.robot)
+
+    def leave(self) -> Callable[[], bool]:
+        """Let the parts finish their pending work while the user's nodes can still report."""
+        return self._leave(heard=True)
+
+    def _leave(self, *, heard: bool) -> Callable[[], bool]:
+        if self._driver is None or self._runtime_ended:
+            return lambda: True
+        left = [part.leave(heard=heard) for part in self._parts]
+        return lambda: self._runtime_ended or all(each() for each in left)
+
+    def deactivate(self) -> None:
+        """Leave the swarm; pending requests end without a response."""
+        left = self._leave(heard=False)
+        while not left():
+            time.sleep(LEAVE_PERIOD_S)
+        driver, self._driver = self._driver, None
+        if driver is not None:
+            driver.stop()
+        self._end_parts()
+        self._runtime = None
+
+    def _end_parts(self) -> None:
+        if self._simulation is not None:
+            self._simulation.end()
+        for part in self._parts:
+            part.end()
+        self._requests.end()
+
+    def release(self) -> None:
+        """Destroy the entities."""
+        while self._parts:
+            self._parts.pop().destroy()
+        self._part_of.clear()
+        if self._name_conflicts is not None:
+            self._name_conflicts.destroy()
+            self._name_conflicts = None
+        if self._frames is not None:
+            self._frames.destroy()
+            self._frames = None
+        if self._simulation is not None:
+            self._simulation.destroy()
+            self._simulation = None
+        self._config = None
+
+    @property
+    def subscriptions(self) -> Iterator[Subscription]:
+        """Return the executor's subscriptions: all except frames and stream captures."""
+        own = () if self._frames is None else self._frames.subscriptions
+        return (
+            each
+            for each in super().subscriptions
+            if each not in own and not isinstance(each.callback_group, Polled)
+        )
+
+    def _tuned(self, _changed: object) -> None:
+        if self._driver is not None:
+            self._driver.put(tuned_from(self._settings.values))
+
+    # -- runtime callbacks, in the runtime thread --------------------------------------------------
+
+    def _deliver(self, outputs: list[Output]) -> None:
+        notices = []
+        for output in outputs:
+            part = self._part_of.get(type(output))
+            if part is not None:
+                part.deliver(output)
+            elif isinstance(output, Notice):
+                notices.append(output)
+            elif isinstance(output, (NameTaken, Outdated)):
+                self._failed(StartError(output.reason))
+            elif isinstance(output, BeginAgain):
+                self._again = output
+                self._runtime_ended = True
+                if self.executor is not None:
+                    self.executor.create_task(self._begin_again)
+            else:
+                self._requests.respond(output)
+        # Logging can block, so it must not delay a stop or a decision.
+        for notice in notices:
+            self._log(notice)
+
+    def _log(self, notice: Notice) -> None:
+        # Use separate calls: rclpy permanently binds each call site to one severity.
+        if notice.error:
+            self.get_logger().error(notice.text)
+        elif notice.warning:
+            self.get_logger().warning(notice.text)
+        else:
+            self.get_logger().info(notice.text)
+
+    def _failed(self, error: Exception) -> None:
+        """Abort after a name conflict, storage damage or a broken invariant."""
+        self._runtime_ended = True
+        if not isinstance(error, (StartError, StorageError)):
+            self.get_logger().fatal(''.join(traceback.format_exception(error)))
+        if self.executor is not None:
+            self.executor.create_task(self.give_up, str(error))
+
+    # -- executor callbacks ------------------------------------------------------------------------
+
+    def _begin_again(self) -> None:
+        """Restart the runtime, because the peers know newer state of this robot than its disk."""
+        if self.trigger_deactivate() != SUCCESS or self.trigger_activate() != SUCCESS:
+            self.give_up(self.failure)
+
+
+def main(arguments: Sequence[str] | None = None) -> int:
+    """Run consensus_node; returns the exit code."""
+    return program(ConsensusNode, 'consensus_node', __doc__, CONSENSUS_PARAMETERS, arguments)
+
+
+if __name__ == '__main__':
+    sys.exit(main())

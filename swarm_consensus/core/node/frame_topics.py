@@ -1,0 +1,184 @@
+"""
+Frame topics, read and written directly by the runtime thread.
+
+All traffic between robots passes through here, so no message objects are created (serialized.py)
+and no other thread is woken. The runtime thread waits on the subscriptions in its own wait set, so
+the executor must not have them too. Direct frames use inbox topics (inbox_topics.py).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from copy import copy
+import time
+
+from rclpy.guard_condition import GuardCondition
+from rclpy.impl.implementation_singleton import rclpy_implementation as _rclpy
+from rclpy.lifecycle import LifecycleNode
+from rclpy.qos import QoSProfile
+from rclpy.qos_overriding_options import QoSOverridingOptions
+from rclpy.subscription import Subscription
+
+from swarm_consensus.core.node.inbox_topics import InboxPublishers, group_topic, inbox_topic
+from swarm_consensus.core.ros.convert import FRAME_TOPICS
+from swarm_consensus.core.ros.serialized import frame_from_serialized, frame_to_serialized
+from swarm_consensus.core.runtime.events import Arrival, FrameArrived, FramesOutOfReach
+from swarm_consensus.core.transport.frame import Frame, FrameHeader, TrafficClass, direct_receiver
+from swarm_consensus.msg import Frame as FrameMessage
+
+_CONTROL, _BULK = FRAME_TOPICS[TrafficClass.ELECTION], FRAME_TOPICS[TrafficClass.BULK]
+# Topics for direct frames below each shared topic. Beliefs use the bulk inbox.
+_DIRECT_TOPICS = {_CONTROL: (group_topic, inbox_topic), _BULK: (inbox_topic,)}
+# A leader receives responses from all robots concurrently, so queue depth scales with their number.
+_INBOX_DEPTH_PER_ROBOT = 2
+
+
+class FrameTopics:
+    """
+    Frame publishers and subscriptions: the runtime's `Transport` and `Inbox` ports.
+
+    Only the runtime thread may call `send`, `wait` and `take`. `wake` is thread-safe. Call the
+    other methods only while the runtime is stopped.
+
+    :param node: node that owns the entities.
+    :param robot: the name of this robot.
+    :param robots: all robots that the configuration names.
+    :param receivers: robots that are expected to receive direct frames regularly.
+    :param reaches: returns whether a robot is in range; None accepts all frames that DDS delivers.
+    :param clock: monotonic clock in seconds.
+    """
+
+    def __init__(
+        self,
+        node: LifecycleNode,
+        qos: QoSProfile,
+        robot: str,
+        robots: Sequence[str],
+        receivers: Sequence[str],
+        reaches: Callable[[str], bool] | None = None,
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
+        self._node = node
+        self._reaches = reaches
+        overridable = QoSOverridingOptions.with_default_policies()
+        self._publishers = {
+            topic: node.create_lifecycle_publisher(
+                FrameMessage, topic, qos, qos_overriding_options=overridable
+            )
+            for topic in sorted(set(FRAME_TOPICS.values()))
+        }
+        # Most urgent topic first.
+        topics = dict.fromkeys(topic for _, topic in sorted(FRAME_TOPICS.items()))
+        self.subscriptions: list[Subscription] = []
+        for topic in topics:
+            shared = node.create_subscription(
+                FrameMessage, topic, _never, qos, qos_overriding_options=overridable, raw=True
+            )
+            self.subscriptions.append(shared)
+            for name_of in _DIRECT_TOPICS.get(topic, ()):
+                # An inbox follows the remapping and the QoS overrides of its shared topic.
+                name, deeper = name_of(shared.topic_name, robot), copy(shared.qos_profile)
+                deeper.depth += _INBOX_DEPTH_PER_ROBOT * len(robots)
+                self.subscriptions.append(
+                    node.create_subscription(FrameMessage, name, _never, deeper, raw=True)
+                )
+        self._inboxes: dict[str, InboxPublishers] = {}
+        for topic, grouped in ((_CONTROL, set(robots) - {robot}), (_BULK, set())):
+            model = self._publishers[topic]
+            self._inboxes[topic] = InboxPublishers(
+                node, model.topic_name, model.qos_profile, receivers, grouped, clock
+            )
+        self._by_class = {
+            int(each): (self._publishers[topic], self._inboxes.get(topic, self._inboxes[_BULK]))
+            for each, topic in FRAME_TOPICS.items()
+        }
+        # Origin of our own frames, which DDS also delivers back to us.
+        self._own: tuple[int, int, str, int] | None = None
+        self._handles = [subscription.handle for subscription in self.subscriptions]
+        self._by_pointer = {handle.pointer: handle for handle in self._handles}
+        # The subscriptions that the next `take` reads: after a wait, only those with frames.
+        self._readable = self._handles
+        self._alarm = GuardCondition(None, None, node.context)
+        with node.context.handle:
+            self._wait_set = _rclpy.WaitSet(len(self._handles), 1, 0, 0, 0, 0, node.context.handle)
+
+    def destroy(self) -> None:
+        """Destroy the entities."""
+        self._wait_set.destroy_when_not_in_use()
+        self._alarm.destroy()
+        self._handles = self._readable = []
+        self._by_pointer.clear()
+        for inboxes in self._inboxes.values():
+            inboxes.destroy()
+        for subscription in self.subscriptions:
+            self._node.destroy_subscription(subscription)
+        for publisher in self._publishers.values():
+            self._node.destroy_publisher(publisher)
+
+    def send(self, frames: Sequence[Frame]) -> None:
+        """Publish frames."""
+        for frame in frames:
+            shared, inboxes = self._by_class[frame.header.traffic_class]
+            self._own = _origin(frame.header)
+            data = frame_to_serialized(*frame)
+            if receiver := direct_receiver(frame.header):
+                inboxes.send(receiver, data, shared.publish)
+            else:
+                shared.publish(data)
+
+    def wait(self, timeout_s: float) -> None:
+        """Block until a frame arrives, `wake` is or was called, or the timeout expires."""
+        wait_set = self._wait_set
+        with wait_set:
+            wait_set.clear_entities()
+            for handle in self._handles:
+                wait_set.add_subscription(handle)
+            wait_set.add_guard_condition(self._alarm.handle)
+            wait_set.wait(int(timeout_s * 1e9))
+            ready = wait_set.get_ready_entities('subscription')
+        self._readable = [self._by_pointer[pointer] for pointer in ready]
+
+    def wake(self) -> None:
+        """Interrupt the current wait, or else the next one."""
+        self._alarm.trigger()
+
+    def take(self, count_max: int) -> list[Arrival]:
+        """
+        Return the available frames, most urgent topic first.
+
+        This robot's own frames are dropped, as the guard would do.
+        """
+        taken: list[Arrival] = []
+        out_of_reach = 0
+        readable, self._readable = self._readable, self._handles
+        for handle in readable:
+            while len(taken) + out_of_reach < count_max:
+                found = handle.take_message(FrameMessage, True)
+                if found is None:
+                    break
+                frame = frame_from_serialized(found[0])
+                if isinstance(frame, FrameArrived):
+                    if _origin(frame.header) == self._own:
+                        continue
+                    if self._reaches is not None and not self._reaches(frame.header.sender):
+                        out_of_reach += 1
+                        continue
+                taken.append(frame)
+        if out_of_reach:
+            taken.append(FramesOutOfReach(out_of_reach))
+        return taken
+
+    def forget(self) -> None:
+        """Drop the frames that arrived while the runtime was stopped."""
+        for handle in self._handles:
+            while handle.take_message(FrameMessage, True) is not None:
+                pass
+
+
+def _origin(header: FrameHeader) -> tuple[int, int, str, int]:
+    """Return the fields by which a guard recognises a frame of its own robot."""
+    return header.version, header.swarm, header.sender, header.nonce
+
+
+def _never(_data: bytes) -> None:
+    raise AssertionError('the executor has a subscription of the runtime')

@@ -1,0 +1,236 @@
+"""
+Detection of robots from two swarms that use the same names on one network.
+
+A robot's topics and services are in its namespace. If two swarms with default names share a
+network, requests and beliefs reach both robots, and subscribers cannot tell their decisions apart.
+Both robots therefore reject requests, drop messages and publish nothing under these names until one
+of them is gone, and report which swarms they belong to.
+
+DDS tracks the publishers of each topic, so detecting a second `swarm_status` publisher is cheap.
+Only then does this node subscribe to identify it. The publisher may be stale: DDS still lists a
+killed process for a few seconds.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable
+import threading
+import time
+from typing import Any
+
+from rclpy.clock import Clock, ClockType
+from rclpy.lifecycle import LifecycleNode
+from rclpy.qos import DurabilityPolicy, QoSProfile
+from rclpy.subscription import Subscription
+from rclpy.timer import Timer
+
+from swarm_consensus.core.decisions.types import Level, Status, no_answer
+from swarm_consensus.core.processes.domains import domain_for
+from swarm_consensus.core.ros import convert
+from swarm_consensus.core.ros.parking import YieldingFuture
+from swarm_consensus.msg import Decision, SwarmStatus
+
+STATUS = 'swarm_status'
+# Minimum interval between checks: each takes tens of microseconds, and there may be thousands of
+# requests per second.
+CHECK_S = 0.05
+# Time allowed for a new status publisher to identify itself; DDS sends its latest status
+# immediately.
+IDENTIFY_S = 1.0
+
+
+def is_own(topic: str) -> bool:
+    """Return whether a name is private to this robot; absolute names are shared."""
+    return not topic.startswith('/') and topic != STATUS
+
+
+def refuse(response: Any, reason: str) -> Any:
+    """Mark any service response as refused, leaving its other fields empty."""
+    fields = response.get_fields_and_field_types()
+    if 'decision' in fields:
+        decision = no_answer('', Level.COMMITTED, Status.REFUSED, reason)
+        response.decision = convert.decision_to_message(decision, Decision().stamp)
+    if 'status' in fields:
+        response.status = int(Status.REFUSED)
+    if 'reason' in fields:
+        response.reason = reason
+    return response
+
+
+class NameConflicts:
+    """
+    Detects another robot with the same names and silences this one meanwhile.
+
+    Use it only in the executor thread, except for `silent`, `changed` and guarded publishers.
+
+    :param swarm: name of this robot's swarm.
+    :ivar conflict: description of the conflict and its fix; '' if there is no conflict.
+    """
+
+    def __init__(self, node: LifecycleNode, swarm: str, robot: str) -> None:
+        self._node = node
+        self._own = (swarm, robot)
+        self._topic = node.resolve_topic_name(STATUS)
+        self._checked_at = 0.0
+        self._writers = 1
+        self._subscription: Subscription | None = None
+        # Completes once other publishers are identified; None if no identification is pending.
+        self._certain: YieldingFuture[None] | None = None
+        self._timer: Timer | None = None
+        self._lock = threading.Lock()
+        self._guarded: list[tuple[Callable[[Any], object], deque[Any]]] = []
+        self.conflict = ''
+
+    @property
+    def silent(self) -> bool:
+        """Return whether this robot has suspended traffic under its own names."""
+        return bool(self.conflict) or self._certain is not None
+
+    def begin(self, settle_s: float) -> None:
+        """
+        Start watching; called on activation.
+
+        :param settle_s: time allowed for discovery before this robot accepts requests.
+        """
+        if settle_s:
+            self._suspend(settle_s)
+
+    def destroy(self) -> None:
+        """Destroy the entities; the publishers may already be destroyed."""
+        self._guarded.clear()
+        self._resume()
+        self._subscribe(False)
+
+    # -- conflict detection ------------------------------------------------------------------------
+
+    @property
+    def changed(self) -> bool:
+        """Return whether the publisher count changed since the last `check`; thread-safe."""
+        return bool(self._node.handle.get_count_publishers(self._topic) != self._writers)
+
+    def check(self) -> bool:
+        """Check who publishes our status; returns whether this robot is silent."""
+        now = time.monotonic()
+        if now - self._checked_at < CHECK_S:
+            return self.silent
+        self._checked_at = now
+        writers = self._node.handle.get_count_publishers(self._topic)
+        if writers != self._writers:
+            self._writers = writers
+            self._subscribe(writers > 1)
+            if writers > 1 and not self.conflict:
+                self._suspend(IDENTIFY_S)
+            elif writers <= 1 and self.conflict:
+                self._node.get_logger().info('the names of this robot are its own again')
+                self._publish_held(lambda: setattr(self, 'conflict', ''))
+        return self.silent
+
+    def _subscribe(self, wanted: bool) -> None:
+        if self._subscription is not None and not wanted:
+            self._node.destroy_subscription(self._subscription)
+            self._subscription = None
+        elif self._subscription is None and wanted:
+            latched = all(
+                info.qos_profile.durability is DurabilityPolicy.TRANSIENT_LOCAL
+                for info in self._node.get_publishers_info_by_topic(self._topic)
+            )
+            durability = DurabilityPolicy.TRANSIENT_LOCAL if latched else DurabilityPolicy.VOLATILE
+            self._subscription = self._node.create_subscription(
+                SwarmStatus,
+                self._topic,
+                self._on_status,
+                QoSProfile(depth=10, durability=durability),
+            )
+
+    def _on_status(self, status: SwarmStatus) -> None:
+        other = (status.swarm, status.robot)
+        # Ignore a status delivered after its robot is gone; that conflict would never clear.
+        if other == self._own or self.conflict or self._subscription is None:
+            return
+        (swarm, robot), (its_swarm, its_robot) = self._own, other
+        self.conflict = (
+            f"robot '{robot}' of swarm '{swarm}' and robot '{its_robot}' of swarm '{its_swarm}' "
+            f'have the same namespace {self._node.get_namespace()} on one network: requests to one '
+            'reach both, so both refuse them. Give each swarm a DDS domain of its own (this one: '
+            f'`network: {{domain_id: {domain_for(swarm)}}}` in swarm.yaml), or its robots other '
+            'names'
+        )
+        self._node.get_logger().error(self.conflict)
+        self._resume()
+
+    # -- while other publishers are unidentified ---------------------------------------------------
+
+    def _suspend(self, seconds: float) -> None:
+        if self._certain is None:
+            self._certain = YieldingFuture()
+        if self._timer is not None:
+            self._node.destroy_timer(self._timer)
+        clock = Clock(clock_type=ClockType.STEADY_TIME)
+        self._timer = self._node.create_timer(seconds, self._resume, clock=clock)
+
+    def _resume(self) -> None:
+        """Resume after the other robot has identified itself or the timeout has expired."""
+        if self._timer is not None:
+            self._node.destroy_timer(self._timer)
+            self._timer = None
+        certain = self._certain
+        if certain is not None:
+            self._publish_held(lambda: setattr(self, '_certain', None))
+            certain.set_result(None)
+
+    # -- guards ------------------------------------------------------------------------------------
+
+    async def refusal(self) -> str:
+        """Wait until other publishers are identified; return the refusal reason or ''."""
+        self.check()
+        while self._certain is not None:
+            await self._certain
+            self._checked_at = 0.0
+            self.check()
+        return self.conflict
+
+    def guard_service(self, callback: Callable[[Any, Any], Any]) -> Callable[[Any, Any], Any]:
+        """Return a callback that refuses requests while there is a conflict."""
+
+        async def answer(request: Any, response: Any) -> Any:
+            reason = await self.refusal()
+            return refuse(response, reason) if reason else await callback(request, response)
+
+        return answer
+
+    def guard_subscription(self, callback: Callable[[Any], object]) -> Callable[[Any], None]:
+        """Return a callback that drops messages which may be meant for another robot."""
+
+        def take(message: Any) -> None:
+            if not self.check():
+                callback(message)
+
+        return take
+
+    def guard_publisher(self, publisher: Any, qos: QoSProfile) -> Any:
+        """Make a publisher buffer latched messages and drop others while the robot is silent."""
+        publish = publisher.publish
+        latched = qos.durability is DurabilityPolicy.TRANSIENT_LOCAL
+        waiting: deque[Any] = deque(maxlen=qos.depth if latched else 0)
+        self._guarded.append((publish, waiting))
+
+        def publish_or_hold(message: Any) -> None:
+            if self.silent:
+                with self._lock:
+                    if self.silent:
+                        waiting.append(message)
+                        return
+            publish(message)
+
+        publisher.publish = publish_or_hold
+        return publisher
+
+    def _publish_held(self, take_away: Callable[[], None]) -> None:
+        """Clear one reason for silence; if it was the last, publish the buffered messages."""
+        with self._lock:
+            take_away()
+            if not self.silent:
+                for publish, waiting in self._guarded:
+                    while waiting:
+                        publish(waiting.popleft())

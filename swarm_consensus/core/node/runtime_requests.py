@@ -1,0 +1,99 @@
+"""
+Pending ROS requests to the runtime of consensus_node.
+
+A key matches each response to its caller. The runtime responds in its own thread, and callers
+resume in the executor thread, in response order. High-rate requests resume in the runtime thread
+instead, because a thread switch would dominate their cost.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable
+import itertools
+from typing import Any
+
+from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.parking import ImmediateFuture, YieldingFuture
+from swarm_consensus.core.runtime.driver import Driver
+from swarm_consensus.core.runtime.events import Input
+
+INACTIVE = 'the node is not active'
+TIMEOUT_S_MAX = 86_400.0
+
+
+def duration_ns(seconds: float) -> int:
+    """Convert a request timeout to ns, clamped to the valid range; NaN becomes 0."""
+    if not seconds > 0.0:
+        return 0
+    return int(min(seconds, TIMEOUT_S_MAX) * 1e9)
+
+
+class RuntimeRequests:
+    """Pending requests. Only `respond` and `in_turn` may be used outside the executor."""
+
+    def __init__(self, node: ManagedNode) -> None:
+        self._node = node
+        self._driver: Driver | None = None
+        self._keys = itertools.count(1)
+        self._waiting: dict[int, YieldingFuture[Any]] = {}
+        self._turns: deque[tuple[Callable[[Any], object], Any]] = deque()
+        self._scheduled = False
+
+    def begin(self, driver: Driver) -> None:
+        """Start accepting requests; called on activation."""
+        self._driver = driver
+
+    def end(self) -> None:
+        """Stop accepting requests; pending ones return None."""
+        self._driver = None
+        self._take_turns()
+        for key in tuple(self._waiting):
+            self.cancel(key)
+
+    async def ask(self, request: Callable[[int], Input], *, at_once: bool = False) -> Any:
+        """
+        Send a request to the runtime; return its response, or None if the node is inactive.
+
+        :param request: builds the request from its key.
+        :param at_once: resume in the runtime thread, which is blocked while the caller runs.
+        """
+        driver = self._driver
+        if driver is None:
+            return None
+        key = next(self._keys)
+        future = self._waiting[key] = ImmediateFuture() if at_once else YieldingFuture()
+        driver.put(request(key))
+        return await future
+
+    def cancel(self, key: int) -> None:
+        """Complete a pending request with None."""
+        future = self._waiting.pop(key, None)
+        if future is not None:
+            future.set_result(None)
+
+    def respond(self, response: Any) -> None:
+        """Deliver a response to the request with the same `key`; thread-safe."""
+        if isinstance(self._waiting.get(response.key), ImmediateFuture):
+            self._respond(response)
+        else:
+            self.in_turn(self._respond, response)
+
+    def in_turn(self, callback: Callable[[Any], object], output: Any) -> None:
+        """Run a callback in the executor thread after all earlier responses; thread-safe."""
+        self._turns.append((callback, output))
+        # A task drains the whole queue when it runs, so one scheduled task is enough.
+        if not self._scheduled and self._node.executor is not None:
+            self._scheduled = True
+            self._node.executor.create_task(self._take_turns)
+
+    def _take_turns(self) -> None:
+        self._scheduled = False
+        while self._turns:
+            callback, output = self._turns.popleft()
+            callback(output)
+
+    def _respond(self, response: Any) -> None:
+        future = self._waiting.pop(response.key, None)
+        if future is not None:
+            future.set_result(response)

@@ -1,0 +1,81 @@
+"""A robot's inputs from a simulation: time (`use_sim_time`) and links (`radio`)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from rclpy.clock import Clock as RosClock
+from rclpy.clock import ClockType
+from rclpy.lifecycle import LifecycleNode
+from rclpy.timer import Timer
+
+from swarm_consensus.core.node.simulated_radio import SimulatedRadio
+from swarm_consensus.core.ros.simulated_time import SimulatedClock, SimulatedInbox
+from swarm_consensus.core.runtime.driver import MonotonicClock
+from swarm_consensus.core.runtime.ports import Clock, Inbox
+
+# Delay before a simulated robot warns about missing simulation topics.
+PATIENCE_S = 5.0
+
+
+class SimulationLink:
+    """
+    Provides the runtime's clock, simulated or real; executor thread only.
+
+    :param radio: topic with the simulated radio links; '' lets every frame through.
+    :param robot: name of this robot.
+    """
+
+    def __init__(self, node: LifecycleNode, radio: str, robot: str) -> None:
+        self._node = node
+        self._radio_topic = radio
+        self._radio = SimulatedRadio(node, radio, robot) if radio else None
+        self._inbox: SimulatedInbox | None = None
+        self._patience: Timer | None = None
+
+    @property
+    def reaches(self) -> Callable[[str], bool] | None:
+        """Return the predicate that filters frames by sender, or None to accept all."""
+        return None if self._radio is None else self._radio.reaches
+
+    def begin(self, frames: Inbox) -> tuple[Clock, Inbox]:
+        """Return the runtime's clock and an inbox that uses it; called on activation."""
+        clock: Clock = MonotonicClock()
+        inbox = frames
+        ros_clock = self._node.get_clock()
+        if self._node.get_parameter('use_sim_time').value:
+            clock = simulated = SimulatedClock(ros_clock)
+            inbox = self._inbox = SimulatedInbox(frames, simulated, ros_clock)
+        if self._inbox is not None or self._radio is not None:
+            steady = RosClock(clock_type=ClockType.STEADY_TIME)
+            self._patience = self._node.create_timer(PATIENCE_S, self._say_missing, clock=steady)
+        return clock, inbox
+
+    def end(self) -> None:
+        """Stop listening for time updates, after the runtime has stopped."""
+        if self._patience is not None:
+            self._node.destroy_timer(self._patience)
+            self._patience = None
+        if self._inbox is not None:
+            self._inbox.close()
+            self._inbox = None
+
+    def destroy(self) -> None:
+        """Destroy the entities."""
+        if self._radio is not None:
+            self._radio.destroy()
+
+    def _say_missing(self) -> None:
+        """Warn about required simulation topics that have no messages yet."""
+        if self._patience is not None:
+            self._patience.cancel()
+        missing = []
+        if self._inbox is not None and not self._inbox.heard:
+            missing.append('/clock (use_sim_time)')
+        if self._radio is not None and not self._radio.heard:
+            missing.append(f'{self._radio_topic} (radio)')
+        if missing:
+            self._node.get_logger().warning(
+                f'nothing is heard on {" and ".join(missing)}: this robot waits for a simulation; '
+                'start one, or leave these parameters out'
+            )

@@ -1,0 +1,97 @@
+"""
+Swarm status topics of consensus_node: `swarm_status`, `radio_status`, `misbehaviour` and
+`/diagnostics`.
+
+Since this part knows which robots are reachable, it also restarts the node if none is reachable
+after the host gets a new address.
+"""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+from diagnostic_msgs.msg import DiagnosticArray
+from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
+
+from swarm_consensus.core.node.consensus_diagnostics import diagnosis
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros import convert
+from swarm_consensus.core.ros.host_addresses import AddressWatch
+from swarm_consensus.core.ros.same_fields import to_message
+from swarm_consensus.core.runtime.driver import Driver
+from swarm_consensus.core.runtime.events import Misbehaved, RobotStatus, StatusReport
+from swarm_consensus.msg import Misbehaviour, RadioStatus, SwarmStatus
+
+DIAGNOSTICS_DEPTH = 10
+
+
+class StatusTopics(NodePart):
+    """Node part for the swarm status."""
+
+    outputs: ClassVar[tuple[type, ...]] = (StatusReport, Misbehaved)
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        config = context.config
+        self._name_conflicts = context.name_conflicts
+        self._has_others = config.open_membership or len(config.robots) > 1
+        self._status: RobotStatus | None = None
+        self._watch: AddressWatch | None = None
+
+        def latched(depth: int) -> QoSProfile:
+            return QoSProfile(
+                depth=depth,
+                reliability=ReliabilityPolicy.RELIABLE,
+                durability=DurabilityPolicy.TRANSIENT_LOCAL,
+            )
+
+        self._statuses = self._advertise(SwarmStatus, 'swarm_status', latched(1))
+        self._radio = self._advertise(RadioStatus, 'radio_status', latched(1))
+        self._misbehaviour = self._advertise(
+            Misbehaviour, 'misbehaviour', latched(context.values['decision_depth'])
+        )
+        self._diagnostics = self._advertise(
+            DiagnosticArray,
+            '/diagnostics',
+            QoSProfile(depth=DIAGNOSTICS_DEPTH, reliability=ReliabilityPolicy.RELIABLE),
+        )
+
+    def begin(self, driver: Driver) -> None:
+        """Watch the addresses of this host."""
+        super().begin(driver)
+        if self._has_others:
+            self._watch = self._node.watch_addresses(self._is_alone, 'no other robot is heard')
+
+    def end(self) -> None:
+        """Stop watching the host addresses."""
+        super().end()
+        if self._watch is not None:
+            self._watch.close()
+            self._watch = None
+
+    def _is_alone(self) -> bool:
+        """Return whether no other robot is reachable."""
+        status = self._status
+        return status is not None and not set(status.alive) - {status.robot}
+
+    def deliver(self, output: StatusReport | Misbehaved) -> None:
+        """Publish the swarm status or a misbehaviour report."""
+        stamp = self._node.get_clock().now().to_msg()
+        if isinstance(output, Misbehaved):
+            self._misbehaviour.publish(to_message(Misbehaviour(), output, stamp=stamp))
+            return
+        self._status = output.status
+        message = convert.status_to_message(output.status, stamp)
+        if output.status.radio is not None:
+            # Published first: views need it to interpret the silence of peers.
+            self._radio.publish(convert.radio_to_message(output.status.radio, message))
+        self._statuses.publish(message)
+        name_conflicts, executor = self._name_conflicts, self._node.executor
+        if name_conflicts.changed and executor is not None:
+            executor.create_task(name_conflicts.check)
+        if self._diagnostics.get_subscription_count():
+            name = self._node.get_fully_qualified_name()
+            status = diagnosis(output.status, name, name_conflicts.conflict)
+            array = DiagnosticArray(status=[status])
+            array.header.stamp = stamp
+            self._diagnostics.publish(array)

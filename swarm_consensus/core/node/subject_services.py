@@ -1,0 +1,173 @@
+"""
+Subjects in consensus_node: services `propose` and `read`, the action `decide` and the topic
+`decision`.
+"""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+from builtin_interfaces.msg import Time
+from rclpy.action import ActionServer, CancelResponse, GoalResponse
+from rclpy.action.server import ServerGoalHandle
+from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
+
+from swarm_consensus.action import Decide
+from swarm_consensus.core.decisions.messages import (
+    DecideCancelled,
+    DecideProgress,
+    DecideRequest,
+    DecisionMade,
+    DecisionReadRequest,
+    DecisionReadResponse,
+    ProposeRequest,
+)
+from swarm_consensus.core.decisions.types import Level, Status, no_answer
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.node.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.core.ros import convert
+from swarm_consensus.core.ros.request_qos import REQUESTS
+from swarm_consensus.core.ros.same_fields import from_message, to_message
+from swarm_consensus.msg import Decision
+from swarm_consensus.srv import Propose, Read
+
+
+class SubjectServices(NodePart):
+    """Node part for subjects."""
+
+    outputs: ClassVar[tuple[type, ...]] = (DecisionMade, DecideProgress)
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        self._goals: dict[int, ServerGoalHandle] = {}
+        self._decisions = self._advertise(
+            Decision,
+            'decision',
+            QoSProfile(
+                depth=context.values['decision_depth'],
+                reliability=ReliabilityPolicy.RELIABLE,
+                durability=DurabilityPolicy.TRANSIENT_LOCAL,
+            ),
+        )
+        self._serve(Propose, 'propose', self._on_propose)
+        self._serve(Read, 'read', self._on_read)
+        action = ActionServer(
+            self._node,
+            Decide,
+            'decide',
+            self._on_decide,
+            callback_group=self._group,
+            goal_service_qos_profile=REQUESTS,
+            result_service_qos_profile=REQUESTS,
+            goal_callback=self._on_goal,
+            cancel_callback=self._on_cancel,
+        )
+        self._destroyers.append(action.destroy)
+
+    def end(self) -> None:
+        """Drop the goals; their pending requests finish on their own."""
+        super().end()
+        self._goals.clear()
+
+    def deliver(self, output: DecisionMade | DecideProgress) -> None:
+        """Publish a decision, or send progress feedback to a goal."""
+        if isinstance(output, DecisionMade):
+            if self._driver is not None:
+                # The leader notifies its followers first, since they are waiting for the same
+                # decision.
+                self._driver.flush()
+            self._decisions.publish(convert.decision_to_message(output.decision, self._stamp()))
+        else:
+            self._requests.in_turn(self._feedback, output)
+
+    def _stamp(self) -> Time:
+        return self._node.get_clock().now().to_msg()
+
+    # -- services ---------------------------------------------------------------------------------
+
+    async def _on_propose(
+        self, request: Propose.Request, response: Propose.Response
+    ) -> Propose.Response:
+        answer = await self._ask(
+            lambda key: ProposeRequest(
+                key=key,
+                subject=request.subject,
+                choice=request.choice,
+                value=request.value.tobytes(),
+                expected_revision=request.expected_revision,
+                request_id=request.request_id,
+                timeout_ns=duration_ns(request.timeout),
+            )
+        )
+        decision = (
+            no_answer(request.subject, Level.COMMITTED, Status.REFUSED, INACTIVE)
+            if answer is None
+            else answer.decision
+        )
+        response.decision = convert.decision_to_message(decision, self._stamp())
+        response.request_id = request.request_id
+        return response
+
+    async def _on_read(self, request: Read.Request, response: Read.Response) -> Read.Response:
+        timeout_ns = duration_ns(request.timeout)
+        answer = await self._ask(
+            lambda key: from_message(DecisionReadRequest, request, key=key, timeout_ns=timeout_ns)
+        ) or DecisionReadResponse(0, Status.REFUSED, INACTIVE, 0, '', ())
+        stamp = self._stamp()
+        decisions = [convert.decision_to_message(each, stamp) for each in answer.decisions]
+        return to_message(response, answer, decisions=decisions)
+
+    # -- action -----------------------------------------------------------------------------------
+
+    def _on_goal(self, _request: Decide.Goal) -> GoalResponse:
+        return GoalResponse.REJECT if self._driver is None else GoalResponse.ACCEPT
+
+    def _on_cancel(self, goal: ServerGoalHandle) -> CancelResponse:
+        for key, waiting in self._goals.items():
+            if waiting.goal_id == goal.goal_id and self._node.executor is not None:
+                # Defer the cancellation until the goal has entered the canceling state.
+                self._node.executor.create_task(self._cancel, key)
+        return CancelResponse.ACCEPT
+
+    def _cancel(self, key: int) -> None:
+        if self._driver is not None:
+            self._driver.put(DecideCancelled(key))
+        self._requests.cancel(key)
+
+    async def _on_decide(self, goal: ServerGoalHandle) -> Decide.Result:
+        wanted = goal.request
+        asked = 0
+
+        def request(key: int) -> DecideRequest:
+            nonlocal asked
+            asked = key
+            self._goals[key] = goal
+            return DecideRequest(
+                key=key,
+                subject=wanted.subject,
+                revision_min=wanted.revision_min,
+                timeout_ns=duration_ns(wanted.timeout),
+            )
+
+        refusal = await self._node.refusal()
+        answer = None if refusal else await self._ask(request)
+        self._goals.pop(asked, None)
+        decision = (
+            no_answer(wanted.subject, Level.COMMITTED, Status.REFUSED, refusal or INACTIVE)
+            if answer is None
+            else answer.decision
+        )
+        if goal.is_cancel_requested:
+            goal.canceled()
+        elif decision.status.answered:
+            goal.succeed()
+        else:
+            goal.abort()
+        return Decide.Result(decision=convert.decision_to_message(decision, self._stamp()))
+
+    def _feedback(self, progress: DecideProgress) -> None:
+        goal = self._goals.get(progress.key)
+        if goal is None or not goal.is_active:
+            return
+        feedback = to_message(Decide.Feedback(), progress.view, has_quorum=progress.has_quorum)
+        goal.publish_feedback(feedback)

@@ -1,0 +1,1 @@
+"""Starts and supervises node processes, and configures their middleware."""

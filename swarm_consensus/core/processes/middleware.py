@@ -1,0 +1,424 @@
+"""DDS environment variables and profiles that implement the network settings of swarm.yaml."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, MutableMapping
+from dataclasses import replace
+from html import escape
+from importlib.metadata import PackageNotFoundError, version
+import ipaddress
+import os
+from pathlib import Path
+
+from swarm_consensus.core.processes import cyclone
+from swarm_consensus.core.settings.swarm import NetworkSettings
+
+_RANGES = {
+    'localhost': 'LOCALHOST',
+    'subnet': 'SUBNET',
+    'off': 'OFF',
+    'system_default': 'SYSTEM_DEFAULT',
+}
+_LOOPBACK = '127.0.0.1'
+# Profile variables of Fast DDS 3 (Kilted and later) and Fast DDS 2 (Jazzy). Version 3 also loads
+# the file under the old name, and warns about every duplicate.
+FASTDDS_PROFILES = ('FASTDDS_DEFAULT_PROFILES_FILE', 'FASTRTPS_DEFAULT_PROFILES_FILE')
+_BUILTIN = 'FASTDDS_BUILTIN_TRANSPORTS'
+# Internal transport, not available in swarm.yaml: rmw_fastrtps's LOCALHOST without shared memory.
+_LOCALHOST_UDP = 'localhost_udp'
+# A unicast locator disables multicast reception in Fast DDS; an initial peer disables multicast
+# sending.
+_ASK_THIS_HOST = (
+    '        <metatrafficUnicastLocatorList><locator/></metatrafficUnicastLocatorList>\n'
+    '        <initialPeersList>\n'
+    f'          <locator><udpv4><address>{_LOOPBACK}</address></udpv4></locator>\n'
+    '        </initialPeersList>\n'
+)
+# Profile files that Fast DDS 3 and 2 load automatically from the working directory.
+_FASTDDS_DEFAULTS = ('DEFAULT_FASTDDS_PROFILES.xml', 'DEFAULT_FASTRTPS_PROFILES.xml')
+# Profiles for processes started outside the composition: `swarm`, clients and `ros2 run` nodes. The
+# second applies if ROS_STATIC_PEERS is set.
+PROFILE = Path(__file__).with_name('fastdds_profile.xml')
+PEERS_PROFILE = Path(__file__).with_name('fastdds_profile_peers.xml')
+_KILTED_RCLPY = 9  # major version
+# While the kernel resolves the link address of an unreachable neighbour (about 3 s per attempt,
+# repeatedly), it queues datagrams for it (`unres_qlen_bytes`, the default send buffer size) and
+# charges them to the shared socket's buffer. With two robots out of range, DDS then blocks in
+# `sendmsg`, even for reachable peers: https://github.com/ros2/rmw_fastrtps/issues/609. This size,
+# which the kernel caps at net.core.wmem_max and doubles, is enough for 157 robots.
+SEND_BUFFER_BYTES = 16 << 20
+# DDS announces a participant every 3 s (Fast DDS) or 8 s (Cyclone DDS), which reconnects peers that
+# were out of range for longer than a lease. Robots announce more often. Fast DDS sends 600 bytes
+# once by multicast and once to each known peer.
+ANNOUNCEMENT_S_MIN = 1.0
+# On a single host, announce even more often. A new Fast DDS participant announces itself before it
+# reads incoming data, and peers that already know it do not reply again. On loopback the replies
+# arrive within that gap, so half of all clients and restarted robots would wait up to 3 s for the
+# next periodic announcement.
+ANNOUNCEMENT_S_MIN_LOCALHOST = 0.3
+ANNOUNCEMENT_S_MAX = 3.0
+ANNOUNCEMENT_S_EACH = 0.1
+# Fast DDS announcements grow quadratically with the swarm size. On a network, the period is
+# stretched to keep them at this rate. Larger swarms use multicast instead, although Wi-Fi does not
+# retransmit it: a longer period would delay clients and come too close to the 20 s lease.
+ANNOUNCEMENTS_PER_S = 100
+UNICAST_ROBOTS_MAX = 16
+UNICAST_ANNOUNCEMENT_S_MAX = 4.0
+# A leader gets frames from all robots at once, and all topics share one socket. The default buffer
+# holds about 90 full packets. The kernel grants at most net.core.rmem_max.
+RECEIVE_BUFFER_BYTES = 4 << 20
+# DDS does not know which ports a `static_peers` host uses, so it announces itself to those of the
+# first N participants. The Fast DDS default of 4 can be used up by a robot's drivers, and then
+# robots never connect. Each announcement takes 18 kB per peer, so the default Fast DDS period is
+# kept in this case: 6 kB/s.
+PEER_PARTICIPANTS = 32
+_LIMITS = ('core/wmem_max', 'ipv4/neigh/default/unres_qlen_bytes')
+_SYSCTL = Path('/proc/sys/net')
+
+# With LOCALHOST, Fast DDS discovers at most this many participants per host, because it probes only
+# their ports. Any further ones never discover each other.
+LOCALHOST_PARTICIPANTS_MAX = 32
+# The default middleware of ROS.
+_ROS_DEFAULT = 'rmw_fastrtps_cpp'
+
+
+def without_shared_memory(network: NetworkSettings) -> NetworkSettings:
+    """
+    Return the network for a node without image input: UDP only, unless the user chose a transport.
+
+    If a process is killed while reading from shared memory, the next sender to it can spin forever
+    (https://github.com/eProsima/Fast-DDS/issues/6484). A crashed driver or tool must not disconnect
+    the robot from its swarm or block its `velocity_gate`.
+    """
+    used = os.environ.get('RMW_IMPLEMENTATION') or _ROS_DEFAULT
+    if network.middleware != 'default':
+        used = network.middleware
+    chosen = network.transport != 'default' or _user_has_profile() or os.environ.get(_BUILTIN)
+    if chosen or 'fastrtps' not in used:
+        return network
+    if _reaches_out(network):
+        return replace(network, transport='udp')
+    # Only rmw_fastrtps implements these settings, and it always adds shared memory.
+    if network.discovery == 'off' or network.static_peers or os.environ.get('ROS_STATIC_PEERS'):
+        return network
+    return replace(network, transport=_LOCALHOST_UDP)
+
+
+def asks_this_host_alone() -> bool:
+    """Return whether this process uses our profile that emulates the LOCALHOST range."""
+    named = (os.environ.get(name, '') for name in FASTDDS_PROFILES)
+    # Fast DDS itself reports an unreadable profile.
+    readable = (Path(path) for path in named if os.path.isfile(path) and os.access(path, os.R_OK))
+    return any(_ASK_THIS_HOST.encode() in path.read_bytes() for path in readable)
+
+
+def environment(network: NetworkSettings, robots: int = 0) -> dict[str, str]:
+    """
+    Return the environment variables of a node.
+
+    :param robots: swarm size, for the node that connects a robot to the others; 0 for other nodes.
+    """
+    variables = {'ROS_AUTOMATIC_DISCOVERY_RANGE': _RANGES[network.discovery]}
+    if _loopback_profile(network):
+        # With LOCALHOST, rmw_fastrtps adds its own transports, including shared memory, regardless
+        # of the settings. The profile restricts traffic to loopback itself, using multicast there.
+        variables['ROS_AUTOMATIC_DISCOVERY_RANGE'] = _RANGES['subnet']
+    elif network.transport == _LOCALHOST_UDP:
+        # With SUBNET, rmw_fastrtps would add multicast to the profile's initial peer.
+        variables['ROS_AUTOMATIC_DISCOVERY_RANGE'] = _RANGES['system_default']
+    if network.domain_id >= 0:
+        variables['ROS_DOMAIN_ID'] = str(network.domain_id)
+    if network.static_peers:
+        variables['ROS_STATIC_PEERS'] = ';'.join(network.static_peers)
+    if network.discovery != 'system_default' and os.environ.get('ROS_LOCALHOST_ONLY') == '1':
+        # On Jazzy, this variable would override the discovery range and static peers.
+        variables['ROS_LOCALHOST_ONLY'] = '0'
+    if network.middleware != 'default':
+        variables['RMW_IMPLEMENTATION'] = network.middleware
+    if network.transport == 'udp' and not _describes_transports(network):
+        variables[_BUILTIN] = 'UDPv4'
+    if network.middleware != 'rmw_fastrtps_cpp':
+        variables |= _cyclone(network, robots)
+    return variables
+
+
+def files(network: NetworkSettings, hears_itself: bool = True, robots: int = 0) -> dict[str, str]:
+    """
+    Return the variables that must point to a file, each with the file's content.
+
+    :param robots: as in `environment`.
+    :param hears_itself: False if the process does not need its own publications, like
+        consensus_node: in a swarm of three, a third of its received frames would be its own. A
+        user's profile is kept unless other settings require ours.
+    """
+    if network.middleware == 'rmw_cyclonedds_cpp':
+        return {}
+    transports = _transports(network) if _describes_transports(network) else ('', '')
+    if not transports[0] and _user_has_profile():
+        return {}
+    profile = _fastdds_profile(*transports, hears_itself, _discovery(network, robots))
+    return dict.fromkeys(_profile_variables(), profile)
+
+
+def use_profile(environ: MutableMapping[str, str] = os.environ) -> None:
+    """
+    Configure DDS in this process to reach the robots, unless the user has configured it.
+
+    Fast DDS features that ROS does not use are disabled. If ROS is restricted to loopback, so is
+    Cyclone DDS, as on the robots; otherwise it would not find them. Both read these settings when
+    the first participant is created, so call this before rclpy.init.
+    """
+    if not _user_has_profile(environ):
+        profile = PEERS_PROFILE if _asks_peers(environ) else PROFILE
+        environ.update(dict.fromkeys(_profile_variables(), str(profile)))
+    if cyclone.stays_here(environ) and not environ.get('CYCLONEDDS_URI'):
+        environ['CYCLONEDDS_URI'] = cyclone.loopback(environ)
+
+
+def _asks_peers(environ: Mapping[str, str]) -> bool:
+    """Return whether a profile must set how many participants to probe per static peer."""
+    # With LOCALHOST, rmw_fastrtps sets this itself; with the other ranges, it probes no peers.
+    reach = environ.get('ROS_AUTOMATIC_DISCOVERY_RANGE') or 'SUBNET'
+    return bool(environ.get('ROS_STATIC_PEERS')) and (
+        reach.upper() == 'SUBNET' and not environ.get(_BUILTIN)
+    )
+
+
+def _interface(network: NetworkSettings) -> str:
+    """Return the interface to which a profile must restrict Fast DDS, or ''."""
+    return _LOOPBACK if _loopback_profile(network) else network.interface
+
+
+def _describes_transports(network: NetworkSettings) -> bool:
+    """Return whether our Fast DDS profile defines the transports."""
+    if _interface(network) or network.transport == _LOCALHOST_UDP:
+        return True
+    return _reaches_out(network) and not _user_has_profile() and not os.environ.get(_BUILTIN)
+
+
+def _reaches_out(network: NetworkSettings) -> bool:
+    """Return whether other hosts are reached over transports that a profile can define."""
+    # With the other ranges, rmw_fastrtps defines its own transports regardless of the profile.
+    return network.discovery in ('subnet', 'system_default')
+
+
+def _stays_here(network: NetworkSettings) -> bool:
+    """Return whether all traffic stays on this host."""
+    return network.discovery in ('localhost', 'off') and not network.static_peers
+
+
+def _announcement_s(network: NetworkSettings, robots: int) -> float:
+    """Return the period of a participant's discovery announcements, s."""
+    if network.static_peers:
+        return ANNOUNCEMENT_S_MAX
+    least = ANNOUNCEMENT_S_MIN_LOCALHOST if _stays_here(network) else ANNOUNCEMENT_S_MIN
+    return min(max(ANNOUNCEMENT_S_EACH * robots, least), ANNOUNCEMENT_S_MAX)
+
+
+def _user_has_profile(environ: Mapping[str, str] = os.environ) -> bool:
+    named = {environ.get(name, '') for name in FASTDDS_PROFILES}
+    return bool(named - {'', str(PROFILE), str(PEERS_PROFILE)}) or any(
+        Path(name).exists() for name in _FASTDDS_DEFAULTS
+    )
+
+
+def _profile_variables() -> tuple[str, ...]:
+    """Return the profile variable of the installed Fast DDS; both if ROS is not installed."""
+    try:
+        major = int(version('rclpy').partition('.')[0])
+    except PackageNotFoundError:
+        return FASTDDS_PROFILES
+    return FASTDDS_PROFILES[:1] if major >= _KILTED_RCLPY else FASTDDS_PROFILES[1:]
+
+
+def warnings(
+    network: NetworkSettings, nodes: int, robots: int, sysctl: Path = _SYSCTL
+) -> list[str]:
+    """
+    Return warnings about this machine's limits for a swarm, each with its fix.
+
+    :param nodes: number of nodes on this machine.
+    :param robots: number of robots in the whole swarm.
+    :param sysctl: directory that exposes the kernel's network limits.
+    """
+    return [text for text in (_crowded(network, nodes), _cramped(network, robots, sysctl)) if text]
+
+
+def unasked(network: NetworkSettings, environ: Mapping[str, str] = os.environ) -> str:
+    """Return a hint if this shell's middleware cannot call the robots' services, or ''."""
+    theirs, ours = network.middleware, environ.get('RMW_IMPLEMENTATION') or _ROS_DEFAULT
+    if theirs == 'default' or theirs.removesuffix('_cpp') in ours:
+        return ''
+    return (
+        f'robots use {theirs}, and take no requests of {ours}, as programs of this shell have it: '
+        f'`export RMW_IMPLEMENTATION={theirs}`'
+    )
+
+
+def _cramped(network: NetworkSettings, robots: int, sysctl: Path) -> str:
+    """Return a hint if unreachable robots could block traffic to reachable ones, or ''."""
+    if _stays_here(network):
+        return ''
+    try:
+        granted, kept = (int((sysctl / name).read_text()) for name in _LIMITS)
+    except OSError:
+        # The limits are unknown outside Linux and in containers that hide them.
+        return ''
+    room, needed = 2 * min(granted, SEND_BUFFER_BYTES), (robots - 1) * kept
+    if needed <= room or granted >= SEND_BUFFER_BYTES:
+        return ''
+    return (
+        f'with {room // kept} robots or more out of reach this machine would lose, for seconds, '
+        f'what it sends to those in reach: `sysctl -w net.core.wmem_max={-(-needed // 2)}` makes '
+        f'room for a swarm of {robots} (now {granted})'
+    )
+
+
+def _crowded(network: NetworkSettings, nodes: int) -> str:
+    """Return a hint if this machine has too many nodes for discovery to work, or ''."""
+    at_risk = network.discovery == 'localhost' and not _loopback_profile(network)
+    if not at_risk or network.middleware == 'rmw_cyclonedds_cpp':
+        return ''
+    if nodes < LOCALHOST_PARTICIPANTS_MAX:
+        return ''
+    return (
+        f'{nodes} nodes on this machine: with `discovery: localhost` Fast DDS connects '
+        f'{LOCALHOST_PARTICIPANTS_MAX} at most; set `network: {{transport: udp}}`'
+    )
+
+
+def _loopback_profile(network: NetworkSettings) -> bool:
+    """Return whether a Fast DDS profile, not the discovery range, enforces loopback."""
+    return (
+        network.discovery == 'localhost'
+        and network.transport == 'udp'
+        and network.middleware != 'rmw_cyclonedds_cpp'
+    )
+
+
+def _cyclone(network: NetworkSettings, robots: int) -> dict[str, str]:
+    if network.discovery == 'localhost' and not network.static_peers:
+        return {'CYCLONEDDS_URI': cyclone.loopback()}
+    # Cyclone uses the later of two values, so the user's settings take precedence.
+    buffer = f'<Internal><SocketSendBufferSize max="{SEND_BUFFER_BYTES} B"/></Internal>'
+    general = ''
+    if network.interface:
+        key = 'address' if _is_address(network.interface) else 'name'
+        interface = f'<NetworkInterface {key}="{escape(network.interface)}"/>'
+        general = f'<General><Interfaces>{interface}</Interfaces></General>'
+    discovery = cyclone.lasting_peers()
+    if robots:
+        discovery += f'<SPDPInterval>{_announcement_s(network, robots)} s</SPDPInterval>'
+    if discovery:
+        general += f'<Discovery>{discovery}</Discovery>'
+    ours = f'<CycloneDDS><Domain>{general}{buffer}</Domain></CycloneDDS>'
+    users = '' if network.interface else os.environ.get('CYCLONEDDS_URI', '')
+    if users == cyclone.loopback():
+        # This value was set by `use_profile`, because this program is also a client.
+        users = ''
+    return {'CYCLONEDDS_URI': f'{ours},{users}' if users else ours}
+
+
+def _is_address(interface: str) -> bool:
+    try:
+        ipaddress.ip_address(interface)
+    except ValueError:
+        return False
+    return True
+
+
+def _discovery(network: NetworkSettings, robots: int) -> str:
+    """Return the Fast DDS profile XML for the announcement period and destinations."""
+    text = _ASK_THIS_HOST if network.transport == _LOCALHOST_UDP else ''
+    if robots:
+        period_s = _announcement_s(network, robots)
+        peers = network.static_peers or os.environ.get('ROS_STATIC_PEERS')
+        if robots > UNICAST_ROBOTS_MAX and network.discovery == 'subnet' and not peers:
+            text += '        <avoid_builtin_multicast>false</avoid_builtin_multicast>\n'
+        elif not _stays_here(network):
+            stretched_s = min(robots**2 / ANNOUNCEMENTS_PER_S, UNICAST_ANNOUNCEMENT_S_MAX)
+            period_s = max(period_s, stretched_s)
+        whole, part = divmod(round(period_s * 1e9), 1_000_000_000)
+        text += (
+            '        <discovery_config>\n          <leaseAnnouncement>\n'
+            f'            <sec>{whole}</sec>\n'
+            f'            <nanosec>{part}</nanosec>\n'
+            '          </leaseAnnouncement>\n        </discovery_config>\n'
+        )
+    return f'      <builtin>\n{text}      </builtin>\n' if text else ''
+
+
+def _fastdds_profile(descriptors: str, used: str, hears_itself: bool, discovery: str) -> str:
+    # Fast DDS 3 queries peers for type information, which ROS does not use, and occasionally
+    # crashes doing so: TypeLookupManager::notify_callbacks iterates over a list that another thread
+    # appends to.
+    wanted = {'fastdds.type_propagation': 'disabled'}
+    if not hears_itself:
+        wanted['fastdds.ignore_local_endpoints'] = 'true'
+    properties = ''.join(
+        '          <property>\n'
+        f'            <name>{name}</name>\n'
+        f'            <value>{text}</value>\n'
+        '          </property>\n'
+        for name, text in wanted.items()
+    )
+    return (
+        '<?xml version="1.0" encoding="UTF-8"?>\n'
+        '<profiles xmlns="http://www.eprosima.com/XMLSchemas/fastRTPS_Profiles">\n'
+        f'{descriptors}'
+        '  <participant profile_name="swarm" is_default_profile="true">\n'
+        '    <rtps>\n'
+        f'{used}{discovery}'
+        '      <propertiesPolicy>\n        <properties>\n'
+        f'{properties}'
+        '        </properties>\n      </propertiesPolicy>\n'
+        '    </rtps>\n'
+        '  </participant>\n'
+        '</profiles>\n'
+    )
+
+
+def _transports(network: NetworkSettings) -> tuple[str, str]:
+    """Return the XML of the transport descriptors, and the participant XML that uses them."""
+    interface = _interface(network)
+    details = ''
+    if interface:
+        # Fast DDS accepts an interface list only for transports defined in a profile. Robots on one
+        # machine still find each other, since the interface's own address loops back.
+        key = 'address' if _is_address(interface) else 'interface'
+        details = (
+            f'      <interfaceWhiteList><{key}>{escape(interface)}</{key}></interfaceWhiteList>\n'
+        )
+    if interface != _LOOPBACK and network.transport != _LOCALHOST_UDP:
+        # A robot must not block in `sendmsg`, even if the kernel grants a smaller buffer.
+        details += (
+            f'      <sendBufferSize>{SEND_BUFFER_BYTES}</sendBufferSize>\n'
+            '      <non_blocking_send>true</non_blocking_send>\n'
+        )
+    details += f'      <receiveBufferSize>{RECEIVE_BUFFER_BYTES}</receiveBufferSize>\n'
+    if network.static_peers or network.transport == _LOCALHOST_UDP:
+        details += f'      <maxInitialPeersRange>{PEER_PARTICIPANTS}</maxInitialPeersRange>\n'
+    names = ['swarm_udp']
+    shared_memory = ''
+    if network.transport not in ('udp', _LOCALHOST_UDP):
+        names.append('swarm_shm')
+        shared_memory = (
+            '    <transport_descriptor>\n'
+            '      <transport_id>swarm_shm</transport_id>\n'
+            '      <type>SHM</type>\n'
+            '    </transport_descriptor>\n'
+        )
+    used = ''.join(f'        <transport_id>{name}</transport_id>\n' for name in names)
+    return (
+        '  <transport_descriptors>\n'
+        '    <transport_descriptor>\n'
+        '      <transport_id>swarm_udp</transport_id>\n'
+        '      <type>UDPv4</type>\n'
+        f'{details}'
+        '    </transport_descriptor>\n'
+        f'{shared_memory}'
+        '  </transport_descriptors>\n'
+    ), (
+        f'      <userTransports>\n{used}      </userTransports>\n'
+        '      <useBuiltinTransports>false</useBuiltinTransports>\n'
+    )

@@ -1,0 +1,427 @@
+"""
+Raft messages exchanged between robots.
+
+Fields are int, str, bool, bytes, tuples of those, Entry or Membership, so that a codec can be
+derived from the type hints. A type's position in MESSAGE_TYPES is its wire number, so new types
+must be appended. Receivers trust only the types and validate every value before use.
+
+Each message names its sender. The `sender` property exposes it uniformly, so that the loop can
+compare it with the frame's sender.
+"""
+
+from __future__ import annotations
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.raft.entry import Entry, Membership
+
+
+@value
+class VoteRequest:
+    """
+    Request for a vote or, with `pre`, a pre-vote (thesis 9.6).
+
+    :param term: term of the election; for a pre-vote, the next term.
+    :param candidate: the requesting robot.
+    :param last_index: end of the candidate's log.
+    :param last_term: term of that entry.
+    :param pre: whether this is a pre-vote, which changes no state at the voter.
+    :param transfer: whether the leader chose this candidate; voters then respond even while in
+        contact with a leader (thesis 3.10).
+    :param priority: the candidate's priority; a voter with an equal log and a higher priority
+        refuses.
+    """
+
+    term: int
+    candidate: str
+    last_index: int
+    last_term: int
+    pre: bool
+    transfer: bool = False
+    priority: int = 0
+
+    @property
+    def sender(self) -> str:
+        """Name of the sender."""
+        return self.candidate
+
+
+@value
+class VoteReply:
+    """
+    Response to a VoteRequest.
+
+    :param term: the requested term if granted, otherwise the voter's term.
+    :param voter: the responding robot.
+    :param granted: whether the vote is granted.
+    :param pre: whether this answers a pre-vote.
+    """
+
+    term: int
+    voter: str
+    granted: bool
+    pre: bool
+
+    @property
+    def sender(self) -> str:
+        """Name of the sender."""
+        return self.voter
+
+
+@value
+class AppendEntries:
+    """
+    Entries after (prev_index, prev_term), shared by all followers that need them.
+
+    :param term: the leader's term.
+    :param leader: name of the leader.
+    :param prev_index: index before the first entry.
+    :param prev_term: term at `prev_index`.
+    :param entries: contiguous entries; empty for a probe.
+    :param commit: the leader's commit index.
+    """
+
+    term: int
+    leader: str
+    prev_index: int
+    prev_term: int
+    entries: tuple[Entry, ...]
+    commit: int
+
+    @property
+    def sender(self) -> str:
+        """Name of the sender."""
+        return self.leader
+
+
+@value
+class AppendReply:
+    """
+    A follower's response to an append or to a stale leader.
+
+    :param term: the follower's term.
+    :param follower: the responding robot.
+    :param rejected: whether the log lacks the entry (prev_index, prev_term).
+    :param index: if accepted, the last durable index that matches the leader's log; if rejected,
+        the prev_index that did not match.
+    :param hint_index: if rejected, the last index that could match.
+    :param hint_term: if rejected, the follower's term at `hint_index`.
+    :param lost: the follower's HardState.lost; if set, it does not count toward a quorum.
+    """
+
+    term: int
+    follower: str
+    rejected: bool
+    index: int
+    hint_index: int = 0
+    hint_term: int = 0
+    lost: str = ''
+
+    @property
+    def sender(self) -> str:
+        """Name of the sender."""
+        return self.follower
+
+
+@value
+class Heartbeat:
+    """
+    Leader heartbeat with the commit index, identical for all followers.
+
+    :param term: the leader's term.
+    :param leader: name of the leader.
+    :param commit: the leader's commit index; a follower commits only as far as its log is known to
+        match.
+    :param round: round number to echo, increasing within a term; 0 if no reply is needed.
+    """
+
+    term: int
+    leader: str
+    commit: int
+    round: int
+
+    @property
+    def sender(self) -> str:
+        """Name of the sender."""
+        return self.leader
+
+
+@value
+class HeartbeatReply:
+    """
+    A follower's response to a heartbeat.
+
+    :param term: the follower's term.
+    :param follower: the responding robot.
+    :param round: round of the heartbeat that is answered, or a later one.
+    :param match: last durable index that matches the leader's log.
+    :param priority: the follower's priority, so that the leader can hand over to a higher one.
+    :param lost: the follower's HardState.lost; if set, it does not count toward a quorum.
+    """
+
+    term: int
+    follower: str
+    round: int
+    match: int
+    priority: int = 0
+    lost: str = ''
+
+    @property
+    def sender(self) -> str:
+        """Name of the sender."""
+        return self.follower
+
+
+@value
+class ProposalForward:
+    """
+    Proposals forwarded from their origin to the leader.
+
+    :param origin: robot that created the proposals.
+    :param request_ids: IDs of the proposals.
+    :param data: commands of the proposals, in the same order.
+    """
+
+    origin: str
+    request_ids: tuple[str, ...]
+    data: tuple[bytes, ...]
+
+    @property
+    def sender(self) -> str:
+        """Name of the sender."""
+        return self.origin
+
+
+@value
+class ProposalReply:
+    """
+    The leader's response to forwarded proposals: their indexes, or a refusal.
+
+    An accepted proposal is not yet committed; the origin detects the commit in its own log.
+
+    :param term: term in which the proposals were appended.
+    :param leader: the responding robot.
+    :param request_ids: IDs of the proposals.
+    :param indexes: their log indexes, in the same order; empty if refused.
+    :param reason: a Refusal; 0 if accepted.
+    """
+
+    term: int
+    leader: str
+    request_ids: tuple[str, ...]
+    indexes: tuple[int, ...]
+    reason: int = 0
+
+    @property
+    def sender(self) -> str:
+        """Name of the sender."""
+        return self.leader
+
+
+@value
+class ReadRequest:
+    """
+    A follower's request for the index it must apply before serving reads.
+
+    :param origin: the requesting robot.
+    :param number: request number echoed in the reply; unique per robot, even across reboots.
+    """
+
+    origin: str
+    number: int
+
+    @property
+    def sender(self) -> str:
+        """Name of the sender."""
+        return self.origin
+
+
+@value
+class ReadReply:
+    """
+    The read index, sent once a quorum has confirmed the leader after the request.
+
+    :param leader: the responding robot.
+    :param number: number of the request.
+    :param index: reads may be served once this index is applied.
+    """
+
+    leader: str
+    number: int
+    index: int
+
+    @property
+    def sender(self) -> str:
+        """Name of the sender."""
+        return self.leader
+
+
+@value
+class TimeoutNow:
+    """
+    The leader's request that a caught-up follower campaign immediately (thesis 3.10).
+
+    :param term: the leader's term.
+    :param leader: the leader that is handing over.
+    """
+
+    term: int
+    leader: str
+
+    @property
+    def sender(self) -> str:
+        """Name of the sender."""
+        return self.leader
+
+
+@value
+class SnapshotChunk:
+    """
+    A snapshot chunk, for a follower that needs entries the leader has compacted.
+
+    Equal states give equal bytes, so a follower can resume with another leader's chunks if the
+    index and digest match.
+
+    :param term: the leader's term.
+    :param leader: name of the leader.
+    :param index: last entry that the snapshot covers.
+    :param index_term: term of that entry.
+    :param membership: membership in effect at that entry.
+    :param size: size of the whole snapshot in bytes.
+    :param digest: 16-byte BLAKE2b digest of the whole snapshot.
+    :param offset: byte offset of `data` in the snapshot.
+    :param data: the chunk; empty only if `size` is 0.
+    """
+
+    term: int
+    leader: str
+    index: int
+    index_term: int
+    membership: Membership
+    size: int
+    digest: bytes
+    offset: int
+    data: bytes
+
+    @property
+    def sender(self) -> str:
+        """Name of the sender."""
+        return self.leader
+
+
+@value
+class SnapshotReply:
+    """
+    A follower's snapshot progress. An AppendReply reports the installation.
+
+    :param term: the follower's term.
+    :param follower: the responding robot.
+    :param index: index of the snapshot.
+    :param digest: digest of the snapshot.
+    :param received: number of contiguous bytes received; the leader continues from there.
+    """
+
+    term: int
+    follower: str
+    index: int
+    digest: bytes
+    received: int
+
+    @property
+    def sender(self) -> str:
+        """Name of the sender."""
+        return self.follower
+
+
+@value
+class ChangeRequest:
+    """
+    A membership change forwarded from its origin to the leader.
+
+    :param term: only this term's leader accepts the request, so a late one cannot undo newer
+        changes.
+    :param origin: robot at which the change was requested.
+    :param request_id: ID echoed in the reply.
+    :param voters: the requested voters.
+    :param learners: the requested learners.
+    """
+
+    term: int
+    origin: str
+    request_id: str
+    voters: tuple[str, ...]
+    learners: tuple[str, ...]
+
+    @property
+    def sender(self) -> str:
+        """Name of the sender."""
+        return self.origin
+
+
+@value
+class ChangeReply:
+    """
+    Outcome of a membership change, or the reason it was not started.
+
+    :param term: term of the request.
+    :param leader: the responding robot.
+    :param request_id: ID of the change request.
+    :param end: a ChangeEnd.
+    :param reason: human-readable reason; '' on success.
+    """
+
+    term: int
+    leader: str
+    request_id: str
+    end: int
+    reason: str = ''
+
+    @property
+    def sender(self) -> str:
+        """Name of the sender."""
+        return self.leader
+
+
+Message = (
+    VoteRequest
+    | VoteReply
+    | AppendEntries
+    | AppendReply
+    | Heartbeat
+    | HeartbeatReply
+    | ProposalForward
+    | ProposalReply
+    | ReadRequest
+    | ReadReply
+    | TimeoutNow
+    | SnapshotChunk
+    | SnapshotReply
+    | ChangeRequest
+    | ChangeReply
+)
+
+# Append only: the position of a type is its wire number.
+MESSAGE_TYPES: tuple[type[Message], ...] = (
+    VoteRequest,
+    VoteReply,
+    AppendEntries,
+    AppendReply,
+    Heartbeat,
+    HeartbeatReply,
+    ProposalForward,
+    ProposalReply,
+    ReadRequest,
+    ReadReply,
+    TimeoutNow,
+    SnapshotChunk,
+    SnapshotReply,
+    ChangeRequest,
+    ChangeReply,
+)
+
+# Messages sent first when the radio is congested, because losing them causes an election.
+ELECTION_TYPES: frozenset[type[Message]] = frozenset(
+    {VoteRequest, VoteReply, Heartbeat, HeartbeatReply, TimeoutNow, ChangeRequest, ChangeReply}
+)
+
+# Messages sent last: snapshot transfers to robots that were offline for a long time.
+BULK_TYPES: frozenset[type[Message]] = frozenset({SnapshotChunk, SnapshotReply})

@@ -1,0 +1,219 @@
+"""
+The leader's replication state and flow control for one follower.
+
+A follower starts in PROBE, with one append at a time to find where the logs match. Its first
+acceptance moves it to REPLICATE, where appends are pipelined up to a window. Losses revealed by a
+rejection or heartbeat response are resent; it returns to PROBE only if the logs may differ. A
+follower that needs a compacted entry is in SNAPSHOT and receives no appends until it accepts
+something, not necessarily this snapshot.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from enum import Enum
+
+from swarm_consensus.core.raft.chunks import OutgoingSnapshot, SnapshotSource
+
+
+class Flow(Enum):
+    """Replication mode of a follower."""
+
+    PROBE = 'probe'
+    REPLICATE = 'replicate'
+    SNAPSHOT = 'snapshot'
+
+
+class FollowerProgress:
+    """
+    The leader's view of one follower.
+
+    Invariants: 0 <= match < next; match never decreases within a term unless the log is lost.
+
+    :ivar match: last index that is durable at the follower and matches the leader's log.
+    :ivar next: index of the next entry to send.
+    :ivar flow: replication mode.
+    :ivar probing: in PROBE, whether an append is awaiting its response.
+    :ivar inflight: in REPLICATE, the last index of each append in flight.
+    :ivar outgoing: in SNAPSHOT, the current transfer. It is kept for a while afterward, in case
+        what the follower accepted is insufficient.
+    :ivar resent: highest index sent before the latest retransmission.
+    :ivar sent_commit: commit index last sent.
+    :ivar priority: the follower's last reported priority.
+    :ivar heard: tick of the follower's last message.
+    :ivar sent_at: tick of the last append, or of the last heartbeat to a learner.
+    :ivar answered_at: tick when it last answered a heartbeat round.
+    :ivar steady_since: tick since which the follower has been continuously reachable, as of the
+        last check.
+    :ivar lost: last reported HardState.lost; if set, the follower does not count toward a quorum.
+    :ivar lost_round: latest heartbeat round when the loss was reported.
+    :ivar round: last heartbeat round that it answered.
+    :ivar mark_round: round at which `mark_next` and `mark_match` were recorded; 0 if none is
+        pending. A response to it or a later round shows whether earlier appends arrived.
+    :ivar mark_next: value of `next` when `mark_round` was sent.
+    :ivar mark_match: value of `match` when `mark_round` was sent.
+    """
+
+    __slots__ = (
+        'answered_at',
+        'flow',
+        'heard',
+        'inflight',
+        'lost',
+        'lost_round',
+        'mark_match',
+        'mark_next',
+        'mark_round',
+        'match',
+        'next',
+        'outgoing',
+        'priority',
+        'probing',
+        'resent',
+        'robot',
+        'round',
+        'sent_at',
+        'sent_commit',
+        'steady_since',
+    )
+
+    def __init__(self, robot: str, next_index: int, now: int) -> None:
+        self.robot = robot
+        self.match = 0
+        self.next = next_index
+        self.flow = Flow.PROBE
+        self.probing = False
+        self.inflight: deque[int] = deque()
+        self.outgoing: OutgoingSnapshot | None = None
+        self.resent = 0
+        self.sent_commit = 0
+        self.priority = 0
+        self.heard = self.sent_at = self.answered_at = now
+        self.steady_since = now
+        self.lost = ''
+        self.lost_round = 0
+        self.round = 0
+        self.mark_round = 0
+        self.mark_next = 0
+        self.mark_match = 0
+
+    def accepted(self, index: int) -> None:
+        """Record that the follower's log is durable and matches ours up to `index`."""
+        moved = index > self.match
+        if moved:
+            self.match = index
+        if self.next <= index:
+            self.next = index + 1
+        if self.flow is Flow.REPLICATE:
+            inflight = self.inflight
+            while inflight and inflight[0] <= index:
+                inflight.popleft()
+        elif moved or (index == self.match and self.flow is Flow.PROBE):
+            self.replicate()
+
+    def rejected(self, index: int, next_guess: int, gap: bool) -> bool:
+        """
+        Record that the follower rejected an append whose previous index is `index`.
+
+        :param next_guess: next index to try.
+        :param gap: whether the logs match before `next_guess`, so only lost appends are missing.
+        :returns: False for a stale response, which is ignored.
+        """
+        if index <= self.match:
+            # The follower already acknowledged this index. If it keeps rejecting, it has lost its
+            # log, and retrying would cause a busy loop.
+            return False
+        if self.flow is Flow.SNAPSHOT or (self.flow is Flow.PROBE and index != self.next - 1):
+            # Only one probe is in flight, and this is not its response.
+            return False
+        next_index = max(min(index, next_guess), self.match + 1)
+        if self.flow is Flow.PROBE or not gap:
+            self.probe(next_index)
+        elif index < self.resent:
+            # This responds to an append sent before the retransmission.
+            return False
+        else:
+            self._restart(next_index)
+        return True
+
+    def lost_log(self, token: str, round_: int) -> None:
+        """Record that the follower lost its log, and reset its progress."""
+        self.lost = token
+        self.lost_round = round_
+        self.match = 0
+        self.probe(self.next)
+
+    def probe(self, next_index: int) -> None:
+        """Switch to one append at a time, starting at `next_index`."""
+        self.flow = Flow.PROBE
+        self._restart(next_index)
+
+    def replicate(self) -> None:
+        """Start pipelining appends from the first unacknowledged entry."""
+        self.flow = Flow.REPLICATE
+        self._restart(self.match + 1)
+
+    def send_snapshot(self, source: SnapshotSource) -> None:
+        """Send a snapshot instead of entries, resuming an earlier transfer if possible."""
+        self.flow = Flow.SNAPSHOT
+        if self.outgoing is None or self.outgoing.source is not source:
+            self.outgoing = OutgoingSnapshot(source)
+        self._restart(source.index + 1)
+
+    def resend(self) -> None:
+        """Resend all unacknowledged entries."""
+        self._restart(self.match + 1)
+
+    def _restart(self, next_index: int) -> None:
+        self.resent = max(self.resent, self.next - 1)
+        self.next = next_index
+        self.probing = False
+        self.inflight.clear()
+        self.sent_commit = min(self.sent_commit, next_index - 1)
+        self.mark_round = 0
+
+    def sent(self, last_index: int, commit: int) -> None:
+        """Record a sent append that ends at `last_index` or is empty."""
+        self.sent_commit = commit
+        if self.flow is Flow.PROBE:
+            self.probing = True
+        elif last_index >= self.next:
+            self.next = last_index + 1
+            self.inflight.append(last_index)
+
+    def mark(self, round_: int) -> None:
+        """Record the send position at the start of a heartbeat round."""
+        if not self.mark_round:
+            self.mark_round = round_
+            self.mark_next = self.next
+            self.mark_match = self.match
+            if self.outgoing is not None:
+                self.outgoing.mark()
+
+    def answered(self, round_: int, match: int) -> bool:
+        """
+        Record a heartbeat response; call this after passing its match to `accepted`.
+
+        :param match: last matching index that the follower has confirmed since it booted.
+        :returns: whether anything must be resent.
+        """
+        if round_ > self.round:
+            self.round = round_
+        if not self.mark_round or round_ < self.mark_round:
+            return False
+        expected, restarted = self.mark_next - 1, match < self.mark_match
+        self.mark_round = 0
+        if self.flow is Flow.SNAPSHOT:
+            return self.outgoing is not None and self.outgoing.heartbeat_answered()
+        if self.flow is Flow.PROBE:
+            again = self.probing
+            self.probing = False
+            return again
+        if restarted:
+            # The follower rebooted and cannot commit until a probe confirms that its log matches.
+            self.probe(self.match + 1)
+            return True
+        if self.match < expected:
+            self.resend()
+            return True
+        return False

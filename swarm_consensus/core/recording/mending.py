@@ -1,0 +1,47 @@
+"""Repairs a recording that lost its footer in a power failure during a write."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+import os
+from pathlib import Path
+import shutil
+
+from mcap.stream_reader import StreamReader
+
+from swarm_consensus.core.recording.growing_file import END, MAGIC
+
+
+def mend(path: Path) -> Path | None:
+    """
+    Write a footer after the last readable record of an MCAP file, if it has none.
+
+    :returns: path of a new file with the removed trailing bytes; None if the file had a footer.
+    :raises ValueError: if the file is not MCAP or has no readable records.
+    :raises OSError: if the file cannot be read or written; it is left unchanged.
+    """
+    with open(path, 'r+b') as file:
+        size = file.seek(0, os.SEEK_END)
+        file.seek(max(0, size - len(MAGIC)))
+        if size > len(MAGIC) and file.read() == MAGIC:
+            return None
+        file.seek(0)
+        whole = 0
+        # Each compression library raises its own errors for a truncated chunk.
+        with suppress(Exception):
+            for _ in StreamReader(file, validate_crcs=True).records:
+                whole = file.tell()
+        if not whole:
+            raise ValueError(f'{path}: no recording, or nothing in it can be read')
+        rest = path.with_name(f'{path.name}.rest')
+        with open(rest, 'xb') as behind:
+            file.seek(whole)
+            shutil.copyfileobj(file, behind)
+            behind.flush()
+            os.fsync(behind.fileno())
+        file.seek(whole)
+        file.truncate()
+        file.write(END)
+        file.flush()
+        os.fsync(file.fileno())
+        return rest

@@ -1,0 +1,191 @@
+"""Wrapper that records a running runtime."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from enum import IntEnum
+from pathlib import Path
+from random import Random, SystemRandom
+import time
+from typing import Any
+
+from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.recording.former_names import FORMER_NAMES, FORMER_QUALIFIED_NAMES
+from swarm_consensus.core.recording.journal import JournalWriter
+from swarm_consensus.core.recording.tape import Tape, TapedClock, TapedStorage, TapedTransport
+from swarm_consensus.core.recording.values import ValueFormError, Values
+from swarm_consensus.core.runtime.disk_wait import AttendedStorage
+from swarm_consensus.core.runtime.events import Input, Notice, Output
+from swarm_consensus.core.runtime.feature_table import INPUT_TYPES
+from swarm_consensus.core.runtime.ports import Clock, Transport
+from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.storage.port import Storage
+from swarm_consensus.core.storage.recovery import Opened
+from swarm_consensus.core.transport.frame import TrafficClass
+
+# Version of the recording format; other versions are rejected.
+FORMAT = 1
+SEED_BITS = 256
+
+
+VALUES = Values(
+    *INPUT_TYPES, Restored, Record, TrafficClass, former=FORMER_NAMES | FORMER_QUALIFIED_NAMES
+)
+
+
+class RecordedCall(IntEnum):
+    """The runtime method that was called; the numbers are stored in recordings."""
+
+    BEGIN = 0
+    STEP = 1
+    FLUSH = 2
+    SLEEP = 3
+    FAREWELL = 4
+
+
+# Factory that creates a runtime from a clock, transport, storage and random generator.
+Make = Callable[[Clock, Transport, Storage, Random], RobotRuntime]
+
+
+def file_of(folder: Path, robot: str, incarnation: int) -> Path:
+    """Return the path of the recording for one boot of a robot."""
+    return folder / f'{robot}-{incarnation}.mcap'
+
+
+class RecordedRuntime:
+    """
+    Runtime wrapper that records all inputs, and enough to verify the outputs.
+
+    If recording fails, for example on a full disk, it stops with a notice and the robot keeps
+    running.
+
+    :param settings: plain data from which a replay rebuilds the settings.
+    :param seed: random seed; None takes one from the operating system.
+    :param wall_ns: returns the wall clock time for message timestamps.
+    :raises OSError: if the file cannot be created.
+    """
+
+    def __init__(
+        self,
+        path: Path,
+        *,
+        robot: str,
+        settings: Mapping[str, Any],
+        opened: Opened,
+        clock: Clock,
+        transport: Transport,
+        make: Make,
+        seed: int | None = None,
+        wall_ns: Callable[[], int] = time.time_ns,
+    ) -> None:
+        if seed is None:
+            seed = SystemRandom().getrandbits(SEED_BITS)
+        self._wall_ns = wall_ns
+        self._path = path
+        self._tape = tape = Tape()
+        path.parent.mkdir(parents=True, exist_ok=True)
+        self._journal: JournalWriter | None = JournalWriter(path, f'/{robot}/recording')
+        self._problem = ''
+        try:
+            self._runtime = make(
+                TapedClock(clock, tape),
+                TapedTransport(transport, tape),
+                TapedStorage(opened.storage, tape),
+                Random(seed),
+            )
+        except BaseException:
+            self._journal.close()
+            raise
+        begun = {
+            'format': FORMAT,
+            'robot': robot,
+            'settings': dict(settings),
+            'incarnation': opened.incarnation,
+            'restored': VALUES.plain(opened.restored),
+            'records': VALUES.plain(tuple(opened.records)),
+            'records_lost': opened.records_lost,
+            'before': opened.before,
+            # The seed is too large for a msgpack integer.
+            'seed': seed.to_bytes(SEED_BITS // 8, 'big'),
+        }
+        self._write(RecordedCall.BEGIN, lambda: begun)
+
+    def step(self, inputs: Sequence[Input]) -> list[Output]:
+        """See RobotRuntime."""
+        outputs: list[Output] = []
+        try:
+            outputs = self._runtime.step(inputs)
+        finally:
+            self._write(
+                RecordedCall.STEP,
+                lambda: [VALUES.plain(item) for item in inputs],
+                lambda: [repr(output) for output in outputs],
+                lambda: self._tape.slow,
+            )
+        return self._with_problem(outputs)
+
+    @property
+    def disk(self) -> AttendedStorage:
+        """See RobotRuntime."""
+        return self._runtime.disk
+
+    def stand_in(self) -> None:
+        """See RobotRuntime."""
+        self._tape.slow.append(self._tape.writes - 1)
+        self._runtime.stand_in()
+
+    def flush(self) -> None:
+        """See RobotRuntime."""
+        self._runtime.flush()
+        # Most flushes have nothing to record.
+        if self._tape.sent or self._tape.times:
+            self._write(RecordedCall.FLUSH)
+
+    def sleep_ns(self) -> int:
+        """See RobotRuntime."""
+        sleep_ns = self._runtime.sleep_ns()
+        self._write(RecordedCall.SLEEP)
+        return sleep_ns
+
+    def farewell(self) -> None:
+        """See RobotRuntime."""
+        self._runtime.farewell()
+        self._write(RecordedCall.FAREWELL)
+
+    def close(self) -> None:
+        """See RobotRuntime."""
+        try:
+            self._runtime.close()
+        finally:
+            if self._journal is not None:
+                self._end()
+
+    def _write(self, call: RecordedCall, *more: Callable[[], Any]) -> None:
+        tape = self._tape
+        if self._journal is not None:
+            try:
+                told = [part() for part in more]
+                self._journal.write(
+                    self._wall_ns(), [int(call), tape.times, tape.full, tape.sent, *told]
+                )
+            except (OSError, ValueFormError, OverflowError) as error:
+                self._problem = str(error)
+                self._end()
+        tape.clear()
+
+    def _end(self) -> None:
+        journal, self._journal = self._journal, None
+        if journal is not None:
+            try:
+                journal.close()
+            except OSError as error:
+                # The recording can be replayed without its footer.
+                self._problem = str(error)
+
+    def _with_problem(self, outputs: list[Output]) -> list[Output]:
+        if not self._problem:
+            return outputs
+        problem, self._problem = self._problem, ''
+        text = f'the recording has ended: {problem}; what came before stays in {self._path}'
+        return [*outputs, Notice(text, warning=True)]

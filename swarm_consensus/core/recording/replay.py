@@ -1,0 +1,378 @@
+"""Replays a robot's recording and checks that the behaviour is identical."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import replace
+from pathlib import Path
+from random import Random
+import re
+from typing import Any
+
+from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.messages import DecisionMade
+from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.raft.effects import Persist
+from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.recording.former_names import FORMER_NAMES, FORMER_TEXTS
+from swarm_consensus.core.recording.journal import JournalDamaged, JournalError, read_journal
+from swarm_consensus.core.recording.recorder import FORMAT, VALUES, Make, RecordedCall
+from swarm_consensus.core.recording.tape import Sent, sent
+from swarm_consensus.core.recording.told import decision_in
+from swarm_consensus.core.recording.values import ValueFormError
+from swarm_consensus.core.runtime.events import Input, Output
+from swarm_consensus.core.storage.errors import StorageFull
+from swarm_consensus.core.storage.port import Recovered
+from swarm_consensus.core.transport.frame import Frame
+from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
+
+SECOND = 1_000_000_000
+
+# A quoted string, which is kept, or the class name of a nested value or enum member.
+_NESTED_NAME = re.compile(r"""('(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")|\w+(?=\()|(?<=<)\w+""")
+
+
+@value
+class Begun:
+    """Header of a recording: the data needed to create the runtime."""
+
+    robot: str
+    settings: dict[str, Any]
+    incarnation: int
+    restored: Restored
+    records: tuple[Record, ...]
+    records_lost: bool
+    seed: int
+    before: int | None
+
+
+@value
+class Divergence:
+    """
+    First difference between the replay and the recording.
+
+    :param call: index of the call in the recording, starting at 0.
+    :param seconds: time since the start of the recording.
+    """
+
+    call: int
+    seconds: float
+    what: str
+    recorded: str
+    replayed: str
+
+
+@value
+class ObjectPage:
+    """
+    A page of objects reported by a robot, as seen by the recorded robot.
+
+    :param incarnation: boot of the reporting robot.
+    """
+
+    robot: str
+    incarnation: int
+    number: int
+    page: bytes
+
+
+@value
+class Replayed:
+    """
+    Result of a replay.
+
+    :param calls: number of runtime calls replayed.
+    :param seconds: duration of the recording.
+    :param frames: number of frames sent.
+    :param decisions: decisions made before any divergence.
+    :param whole: whether the robot shut down cleanly; otherwise the recording is truncated.
+    :param divergence: first difference; None if the replay is identical.
+    :param damage: description of the file corruption at which the replay stopped; '' if there is
+        none.
+    :param object_pages: object map pages, in order of appearance.
+    :param other_release: whether the recording is from another release, and was therefore read but
+        not run.
+    """
+
+    robot: str
+    incarnation: int
+    calls: int
+    seconds: float
+    frames: int
+    decisions: tuple[Decision, ...]
+    whole: bool
+    divergence: Divergence | None
+    damage: str = ''
+    object_pages: tuple[ObjectPage, ...] = ()
+    other_release: bool = False
+
+
+class OtherRelease(ValueError):
+    """The recording is from another release; this one would send different frames."""
+
+
+class _Other(Exception):
+    """The replay diverges from the recording."""
+
+    def __init__(self, what: str, recorded: object, replayed: object) -> None:
+        super().__init__(what)
+        self.what = what
+        self.recorded = str(recorded)
+        self.replayed = str(replayed)
+
+
+class _World:
+    """Fake clock, transport and storage that return the recorded values."""
+
+    def __init__(self) -> None:
+        self._times: Iterator[int] = iter(())
+        self._full: frozenset[int] = frozenset()
+        self._slow: Sequence[int] = ()
+        self._writes = 0
+        self.sent: list[Sent] = []
+        self.stand_in: Callable[[], None] = lambda: None
+
+    def begin(self, times: Sequence[int], full: Sequence[int], slow: Sequence[int] = ()) -> None:
+        """Prepare for the next call."""
+        self._times = iter(times)
+        self._full = frozenset(full)
+        self._slow = slow
+        self._writes = 0
+        self.sent = []
+
+    def end(self) -> None:
+        """Verify that the call consumed all recorded clock readings."""
+        left = sum(1 for _ in self._times)
+        if left:
+            raise _Other('looks at the clock', f'{left} times more', 'no more')
+
+    def now_ns(self) -> int:
+        try:
+            return next(self._times)
+        except StopIteration:
+            raise _Other('looks at the clock', 'no more', 'once more') from None
+
+    def send(self, frames: Sequence[Frame]) -> None:
+        self.sent += [sent(frame) for frame in frames]
+
+    @property
+    def last_boot(self) -> int:
+        raise AssertionError('a replay begins after the boot')
+
+    def boot(self, now_ms: int) -> int:
+        raise AssertionError('a replay begins after the boot')
+
+    def load(self) -> Recovered:
+        raise AssertionError('a replay begins after the storage was read')
+
+    def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:
+        self._writes += 1
+        for _ in range(self._slow.count(self._writes - 1)):
+            self.stand_in()
+        if self._writes - 1 in self._full:
+            raise StorageFull(Path('recording'), 'it was full')
+
+    def note_committed(self, index: int) -> None:
+        pass
+
+    def write_records(self, records: Sequence[Record]) -> None:
+        self.write(Persist(), records)
+
+    def close(self) -> None:
+        pass
+
+
+class _Calls:
+    """
+    Iterator over the calls of a recording, up to its end or the first corruption.
+
+    :ivar first: the initial call, which the iteration skips.
+    :ivar number: index of the last call yielded.
+    :ivar seconds: time from the start of the recording to the last call yielded.
+    """
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+        self._journal = read_journal(path)
+        self.first: Any = next(self._journal, None)
+        if self.first is None:
+            raise JournalError(f'{path}: nothing is recorded in it')
+        self.begun = _begun(path, self.first)
+        self.number = 0
+        self.seconds = 0.0
+        self._last = RecordedCall.BEGIN
+        self._damage = ''
+
+    def __iter__(self) -> Iterator[tuple[RecordedCall, Any]]:
+        start_ns = self.first[1][0] if self.first[1] else 0
+        try:
+            for recorded in self._journal:
+                self.number += 1
+                with self.naming():
+                    call, times, *_ = recorded
+                    self._last = RecordedCall(call)
+                    if times:
+                        self.seconds = (times[-1] - start_ns) / SECOND
+                yield self._last, recorded
+        except JournalDamaged as error:
+            self._damage = str(error)
+
+    @contextmanager
+    def naming(self) -> Iterator[None]:
+        """Convert parse errors into a `JournalError` that names the call."""
+        try:
+            yield
+        except (ValueError, TypeError, IndexError) as error:
+            raise JournalError(f'{self._path}: call {self.number} is none: {error}') from None
+
+    def result(self, frames: int, decisions: Sequence[Decision]) -> Replayed:
+        """Return the result of the calls so far."""
+        return Replayed(
+            self.begun.robot,
+            self.begun.incarnation,
+            self.number,
+            self.seconds,
+            frames,
+            tuple(decisions),
+            whole=self._last is RecordedCall.FAREWELL,
+            divergence=None,
+            damage=self._damage,
+        )
+
+
+def replay(path: Path, make: Callable[[Begun], Make]) -> Replayed:
+    """
+    Replay a recording up to its end, the first corruption or the first divergence.
+
+    :param make: returns the runtime factory for the recording's header. If it raises
+        `OtherRelease`, the recording is only read.
+    :raises JournalError: if the file is not a recording or its header is corrupt.
+    :raises OSError: if the file cannot be read.
+    """
+    calls = _Calls(path)
+    try:
+        make_runtime = make(calls.begun)
+    except OtherRelease:
+        return _read(calls)
+    world = _World()
+    frames = 0
+    decisions: list[Decision] = []
+    pages: list[ObjectPage] = []
+    divergence = None
+    try:
+        world.begin(calls.first[1], calls.first[2])
+        runtime = make_runtime(world, world, world, Random(calls.begun.seed))
+        world.stand_in = runtime.stand_in
+        _compare(world, calls.first)
+        for call, recorded in calls:
+            with calls.naming():
+                _, times, full, _, *more = recorded
+                inputs = (
+                    [VALUES.value(item) for item in more[0]] if call is RecordedCall.STEP else []
+                )
+            # Recordings from earlier releases lack the list of slow writes.
+            world.begin(times, full, more[2] if len(more) > 2 else ())
+            outputs: list[Output] = []
+            if call is RecordedCall.STEP:
+                outputs = runtime.step(inputs)
+            elif call is RecordedCall.FLUSH:
+                runtime.flush()
+            elif call is RecordedCall.SLEEP:
+                runtime.sleep_ns()
+            elif call is RecordedCall.FAREWELL:
+                runtime.farewell()
+            frames += len(world.sent)
+            if call is RecordedCall.STEP:
+                _compare_outputs(more[1], outputs)
+            _compare(world, recorded)
+            pages += _object_pages(calls.begun, (*inputs, *outputs))
+            decisions += [each.decision for each in outputs if isinstance(each, DecisionMade)]
+    except _Other as other:
+        divergence = Divergence(
+            calls.number, calls.seconds, other.what, other.recorded, other.replayed
+        )
+    return replace(calls.result(frames, decisions), divergence=divergence, object_pages=(*pages,))
+
+
+def _read(calls: _Calls) -> Replayed:
+    """Summarize a recording without running it."""
+    frames = 0
+    decisions: list[Decision] = []
+    for call, recorded in calls:
+        with calls.naming():
+            _, _, _, sent_frames, *more = recorded
+            frames += len(sent_frames)
+            if call is RecordedCall.STEP:
+                decisions += filter(None, map(decision_in, more[1]))
+    return replace(calls.result(frames, decisions), other_release=True)
+
+
+def _object_pages(begun: Begun, values: Iterable[Input | Output]) -> Iterator[ObjectPage]:
+    for each in values:
+        if isinstance(each, ObjectPagesUpdate):
+            for number, page in each.pages:
+                yield ObjectPage(begun.robot, begun.incarnation, number, page)
+        elif isinstance(each, ObjectPageNotification):
+            yield ObjectPage(each.robot, each.incarnation, each.number, each.page)
+
+
+def _begun(path: Path, first: Any) -> Begun:
+    try:
+        call, _, _, _, data = first
+        if call != RecordedCall.BEGIN or data['format'] != FORMAT:
+            raise JournalError(f'{path}: recorded in another format than {FORMAT}')
+        return Begun(
+            data['robot'],
+            data['settings'],
+            data['incarnation'],
+            VALUES.value(data['restored']),
+            VALUES.value(data['records']),
+            data['records_lost'],
+            int.from_bytes(data['seed'], 'big'),
+            # The first release neither recorded nor used this field.
+            data.get('before'),
+        )
+    except (KeyError, TypeError, ValueFormError) as error:
+        raise JournalError(f'{path}: its beginning is none: {error}') from None
+    except ValueError as error:
+        if isinstance(error, JournalError):
+            raise
+        raise JournalError(f'{path}: its beginning is none: {error}') from None
+
+
+def _compare_outputs(recorded: Sequence[str], outputs: Sequence[Output]) -> None:
+    replayed = [repr(output) for output in outputs]
+    for old, new in zip(recorded, replayed, strict=False):
+        if old != new and _comparable(old) != _comparable(new):
+            raise _Other('tells', old, new)
+    if len(recorded) > len(replayed):
+        raise _Other('tells', recorded[len(replayed)], 'nothing more')
+    if len(replayed) > len(recorded):
+        raise _Other('tells', 'nothing more', replayed[len(recorded)])
+
+
+def _comparable(output: str) -> str:
+    """Return an output with its current name and wording, and without nested class names."""
+    for former, now in FORMER_TEXTS.items():
+        output = output.replace(former, now)
+    name, bracket, content = output.partition('(')
+    return FORMER_NAMES.get(name, name) + bracket + _NESTED_NAME.sub(r'\1', content)
+
+
+def _compare(world: _World, recorded: Any) -> None:
+    old = [tuple(each) for each in recorded[3]]
+    if old != world.sent:
+        raise _Other('sends frames', _frames(old), _frames(world.sent))
+    world.end()
+
+
+def _frames(found: Sequence[Sent]) -> str:
+    return (
+        ', '.join(
+            f'#{number} of class {kind} to {to or "all"} ({digest.hex()})'
+            for kind, to, number, digest in found
+        )
+        or 'none'
+    )

@@ -1,0 +1,1 @@
+"""Helpers on top of rclpy, shared by all nodes and the client."""

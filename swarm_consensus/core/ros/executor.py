@@ -1,0 +1,284 @@
+"""
+Startup, spinning and shutdown of a node process, shared by all nodes.
+
+Each process has one executor, in the main thread. A signal only asks the loop to stop, so nothing
+is torn down during a callback, and the process exits with code 0. A startup failure prints one
+sentence to stderr, without a traceback, and exits with code 2 (1 if a restart may help). An
+exception from a callback is a broken invariant and ends the process with a traceback.
+"""
+
+from __future__ import annotations
+
+import atexit
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import closing
+from functools import partial
+import gc
+from importlib.metadata import version
+import os
+import signal
+import sys
+import threading
+from typing import TYPE_CHECKING, Any, NoReturn
+
+import rclpy
+from rclpy.context import Context
+from rclpy.exceptions import NameValidationException
+from rclpy.impl.implementation_singleton import rclpy_implementation
+from rclpy.signals import SignalHandlerOptions
+
+from swarm_consensus.core.base.garbage import tamed_garbage_collector
+from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.processes.ros_home import NoLogFolderError, use_home
+from swarm_consensus.core.ros.exit_deadline import ExitDeadline
+from swarm_consensus.core.ros.host_addresses import loopback_too
+from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION, ManagedNode, StartError
+from swarm_consensus.core.ros.parking import parking_events_executor, parking_single_executor
+from swarm_consensus.core.ros.participant import destroy_last_node
+from swarm_consensus.core.ros.stall_watch import StallWatch
+from swarm_consensus.core.ros.usage import usage, wants_help
+from swarm_consensus.core.settings.given_parameters import why_unreadable
+from swarm_consensus.core.settings.parameter import Parameter
+
+if TYPE_CHECKING:
+    from rclpy.executors import Executor
+
+# Maximum wait of the loop. EventsExecutor needs a timeout; without one it busy-loops and its timers
+# never fire.
+SPIN_PERIOD = 1.0  # s
+# Polling period while a node finishes its pending work before exiting.
+LEAVE_PERIOD = 0.05  # s
+KILTED_RCLPY = 9  # major version
+# Errors that a restart does not fix.
+NO_STARTS = (StartError, NameValidationException, NoLogFolderError)
+
+
+def begin(**options: Any) -> None:
+    """
+    Prepare the environment and call rclpy.init with these options.
+
+    :raises NoLogFolderError: there is no log directory; the message says what to set.
+    :raises StartError: a parameter file cannot be read; the message says where and why.
+    """
+    middleware.use_profile()
+    use_home()
+    try:
+        rclpy.init(**options)
+    except rclpy_implementation.RCLError as error:
+        if 'parse params file' in str(error):
+            raise StartError(why_unreadable(str(error))) from None
+        if 'initialize logging' not in str(error):
+            raise
+        raise NoLogFolderError(str(error).partition(', at ')[0]) from None
+
+
+def make_context() -> Context:
+    """
+    Return a new initialized context, for a non-node program that handles its own signals.
+
+    The domain and the middleware come from the environment.
+    """
+    context = Context()
+    begin(args=[], context=context, signal_handler_options=SignalHandlerOptions.NO)
+    return context
+
+
+def make_executor(context: Context | None = None) -> Executor:
+    """
+    Return the best available executor: EventsExecutor from Kilted on, else single-threaded.
+
+    EventsExecutor costs about a sixth as much per message. It does not support guard conditions;
+    use `create_task` to wake either kind from another thread. Jazzy has it since rclpy 7.1.5, but
+    that version does not await service and subscription coroutines. Both kinds park coroutines
+    passed to `create_task` (parking.py).
+
+    :param context: ROS context; None uses the default.
+    """
+    major = int(version('rclpy').partition('.')[0])
+    if major < KILTED_RCLPY:
+        return parking_single_executor(context)
+    executor = parking_events_executor(rclpy.get_default_context() if context is None else context)
+    # With exactly one node, EventsExecutor crashes in native code when a task raises, losing the
+    # error. Add two placeholders, since some executors get no real node.
+    for _ in range(2):
+        executor.add_node(_NoNode())
+    return executor
+
+
+class _NoNode:
+    """Placeholder node for EventsExecutor, with no entities."""
+
+    subscriptions = timers = clients = services = waitables = guards = ()
+
+
+def spin(executor: Executor, stop: threading.Event) -> None:
+    """Run callbacks until `stop` is set or the context is shut down."""
+    while not stop.is_set() and rclpy.ok():
+        executor.spin_once(timeout_sec=SPIN_PERIOD)
+
+
+def leave(executor: Executor, node: ManagedNode) -> None:
+    """Run callbacks until the node has finished its pending work, which it keeps brief."""
+    left = node.leave()
+    while not left() and rclpy.ok():
+        executor.spin_once(timeout_sec=LEAVE_PERIOD)
+
+
+class StopOnSignal:
+    """
+    Sets an event immediately on SIGINT and SIGTERM, even if the main thread is in native code.
+
+    Python runs signal handlers only between bytecodes, and the executor may stay in C++ for a
+    second. The C handler writes to a wake-up pipe instead, which a helper thread reads. Create this
+    object in the main thread.
+
+    :ivar event: the stop event; other code may set it too.
+    :ivar signalled: whether a signal was received.
+    """
+
+    def __init__(self) -> None:
+        self.event = threading.Event()
+        self.signalled = False
+        self._wake: Callable[[], object] = lambda: None
+        self._lock = threading.Lock()
+        self._read, self._write = os.pipe()
+        os.set_blocking(self._write, False)
+        signal.set_wakeup_fd(self._write, warn_on_full_buffer=False)
+        for number in (signal.SIGINT, signal.SIGTERM):
+            # The pipe is written only if a Python handler is installed.
+            signal.signal(number, lambda *_: None)
+        # The parent may have blocked these signals until now (composition/child_process).
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT, signal.SIGTERM})
+        threading.Thread(target=self._wait, name='signals', daemon=True).start()
+
+    def wake_by(self, wake: Callable[[], object]) -> None:
+        """Also call `wake` from the signal thread when a signal arrives."""
+        with self._lock:
+            self._wake = wake
+
+    def close(self) -> None:
+        """Ignore further signals, because the process is exiting."""
+        with self._lock:
+            self._wake = lambda: None
+        signal.set_wakeup_fd(-1)
+        os.close(self._write)  # stops the thread, which closes the other end
+
+    def _wait(self) -> None:
+        # Launchers often send SIGINT twice and then SIGTERM; treat them all the same.
+        while os.read(self._read, 64):
+            with self._lock:
+                self.signalled = True
+                self.event.set()
+                self._wake()
+        os.close(self._read)
+
+
+def program(
+    build: Callable[[], ManagedNode],
+    name: str,
+    about: str | None,
+    parameters: Iterable[Parameter],
+    arguments: Sequence[str] | None = None,
+) -> int:
+    """
+    Handle --help or run a node (see `run`), and return the exit code.
+
+    :param name: name of the executable.
+    :param about: docstring of the node's module.
+    :param parameters: parameters that the node declares.
+    """
+    if wants_help(arguments):
+        print(usage(name, about, parameters))
+        return 0
+    return run(build, arguments)
+
+
+def run(build: Callable[[], ManagedNode], arguments: Sequence[str] | None = None) -> int:
+    """
+    Run one node until it is asked to stop.
+
+    :param build: creates the node; called after rclpy.init.
+    :param arguments: command line with ROS arguments; None uses that of the process.
+    :return: exit code: 0 after a signal or a `shutdown` transition; 2 for a failure that a restart
+        does not fix; 1 for any other startup failure. If the node requests a restart, the process
+        re-executes itself and this function does not return.
+    """
+    stop, deadline = StopOnSignal(), ExitDeadline()
+    code = 1
+    try:
+        code, anew = _run_node(build, arguments, stop, deadline)
+        # Reference cycles keep the node and its DDS participant alive. Collect them before Python
+        # exits, because leftover DDS threads occasionally crash the process.
+        gc.collect()
+    finally:
+        # The caller may have more work, so restart the deadline at exit, when libraries are
+        # unloaded.
+        deadline.cancel()
+        atexit.register(deadline.start, code)
+    if anew and not stop.signalled:
+        _begin_anew()
+    return code
+
+
+def _run_node(
+    build: Callable[[], ManagedNode],
+    arguments: Sequence[str] | None,
+    stop: StopOnSignal,
+    deadline: ExitDeadline,
+) -> tuple[int, bool]:
+    """Run one node until it stops; return the exit code and whether to restart."""
+    node = None
+    executor = None
+    spinning = False
+    try:
+        with loopback_too():
+            begin(
+                args=None if arguments is None else list(arguments),
+                signal_handler_options=SignalHandlerOptions.NO,
+            )
+            node = build()
+        executor = make_executor()
+        # An empty task wakes spin_once in both executors; wake() works in neither.
+        stop.wake_by(lambda: executor.create_task(lambda: None))
+        executor.add_node(node)
+        # A node that hangs without being asked to stop counts as failed, so launchers restart it.
+        node.when_finished(lambda: deadline.start(node.exit_code or int(not stop.signalled)))
+        node.when_finalized(stop.event.set)
+        if node.autostart and not stop.event.is_set():
+            node.start()
+        with tamed_garbage_collector():
+            spinning = True
+            with closing(StallWatch(partial(executor.create_task, node.stalled))):
+                spin(executor, stop.event)
+            leave(executor, node)
+    except (*NO_STARTS, rclpy_implementation.RCLError) as error:
+        if spinning:
+            raise
+        print(f'cannot start: {error}', file=sys.stderr, flush=True)
+        if node is not None:
+            return node.exit_code or 1, False
+        lasting = not isinstance(error, rclpy_implementation.RCLError)
+        return EXIT_CONFIGURATION if lasting else 1, False
+    finally:
+        stop.close()
+        if node is not None:
+            node.end()
+        if executor is not None:
+            executor.shutdown()
+        if node is not None:
+            destroy_last_node(node)
+        rclpy.try_shutdown()
+    return node.exit_code, node.anew
+
+
+def _begin_anew() -> NoReturn:
+    """
+    Restart by re-executing the same program in this process.
+
+    Calling rclpy.init again is not enough, because Fast DDS caches its network information.
+    """
+    # Block signals until the new program can handle them (StopOnSignal).
+    signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT, signal.SIGTERM})
+    sys.stdout.flush()
+    sys.stderr.flush()
+    os.execv(sys.executable, [sys.executable, *sys.orig_argv[1:]])  # noqa: S606

@@ -1,0 +1,284 @@
+"""
+Lifecycle base class of all nodes in this package.
+
+Nodes create entities in configure, destroy them in cleanup and publish nothing while inactive.
+rclpy swallows exceptions raised in a transition; this class logs a StartError as one actionable
+line, and any other exception with its traceback.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+import inspect
+import traceback
+from typing import Any, ClassVar
+
+from rclpy.impl.implementation_singleton import rclpy_implementation
+from rclpy.lifecycle import LifecycleNode, LifecycleState, TransitionCallbackReturn
+from rosgraph_msgs.msg import Clock
+
+from swarm_consensus.core.ros.dds_writes import retry_writes
+from swarm_consensus.core.ros.host_addresses import AddressWatch, host_addresses, reaches_out
+from swarm_consensus.core.ros.parking import park_service
+from swarm_consensus.core.ros.request_qos import REQUESTS
+from swarm_consensus.core.ros.topic_mismatches import TopicMismatches
+
+SUCCESS = TransitionCallbackReturn.SUCCESS
+FAILURE = TransitionCallbackReturn.FAILURE
+ERROR = TransitionCallbackReturn.ERROR
+
+# Exit code for configuration errors, which a restart does not fix.
+EXIT_CONFIGURATION = 2
+_SWARM_STATUS = 'swarm_consensus/msg/SwarmStatus'
+# Stamp seconds have 32 bits. One day is reserved for stamps in the future.
+CLOCK_S_MAX = 2**31 - 86_400
+
+
+class StartError(Exception):
+    """
+    A startup error whose message explains the problem and how to fix it.
+
+    :param lasting: whether activating again would fail too. Configure errors always last, because
+        parameters do not change by themselves.
+    """
+
+    def __init__(self, text: str, *, lasting: bool = False) -> None:
+        super().__init__(text)
+        self.lasting = lasting
+
+
+class ManagedNode(LifecycleNode):
+    """
+    Lifecycle node with four transition hooks that return nothing.
+
+    A subclass overrides `configure`, `activate`, `deactivate` and `release`. `release` undoes
+    `configure`. It runs on cleanup, on shutdown and after a failed configure, so it must tolerate
+    partial or no initialization. Set `autostart` in the constructor. While active, the node reports
+    peers whose type or QoS does not match.
+
+    :cvar restartable: whether the process may restart after a stall or an address change.
+    """
+
+    restartable: ClassVar[bool] = True
+
+    def __init__(self, name: str, **arguments: Any) -> None:
+        retry_writes()
+        # DDS reads the same addresses a moment later.
+        self._addresses = host_addresses()
+        super().__init__(name, **arguments)
+        self.autostart = True
+        self.failure = ''
+        self._lasting = False
+        self._is_active = False
+        self._topic_mismatches: TopicMismatches | None = None
+        self._address_watch: AddressWatch | None = None
+        self.exit_code = 0
+        # Whether to restart the process after shutdown.
+        self.anew = False
+        self._finished: Callable[[], object] = lambda: None
+        self._finalized: Callable[[], object] = lambda: None
+
+    def create_service(self, *arguments: Any, **options: Any) -> Any:
+        """
+        Create a service that can handle bursts of requests.
+
+        A coroutine callback is parked while it waits.
+        """
+        options.setdefault('qos_profile', REQUESTS)
+        service = super().create_service(*arguments, **options)
+        if inspect.iscoroutinefunction(service.callback):
+            park_service(service, self)
+        return service
+
+    def create_subscription(
+        self, msg_type: Any, topic: str, callback: Any, *arguments: Any, **options: Any
+    ) -> Any:
+        """Create a subscription. rclpy also calls this, for /clock with `use_sim_time`."""
+        if msg_type is Clock and not options.get('raw'):
+            callback = partial(self._take_clock, topic, callback)
+        return super().create_subscription(msg_type, topic, callback, *arguments, **options)
+
+    def _take_clock(self, topic: str, take: Callable[[Clock], object], message: Clock) -> None:
+        """Drop clock times that rclpy cannot represent and would raise on."""
+        seconds = message.clock.sec
+        if 0 <= seconds <= CLOCK_S_MAX:
+            take(message)
+        else:
+            self.get_logger().warning(
+                f'ignoring the invalid time {seconds} s on {topic}', throttle_duration_sec=10.0
+            )
+
+    async def refusal(self) -> str:
+        """Return why this node currently rejects goals, or '' if it accepts them."""
+        return ''
+
+    def configure(self) -> None:
+        """Validate the configuration and create entities; raise StartError on failure."""
+
+    def activate(self) -> None:
+        """Start working; publishers are already enabled."""
+
+    def leave(self) -> Callable[[], bool]:
+        """
+        Start finishing outstanding work before shutdown, while callbacks still run.
+
+        :returns: a function to poll; it returns True once the work is done or abandoned.
+        """
+        return lambda: True
+
+    def deactivate(self) -> None:
+        """Stop working; publishers are disabled afterwards."""
+
+    def release(self) -> None:
+        """Destroy the entities that `configure` created, even if it failed partway."""
+
+    def start(self) -> None:
+        """Configure and activate the node for `autostart`; raise StartError on failure."""
+        configured = self.trigger_configure()
+        if configured != SUCCESS:
+            self.exit_code = EXIT_CONFIGURATION if configured == FAILURE else 1
+            raise StartError(self.failure)
+        if self.trigger_activate() != SUCCESS:
+            self.exit_code = EXIT_CONFIGURATION if self._lasting else 1
+            raise StartError(self.failure)
+
+    def give_up(self, reason: str) -> None:
+        """Shut down with exit code 2 after an error that a restart does not fix."""
+        self.failure = reason
+        self.exit_code = EXIT_CONFIGURATION
+        self.get_logger().fatal(reason)
+        self.end()
+
+    def start_anew(self, reason: str) -> None:
+        """Shut down and restart the process with the same arguments."""
+        self.anew = True
+        self.get_logger().warning(reason)
+        self.end()
+
+    def end(self) -> None:
+        """Shut down from any state; do nothing if already finalized."""
+        try:
+            self.trigger_shutdown()
+        except rclpy_implementation.RCLError:
+            # rclpy raises this if the node is already finalized.
+            self.get_logger().debug('already shut down')
+
+    def watch_addresses(self, is_alone: Callable[[], bool], missed: str) -> AddressWatch | None:
+        """
+        Restart if the host gets addresses that DDS does not know (see `AddressWatch`).
+
+        :returns: the watch, which the caller must close; None if DDS is limited to this host.
+        """
+        if not reaches_out():
+            return None
+        return AddressWatch(self, self._addresses, is_alone, missed)
+
+    def stalled(self, seconds: float) -> None:
+        """Restart, or ask the operator to, after the process stalled (see `StallWatch`)."""
+        self.restart_or_ask(
+            f'this process stood still for {seconds:.0f} s, and DDS may have lost other nodes'
+        )
+
+    def restart_or_ask(self, reason: str) -> None:
+        """Restart the process if the node comes back in the same state; else log an error."""
+        if self.restartable and self.autostart and self._is_active:
+            self.start_anew(f'{reason}: this node begins anew')
+        else:
+            self.get_logger().error(f'{reason}: restart this node if they do not hear each other')
+
+    def when_finished(self, callback: Callable[[], object]) -> None:
+        """Register a callback that runs during shutdown, before entities are destroyed."""
+        self._finished = callback
+
+    def when_finalized(self, callback: Callable[[], object]) -> None:
+        """Register a callback that runs after a lifecycle service shuts the node down."""
+        self._finalized = callback
+
+    def on_configure(self, state: LifecycleState) -> TransitionCallbackReturn:
+        result = self._attempt(self.configure)
+        if result == SUCCESS:
+            return super().on_configure(state)
+        if self._attempt(self.release) == ERROR:
+            return ERROR
+        return result
+
+    def on_activate(self, state: LifecycleState) -> TransitionCallbackReturn:
+        # Enable the publishers first, so that messages from `activate` are not lost.
+        result = super().on_activate(state)
+        if result == SUCCESS:
+            result = self._attempt(self.activate)
+            if result != SUCCESS:
+                super().on_deactivate(state)
+        self._set_active(result == SUCCESS)
+        return result
+
+    def on_deactivate(self, state: LifecycleState) -> TransitionCallbackReturn:
+        result = self._attempt(self.deactivate)
+        # rclpy keeps the node active after FAILURE, but not after ERROR.
+        self._set_active(result == FAILURE)
+        return result if result != SUCCESS else super().on_deactivate(state)
+
+    def on_cleanup(self, state: LifecycleState) -> TransitionCallbackReturn:
+        result = super().on_cleanup(state)
+        return result if result != SUCCESS else self._attempt(self.release)
+
+    def on_shutdown(self, state: LifecycleState) -> TransitionCallbackReturn:
+        if state.label == 'active':
+            self._attempt(self.deactivate)
+        self._set_active(False)
+        super().on_shutdown(state)
+        self._finished()
+        result = self._attempt(self.release)
+        self._finalized()
+        return result
+
+    def on_error(self, state: LifecycleState) -> TransitionCallbackReturn:
+        # The node becomes unconfigured if `release` succeeds, otherwise finalized.
+        return self._attempt(self.release)
+
+    def _set_active(self, active: bool) -> None:
+        self._is_active = active
+        if active and self._topic_mismatches is None:
+            self._topic_mismatches = TopicMismatches(self, self._topic_endpoints)
+            self._address_watch = self.watch_addresses(
+                self._is_left_behind, 'no consensus_node is heard'
+            )
+        elif not active and self._topic_mismatches is not None:
+            self._topic_mismatches.destroy()
+            self._topic_mismatches = None
+            if self._address_watch is not None:
+                self._address_watch.close()
+                self._address_watch = None
+
+    def _is_left_behind(self) -> bool:
+        """Return whether an address is gone, and no consensus_node is left in this namespace."""
+        if self._addresses <= host_addresses():
+            return False
+        prefix = self.get_namespace().rstrip('/') + '/'
+        # Match by type, because nodes and topics can be renamed.
+        return not any(
+            f'{publisher.node_namespace}/'.startswith(prefix)
+            for topic, types in self.get_topic_names_and_types()
+            if _SWARM_STATUS in types
+            for publisher in self.get_publishers_info_by_topic(topic)
+        )
+
+    def _topic_endpoints(self) -> list[Any]:
+        # A subclass may override `subscriptions` to hide some from its executor.
+        return [*super().subscriptions, *self.publishers]
+
+    def _attempt(self, step: Callable[[], None]) -> TransitionCallbackReturn:
+        try:
+            step()
+        except StartError as error:
+            self.failure = str(error)
+            self._lasting = error.lasting
+            self.get_logger().error(self.failure)
+            return FAILURE
+        except Exception as error:  # noqa: BLE001 -- rclpy would swallow it without a word
+            self.failure = f'{type(error).__name__}: {error}'
+            self._lasting = False
+            self.get_logger().error(traceback.format_exc())
+            return ERROR
+        return SUCCESS

@@ -1,0 +1,56 @@
+"""The --help text of node programs: a description and the declared parameters."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+import sys
+import textwrap
+
+from swarm_consensus.core.processes.parameter_file import yaml_value
+from swarm_consensus.core.settings.parameter import Parameter
+from swarm_consensus.core.settings.value_check import describe_range
+
+WIDTH = 100
+
+
+def wants_help(arguments: Sequence[str] | None = None) -> bool:
+    """
+    Return whether a command line asks for help, ignoring anything after --ros-args.
+
+    :param arguments: command line including ROS arguments; None uses `sys.argv`.
+    """
+    for argument in sys.argv if arguments is None else arguments:
+        if argument == '--ros-args':
+            return False
+        if argument in ('-h', '--help'):
+            return True
+    return False
+
+
+def usage(program: str, about: str | None, parameters: Iterable[Parameter]) -> str:
+    """
+    Return the --help text.
+
+    :param program: name of the executable.
+    :param about: module docstring; its first paragraph is shown.
+    :param parameters: parameters that the node declares.
+    """
+    lines = [
+        f'usage: {program} [-h] [--ros-args -r __ns:=/robot_1 -p name:=value '
+        '--params-file FILE ...]',
+        '',
+        (about or '').strip().partition('\n\n')[0],
+        '',
+        'parameters:',
+    ]
+    for parameter in parameters:
+        default = 'required' if parameter.required else yaml_value(parameter.default)
+        allowed = ', '.join(parameter.choices) or describe_range(parameter)
+        facts = '; '.join(
+            fact for fact in (default, allowed, 'live' if parameter.tunable else '') if fact
+        )
+        lines.append(f'  {parameter.name} ({facts})')
+        lines += textwrap.wrap(
+            parameter.description, WIDTH, initial_indent=' ' * 6, subsequent_indent=' ' * 6
+        )
+    return '\n'.join(lines)

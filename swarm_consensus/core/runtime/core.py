@@ -1,0 +1,91 @@
+"""Components shared by all features of a robot; created once at boot."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from random import Random
+
+from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.decisions.coordinator import DecisionCoordinator
+from swarm_consensus.core.decisions.types import AnyCommand
+from swarm_consensus.core.fusion.carried_items import CarriedItems
+from swarm_consensus.core.membership.log_members import LogMembers
+from swarm_consensus.core.membership.peer_tracker import PeerTracker
+from swarm_consensus.core.raft.raft import Raft
+from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime.proposals import Proposals
+from swarm_consensus.core.runtime.request_ids import RequestIds
+from swarm_consensus.core.runtime.requests import Requests
+from swarm_consensus.core.runtime.sender import Sender
+from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.storage.chunks import Chunks
+from swarm_consensus.core.storage.port import Storage
+from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.core.transport.signing import Verifier
+from swarm_consensus.features.missions.engine.registry import Registry
+from swarm_consensus.features.models.runtime.setup import ModelSetup
+from swarm_consensus.features.stop.runtime.interlock import StepInterlock
+from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Core:
+    """
+    Shared components on which a robot's features are built.
+
+    :param incarnation: incarnation number of this boot.
+    :param nonce: 63 random bits, drawn at boot.
+    :param now_ns: time of this boot.
+    :param random: shared random generator; `random_for` gives a feature its own.
+    :param records: records restored from storage, which are persisted separately from the log.
+    :param records_lost: whether some of the records were lost.
+    :param keys: this robot's keys; None if the swarm has no keys.
+    :param verifier: signature verifier; None if the swarm has no keys.
+    :param chunks: store of model chunks.
+    :param missions: mission and activity code available on this robot.
+    :param carried: feature items carried by the evidence relay.
+    :param searches: searches by missions that need a robot.
+    :param interlock: keeps mission steps from running during a stop.
+    :param commands: codec for the commands in the log.
+    :param touched: subjects that have changed since the last step.
+    :param log_held: returns whether the log is paused because the disk is full.
+    :param refusal_reason: returns why this robot refuses proposals for a traffic class, or '' if it
+        accepts them.
+    """
+
+    config: RuntimeConfig
+    incarnation: int
+    nonce: int
+    now_ns: int
+    random: Random
+    storage: Storage
+    records: Sequence[Record]
+    records_lost: bool
+    keys: Keys | None
+    verifier: Verifier | None
+    models: Sequence[ModelSetup]
+    chunks: Chunks
+    missions: Registry
+    raft: Raft
+    state: ReplicatedState
+    members: PeerTracker
+    log_members: LogMembers
+    sender: Sender
+    deciding: DecisionCoordinator
+    requests: Requests
+    request_ids: RequestIds
+    proposals: Proposals
+    carried: CarriedItems
+    searches: RobotSearches = field(default_factory=RobotSearches)
+    interlock: StepInterlock = field(default_factory=StepInterlock)
+    commands: Codec[AnyCommand]
+    touched: set[str]
+    log_held: Callable[[], bool]
+    refusal_reason: Callable[[TrafficClass], str]
+
+    def random_for(self, feature: str) -> Random:
+        """Return a random generator that is independent of other features."""
+        return Random(f'{self.nonce}/{feature}')

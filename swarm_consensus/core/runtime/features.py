@@ -1,0 +1,128 @@
+"""Interface between a robot's main loop and its features."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, ClassVar
+
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.state.replicated import Applied
+from swarm_consensus.core.state.replicated_type import ReplicatedType
+from swarm_consensus.core.transport.guard import Receipt
+from swarm_consensus.features.keyvalue.protocol.watch import Event
+
+# More ticks than any feature sleeps.
+NEVER = 1 << 62
+
+
+class Feature:
+    """
+    Base class of a feature; subclasses override only the hooks they need.
+
+    :cvar requests: request types handled once the robot has joined its swarm.
+    :cvar requests_at_boot: request types handled even while the robot is still checking for a
+        duplicate name.
+    :cvar messages: peer message types that the feature handles.
+    :cvar replicated: the feature's part of the replicated state, if it was added after the first
+        release.
+    :cvar needs_disk: whether the feature receives no messages while the log is paused by a full
+        disk.
+    :cvar rounds_max: maximum number of repeated calls in one step when its proposals commit
+        immediately.
+    :ivar dormant: whether the feature is unused in this boot; the loop then skips `pass_time`,
+        `on_tick`, `step`, `expire` and `idle_ticks`. The feature clears the flag itself.
+    """
+
+    requests: ClassVar[tuple[type[Any], ...]] = ()
+    requests_at_boot: ClassVar[tuple[type[Any], ...]] = ()
+    messages: ClassVar[tuple[type[Any], ...]] = ()
+    replicated: ClassVar[type[ReplicatedType] | None] = None
+    needs_disk: ClassVar[bool] = True
+    rounds_max: ClassVar[int] = 1
+    dormant = False
+
+    @classmethod
+    def is_wanted(cls, core: Core) -> bool:
+        """Return whether a robot has this feature."""
+        return True
+
+    def __init__(self, core: Core) -> None:
+        """Initialize the feature from the restored storage."""
+
+    def handle(self, request: Any, now_ns: int, outputs: list[Output]) -> None:
+        """Accept a local request, or respond to it immediately."""
+        raise NotImplementedError
+
+    def receive(
+        self, receipt: Receipt[object], message: Any, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Process a peer's message; `receipt` describes its frame."""
+        raise NotImplementedError
+
+    def pass_time(self, ticks: int, ticks_max: int) -> None:
+        """
+        Advance the timers by `ticks`.
+
+        :param ticks_max: maximum number of ticks worth catching up on after a pause.
+        """
+
+    def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
+        """Propose timer-driven log entries; called before any feature's `step`."""
+
+    def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+        """
+        Run the due work after all committed entries have been applied.
+
+        :param ticked: whether time has passed since the last step.
+        """
+
+    def needs_time(self) -> bool:
+        """Return whether committed time must advance because replicated state can expire."""
+        return False
+
+    def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
+        """Handle an applied log entry; key-value changes are reported only by `caught_up`."""
+
+    def caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
+        """Handle the key changes once all known committed entries are applied."""
+
+    def read_confirmed(self, request_id: str, index: int) -> None:
+        """Handle a confirmed read, which may be answered once `index` is applied."""
+
+    def read_failed(
+        self, request_id: str, status: Status, reason: str, outputs: list[Output]
+    ) -> None:
+        """Handle a log read that could not be confirmed."""
+
+    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+        """Handle the replacement of the replicated state by a snapshot."""
+
+    def look_around(self) -> None:
+        """Handle a reconnected peer, whose state may be behind or ahead of ours."""
+
+    def expire(self, now_ns: int, outputs: list[Output]) -> None:
+        """Expire the requests whose deadline has passed."""
+
+    def dropped(self) -> Mapping[str, int]:
+        """Return the number of dropped inputs by reason."""
+        return {}
+
+    def status(self) -> dict[str, Any]:
+        """Return this feature's fields of `RobotStatus`."""
+        return {}
+
+    def idle_ticks(self, now_ns: int) -> int:
+        """Return the number of ticks, at least 1, until a timer may be due."""
+        return NEVER
+
+
+def with_own(hook: str, features: Iterable[Feature]) -> list[Feature]:
+    """Return the features that override the given hook; most override only a few."""
+    return [each for each in features if getattr(type(each), hook) is not getattr(Feature, hook)]
+
+
+def ticks_until(due_ns: int | None, now_ns: int, tick_ns: int) -> int:
+    """Return the number of ticks, at least 1, until `due_ns`; NEVER if it is None."""
+    return NEVER if due_ns is None else max(1, -(-(due_ns - now_ns) // tick_ns))

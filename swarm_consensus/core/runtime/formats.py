@@ -1,0 +1,159 @@
+"""
+Format negotiation: selects the message, command and record types of a mixed-release swarm.
+
+Each release that adds types increments its *format* number (docs/wire.md). Robots announce the
+newest format they support. Once all members support a newer format than the one in use, the leader
+commits it as a key in the key-value store, which every release applies identically. Until then the
+new types are unused, and any robot can be rolled back.
+
+New types are sent in separate frames, which older releases drop unread
+(`transport.frame.FORMAT_MARK`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Annotated
+
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.membership.peer_tracker import PeerTracker
+from swarm_consensus.core.raft.entry import Membership
+from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
+from swarm_consensus.core.state.replicated import FORMAT_KEY, ReplicatedState
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest
+from swarm_consensus.features.keyvalue.protocol.operations import Expected, Put
+
+# The first release has format 1. Types added by later formats are listed in wire.FORMATS.
+NEWEST_FORMAT = 15
+# Request key of this robot's format proposal; user request keys are never negative.
+PROPOSAL = -2
+
+# Rate limit: a new peer is notified immediately, but peers that join together share one
+# announcement.
+TELL_PERIOD_NS = SECOND // 2
+# Announcements are repeated against loss: often until the format is in use, then rarely, to detect
+# a rolled-back robot.
+REPEAT_NS = 5 * SECOND
+REMIND_NS = 30 * SECOND
+# A robot that has not announced its format for this long runs a release without announcements.
+SILENT_NS = 3 * REMIND_NS
+PROPOSAL_TIMEOUT_NS = 2 * SECOND
+
+
+@value
+class KnownFormat:
+    """Announcement that the sender supports all formats up to `newest`."""
+
+    newest: Annotated[int, Bounds(minimum=1, maximum=2**31 - 1)]
+
+
+def known_format(config: RuntimeConfig) -> int:
+    """Return the newest format that a robot may use."""
+    return min(config.format_max or NEWEST_FORMAT, NEWEST_FORMAT)
+
+
+class Formats:
+    """
+    One robot's view of the formats in the swarm.
+
+    :param state: the replicated state.
+    :ivar known: newest format that this robot may use.
+    :ivar due_ns: time of the next announcement.
+    """
+
+    def __init__(self, config: RuntimeConfig, state: ReplicatedState, now_ns: int) -> None:
+        self._robot = config.robot
+        self._robots = config.robots
+        self._state = state
+        self.known = known_format(config)
+        self._told: dict[str, tuple[int, int]] = {}
+        # Members that do not support the format in use, and since when.
+        self._lagging: dict[str, tuple[int, int]] = {}
+        self.due_ns = now_ns
+        self._tell_from_ns = now_ns
+        self._proposed_ns = -PROPOSAL_TIMEOUT_NS
+
+    @property
+    def in_force(self) -> int:
+        """Return the format in use, according to the locally applied log."""
+        return self._state.format
+
+    @property
+    def outdated(self) -> str:
+        """Return why this release can no longer take part, or '' if it can."""
+        in_force = self.in_force
+        if in_force <= NEWEST_FORMAT:
+            return ''
+        return (
+            f'the swarm uses format {in_force}, and this release knows formats up to '
+            f'{NEWEST_FORMAT}: bring this robot to the release of the others'
+        )
+
+    def allows(self, format_: int) -> bool:
+        """Return whether the types added by a format may be used."""
+        return format_ <= self._state.format
+
+    # -- peer formats ------------------------------------------------------------------------------
+
+    def heard(self, now_ns: int) -> None:
+        """Schedule an early announcement because a new peer has appeared."""
+        self.due_ns = min(self.due_ns, max(now_ns, self._tell_from_ns))
+
+    def told(self, robot: str, incarnation: int, message: KnownFormat) -> None:
+        """Record a peer's format for this boot; its next boot may run another release."""
+        self._told[robot] = (incarnation, message.newest)
+
+    def implied(self, robot: str, incarnation: int, format_: int) -> None:
+        """Record that a frame header shows its sender to support a format."""
+        self._told[robot] = (incarnation, max(format_, self._newest(robot, incarnation)))
+
+    def message_due(self, now_ns: int) -> KnownFormat | None:
+        """Return the announcement to broadcast, if one is due."""
+        if now_ns < self.due_ns:
+            return None
+        self._tell_from_ns = now_ns + TELL_PERIOD_NS
+        self.due_ns = now_ns + (REMIND_NS if self.in_force >= self.known else REPEAT_NS)
+        return KnownFormat(self.known)
+
+    def _newest(self, robot: str, incarnation: int) -> int:
+        """Return the newest format that a boot of a robot is known to support."""
+        if robot == self._robot:
+            return self.known
+        told, newest = self._told.get(robot, (0, 1))
+        return newest if told == incarnation else 1
+
+    def lagging(self, boots: Iterable[tuple[str, int]], now_ns: int) -> tuple[str, ...]:
+        """
+        Return the live robots that do not support the format in use.
+
+        Call this periodically; a robot is listed only after it has had time to announce its format.
+
+        :param boots: live robots with their incarnations.
+        """
+        in_force = self.in_force
+        if in_force == 1:
+            return ()
+        since = {}
+        for robot, incarnation in boots:
+            if self._newest(robot, incarnation) < in_force:
+                boot, at_ns = self._lagging.get(robot, (incarnation, now_ns))
+                since[robot] = (incarnation, at_ns if boot == incarnation else now_ns)
+        self._lagging = since
+        return tuple(robot for robot, (_, at_ns) in since.items() if now_ns - at_ns > SILENT_NS)
+
+    def proposal(
+        self, membership: Membership, peers: PeerTracker, now_ns: int
+    ) -> KeyValueRequest | None:
+        """Return the leader's upgrade request if all members support a newer format."""
+        if self.allows(self.known) or now_ns - self._proposed_ns < PROPOSAL_TIMEOUT_NS:
+            return None
+        members = {*membership.voters, *membership.learners, *self._robots}
+        newest = min(self._newest(robot, peers.silence(robot, now_ns)[1]) for robot in members)
+        if newest <= self.in_force:
+            return None
+        self._proposed_ns = now_ns
+        item = self._state.keyvalue.get(FORMAT_KEY)
+        expected = Expected(version=0 if item is None else item.version)
+        put = Put(FORMAT_KEY, str(newest).encode(), expected=expected)
+        return KeyValueRequest(PROPOSAL, put, '', PROPOSAL_TIMEOUT_NS)

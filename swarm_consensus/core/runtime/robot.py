@@ -1,0 +1,514 @@
+"""
+Runtime of one robot: turns frames, beliefs and requests into frames, log writes and decisions.
+
+Every step has the same order: receive, step the protocols, persist, send, apply, publish.
+core/raft/effects.py defines which messages may be sent before the disk write.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from random import Random
+from typing import Any, TypeVar
+
+from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
+from swarm_consensus.core.decisions.belief_flow import BeliefFlow
+from swarm_consensus.core.decisions.belief_health import NoEvidence
+from swarm_consensus.core.decisions.coordinator import DecisionCoordinator
+from swarm_consensus.core.decisions.requests import SubjectRequests
+from swarm_consensus.core.fusion.carried_items import CarriedItems
+from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
+from swarm_consensus.core.membership.admission import Admission
+from swarm_consensus.core.membership.leadership_transfers import LeadershipTransfers
+from swarm_consensus.core.membership.log_members import LogMembers
+from swarm_consensus.core.membership.past import LossNotices, Past
+from swarm_consensus.core.membership.peer_tracker import PeerTracker
+from swarm_consensus.core.membership.reach import Reach
+from swarm_consensus.core.membership.service import MembershipService
+from swarm_consensus.core.membership.voter_changes import VoterChanges, begin
+from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.raft.raft import Raft
+from swarm_consensus.core.raft.status import Role
+from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.disk_wait import AttendedStorage
+from swarm_consensus.core.runtime.events import (
+    FrameArrived,
+    FramesOutOfReach,
+    FrameUnreadable,
+    Input,
+    Outdated,
+    Output,
+    Tuned,
+)
+from swarm_consensus.core.runtime.feature_table import COMMANDS, FEATURES, REPLICATED_TYPES
+from swarm_consensus.core.runtime.features import Feature, with_own
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, Formats, known_format
+from swarm_consensus.core.runtime.lease_clock import LeaseClock
+from swarm_consensus.core.runtime.message_dispatcher import MessageDispatcher
+from swarm_consensus.core.runtime.ports import Clock, Transport
+from swarm_consensus.core.runtime.proposals import Proposals
+from swarm_consensus.core.runtime.raft_driver import RaftDriver
+from swarm_consensus.core.runtime.raft_settings import raft_config
+from swarm_consensus.core.runtime.reporting import Reporter
+from swarm_consensus.core.runtime.request_dispatcher import RequestDispatcher
+from swarm_consensus.core.runtime.request_ids import RequestIds
+from swarm_consensus.core.runtime.requests import Requests
+from swarm_consensus.core.runtime.sender import Sender, open_outbox
+from swarm_consensus.core.runtime.wire import FORMATS, MESSAGES
+from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.snapshots import restore_state
+from swarm_consensus.core.storage.chunks import Chunks, MemoryChunks
+from swarm_consensus.core.storage.port import Storage
+from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.transport.frame import (
+    DIRECT_BIT,
+    DIRECT_FORMAT,
+    FrameCounters,
+    TrafficClass,
+)
+from swarm_consensus.core.transport.guard import Guard
+from swarm_consensus.core.transport.hashes import swarm_hash
+from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.core.transport.signing import Signer, Verifier
+from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
+from swarm_consensus.features.keyvalue.runtime import KEY_VALUE
+from swarm_consensus.features.missions.engine.registry import Registry
+from swarm_consensus.features.models.runtime.setup import ModelSetup
+from swarm_consensus.features.tasks.protocol.book import TaskBook
+
+FeatureT = TypeVar('FeatureT', bound=Feature)
+# Enum member lookup is slow, and this code runs for every request.
+_AGREEMENT = TrafficClass.AGREEMENT
+
+
+class RobotRuntime:
+    """
+    The runtime of one robot.
+
+    :param storage: storage opened for this robot and swarm; the runtime closes it.
+    :param incarnation: number of this boot, from the storage.
+    :param restored: state restored from the storage.
+    :param before: number of the previous boot according to the storage; None if unknown.
+    :param random: random generator, seeded differently for every robot and boot.
+    :param records: restored records of this robot's agreement messages and of the shared state.
+    :param records_lost: whether some of the records were lost.
+    :param keys: this robot's keys; None if the swarm has no keys, so nothing is signed.
+    :param models: models that this robot shares with its peers.
+    :param chunks: chunk store of the models; None keeps the chunks in memory.
+    :param missions: mission and activity code of this robot; None if there is none.
+    :param codec: codec for the message batches in frames.
+    :ivar disk: the storage, which signals when it is writing.
+    """
+
+    def __init__(
+        self,
+        config: RuntimeConfig,
+        *,
+        clock: Clock,
+        transport: Transport,
+        storage: Storage,
+        incarnation: int,
+        restored: Restored,
+        random: Random,
+        records: Sequence[Record] = (),
+        records_lost: bool = False,
+        before: int | None = None,
+        keys: Keys | None = None,
+        models: Sequence[ModelSetup] = (),
+        chunks: Chunks | None = None,
+        missions: Registry | None = None,
+        codec: Codec[Any] = MESSAGES,
+    ) -> None:
+        now_ns = clock.now_ns()
+        self._config = config
+        self._clock = clock
+        self.disk = storage = AttendedStorage(storage)
+        self._incarnation = incarnation
+        nonce = random.getrandbits(63)
+        if known_format(config) >= DIRECT_FORMAT:
+            nonce |= DIRECT_BIT
+        counters = FrameCounters()
+        swarm = swarm_hash(config.swarm)
+        verifier = None if keys is None else Verifier(keys.public.robots)
+        self._guard: Guard[object] = Guard(
+            robot=config.robot,
+            nonce=nonce,
+            swarm=swarm,
+            robots=config.robots,
+            codec=codec,
+            frame_bytes_max=config.frame_bytes_max,
+            verifier=verifier,
+            counters=counters,
+            guests_max=config.members_max if config.open_membership else 0,
+            format_max=NEWEST_FORMAT,
+        )
+        new = restored.snapshot is None and not restored.entries
+        restored = begin(config, storage, incarnation, restored)
+        if config.rejoin and new and not records_lost:
+            # The disk is new, so the agreement records were lost along with the log.
+            records_lost = True
+            storage.write_records((Record(RECORDS_LOST_KEY, b''),))
+        self._raft = Raft(raft_config(config), restored, random)
+        self._state = ReplicatedState(REPLICATED_TYPES)
+        if restored.snapshot is not None and restored.snapshot.mark.index:
+            restore_state(self._state, restored.snapshot.data)
+        self._formats = Formats(config, self._state, now_ns)
+        self._request_ids = RequestIds(config.robot, incarnation)
+        self._members = PeerTracker(
+            config,
+            incarnation,
+            nonce,
+            now_ns,
+            signed=keys is not None,
+            liars=0 if keys is None else keys.public.faults_max,
+        )
+        self._losses = LossNotices()
+        self._past = Past(config.robot, nonce, incarnation, before, restored)
+        self._swim = MembershipService(
+            config, incarnation, self._members, keys, Random(nonce), self._guard.forget
+        )
+        self._deciding = DecisionCoordinator(config, self._state, incarnation, self._request_ids)
+        signer = None if keys is None else Signer(keys.signing_key)
+        outbox = open_outbox(
+            config,
+            swarm=swarm,
+            incarnation=incarnation,
+            nonce=nonce,
+            signer=signer,
+            counters=counters,
+            now_ns=now_ns,
+        )
+        self._sender = Sender(
+            config,
+            outbox,
+            transport,
+            self._members,
+            self._deciding.dropped,
+            self._formats,
+            lambda: self._state.index,
+            now_ns,
+        )
+        self._touched: set[str] = set()
+        self._requests = Requests()
+        self._log_members = LogMembers(config, self._raft)
+        self._proposals = Proposals(
+            config, self._raft, self._state, self._request_ids, self._refusal_reason, COMMANDS
+        )
+        core = Core(
+            config=config,
+            incarnation=incarnation,
+            nonce=nonce & ~DIRECT_BIT,
+            now_ns=now_ns,
+            random=random,
+            storage=storage,
+            records=records,
+            records_lost=records_lost,
+            keys=keys,
+            verifier=verifier,
+            models=models,
+            chunks=MemoryChunks() if chunks is None else chunks,
+            missions=missions or Registry(),
+            raft=self._raft,
+            state=self._state,
+            members=self._members,
+            log_members=self._log_members,
+            sender=self._sender,
+            deciding=self._deciding,
+            requests=self._requests,
+            request_ids=self._request_ids,
+            proposals=self._proposals,
+            commands=COMMANDS,
+            carried=CarriedItems(),
+            touched=self._touched,
+            log_held=lambda: self._work.held,
+            refusal_reason=self._refusal_reason,
+        )
+        self._evidence = EvidenceExchange(core, swarm=swarm, signer=signer)
+        self._features = tuple([kind(core) for kind in FEATURES if kind.is_wanted(core)])
+        self._agreed = self.feature(AgreedFeature)
+        self._admission = Admission(config, self._raft, self._members, self._log_members)
+        flow = BeliefFlow(now_ns)
+        self._subjects = SubjectRequests(
+            core, self._agreed.subjects, self._evidence, self._admission, flow
+        )
+        self._transfers = self.feature(LeadershipTransfers)
+        self._features = (self._subjects, self._evidence, *self._features)
+        self._stepping = with_own('step', self._features)
+        self._timed = with_own('pass_time', self._features)
+        self._on_ticks = with_own('on_tick', self._features)
+        self._expiring = with_own('expire', self._features)
+        self._waking = with_own('idle_ticks', self._features)
+        self._lease_clock = LeaseClock(config.time_period_ns)
+        self._reach = Reach(config, self._raft, self._members, nonce, self._sender.offer)
+        self._work = RaftDriver(
+            core,
+            lease_clock=self._lease_clock,
+            formats=self._formats,
+            transfers=self._transfers,
+            voter_changes=self.feature(VoterChanges),
+            features=self._features,
+        )
+        self._reporter = Reporter(
+            core,
+            flow=flow,
+            counters=counters,
+            swim=self._swim,
+            features=self._features,
+            formats=self._formats,
+            admission=self._admission,
+        )
+        self._message_dispatcher = MessageDispatcher(
+            core,
+            self._guard,
+            past=self._past,
+            swim=self._swim,
+            reach=self._reach,
+            agreed=self._agreed,
+            features=self._features,
+            work=self._work,
+            formats=self._formats,
+            admission=self._admission,
+        )
+        count = self._message_dispatcher.count
+        self._request_dispatcher = RequestDispatcher(
+            {Tuned: self._tune, FrameUnreadable: count, FramesOutOfReach: count},
+            self._features,
+            self._admission,
+            self._members,
+        )
+        self._origin_ns = now_ns
+        self._ticks_done = 0
+        self._planned_ticks = 1
+        # Cached next wake-up time; None if it must be recomputed.
+        self._wake_ns: int | None = None
+        self._stopped = False
+
+    @property
+    def format_in_force(self) -> int:
+        """Return the newest format that all members support; thread-safe."""
+        return self._state.format
+
+    @property
+    def tasks(self) -> TaskBook:
+        """Return the task book as applied locally, for reading only."""
+        return self._state.tasks
+
+    def feature(self, kind: type[FeatureT]) -> FeatureT:
+        """Return a feature that every robot has."""
+        return next(feature for feature in self._features if isinstance(feature, kind))
+
+    # -- the loop -----------------------------------------------------------------------------
+
+    def step(self, inputs: Sequence[Input]) -> list[Output]:
+        """
+        Process the inputs, run all due work and return the outputs.
+
+        Followers learn of new commits with the next message, or on `flush`.
+        """
+        outputs: list[Output] = []
+        if self._stopped:
+            return outputs
+        now_ns = self._clock.now_ns()
+        self._sender.begin(now_ns)
+        notice = self._sender.notice
+        ticked = self._tick(now_ns)
+        concerned = ticked or not inputs
+        for item in inputs:
+            concerned |= self._take(item, now_ns, outputs)
+            if self._stopped:
+                return outputs
+        if not concerned and self._wake_ns is not None and now_ns < self._wake_ns:
+            # In a large swarm most frames are for other robots, and no timer is due yet.
+            return outputs
+        self._wake_ns = None
+        if ticked:
+            self._on_tick(now_ns, outputs)
+            self._reach.step(now_ns, outputs)
+            if self._stopped:
+                return outputs
+        self._transfers.forward(now_ns, outputs)
+        if not self._members.probing:
+            self._swim.carry_out(self._sender, now_ns, outputs)
+            self._evidence.carry_out(self._sender, now_ns)
+            self._subjects.judge(ticked, now_ns, outputs)
+            self._work.carry_out(now_ns, outputs)
+            if self._work.outdated:
+                self._stopped = True
+                outputs.append(Outdated(self._work.outdated))
+                return outputs
+            if self._work.move_time(now_ns):
+                self._work.carry_out(now_ns, outputs)
+            self._step_features(ticked, now_ns, outputs)
+        self._touched.clear()
+        if notice is not None and notice is self._sender.notice:
+            # The loop stays busy and no append has carried the commit notice, so send it now.
+            self._sender.send_notice()
+        self._sender.send(acks=True)
+        if ticked:
+            for feature in self._expiring:
+                if not feature.dormant:
+                    feature.expire(now_ns, outputs)
+        self._reporter.report(outputs, now_ns, ticked)
+        return outputs
+
+    def _step_features(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+        """Step each feature, and repeat after executing its proposals."""
+        proposals = self._proposals
+        for feature in self._stepping:
+            if feature.dormant:
+                continue
+            made, rounds = proposals.made, 1
+            feature.step(ticked, now_ns, outputs)
+            while proposals.made != made:
+                self._work.carry_out(now_ns, outputs)
+                if rounds == feature.rounds_max:
+                    break
+                made, rounds = proposals.made, rounds + 1
+                feature.step(ticked, now_ns, outputs)
+
+    def sleep_ns(self) -> int:
+        """Return how long the runtime can sleep if no input arrives."""
+        if self._stopped:
+            return SECOND
+        now_ns = self._clock.now_ns()
+        if self._wake_ns is None:
+            self._wake_ns = self._next_wake_ns(now_ns)
+        return max(0, self._wake_ns - now_ns)
+
+    def _next_wake_ns(self, now_ns: int) -> int:
+        """Return the next wake-up time if no input arrives."""
+        self._planned_ticks = self._idle_ticks(now_ns)
+        wake_ns = self._origin_ns + (self._ticks_done + self._planned_ticks) * self._config.tick_ns
+        for due_ns in (self._agreed.due_ns, self._sender.due_ns):
+            if due_ns is not None and due_ns < wake_ns:
+                wake_ns = due_ns
+        return wake_ns
+
+    def _idle_ticks(self, now_ns: int) -> int:
+        """Return the number of ticks, at least 1, until a timer may be due."""
+        if self._members.probing or self._work.held or self._proposals.any:
+            return 1
+        ticks = self._swim.idle_ticks
+        for feature in self._waking:
+            if not feature.dormant and (due := feature.idle_ticks(now_ns)) < ticks:
+                ticks = due
+                if ticks <= 1:
+                    return 1
+        due_ns = min(self._members.presence_due_ns, self._reporter.due_ns, self._formats.due_ns)
+        if (lease_ns := self._lease_clock.due_ns) is not None:
+            due_ns = min(due_ns, lease_ns)
+        ticks = min(ticks, -(-(due_ns - now_ns) // self._config.tick_ns))
+        if not self._log_members.guest:
+            ticks = min(ticks, self._raft.idle_ticks())
+        return max(1, ticks)
+
+    def flush(self) -> None:
+        """Send the messages held back for batching; call before the thread sleeps."""
+        if not self._stopped and self._sender.send_notice():
+            self._wake_ns = None
+
+    def stand_in(self) -> None:
+        """Send a heartbeat; called from another thread while `disk` is writing."""
+        if self._stopped or self._members.probing:
+            return
+        self._sender.now_ns = now_ns = self._clock.now_ns()
+        self._present(now_ns)
+        alive = self._raft.sign_of_life()
+        if alive is not None:
+            self._sender.offer(alive.message, alive.to)
+        self._sender.send()
+
+    def farewell(self) -> None:
+        """Notify the peers that this robot is leaving; only `close` may follow."""
+        if not self._stopped and not self._members.probing:
+            self._swim.leave(self._sender)
+        self._stopped = True
+
+    def close(self) -> None:
+        """Release the storage; nothing else may be called afterwards."""
+        self._stopped = True
+        self.disk.close()
+
+    def _tick(self, now_ns: int) -> bool:
+        due = (now_ns - self._origin_ns) // self._config.tick_ns
+        passed = due - self._ticks_done
+        if passed <= 0:
+            return False
+        self._ticks_done = due
+        if self._members.probing:
+            return True
+        self._swim.pass_time(passed, self._planned_ticks)
+        ticks_max = self._planned_ticks + self._config.heartbeat_ticks
+        self._work.pass_time(passed, ticks_max)
+        for feature in self._timed:
+            if not feature.dormant:
+                feature.pass_time(passed, ticks_max)
+        # Recomputed if the runtime goes to sleep.
+        self._planned_ticks = 1
+        return True
+
+    def _on_tick(self, now_ns: int, outputs: list[Output]) -> None:
+        self._losses.look(self._raft.forgetful, outputs)
+        if self._members.probe_ended(now_ns, self._past.told):
+            again = self._past.verdict()
+            if again is not None:
+                self._stopped = True
+                outputs.append(again)
+                return
+            if not self._members.all_near:
+                self._raft.keep_apart()
+            self._request_dispatcher.take_waiting(now_ns, outputs)
+        self._members.expire(now_ns)
+        self._sender.overlay.update(now_ns)
+        self._present(now_ns)
+        self._evidence.present(self._members.alive(now_ns), self._members.left)
+        if not self._members.probing:
+            if (known := self._formats.message_due(now_ns)) is not None:
+                self._sender.gossip_later(known)
+            if self._formats.allows(FORMATS[NoEvidence]):
+                no_evidence = self._deciding.sight.message_due(now_ns, self._sender.overlay.stretch)
+                if no_evidence is not None:
+                    self._sender.offer(no_evidence)
+            for feature in self._on_ticks:
+                if not feature.dormant:
+                    feature.on_tick(now_ns, outputs)
+            if self._raft.role is Role.LEADER:
+                request = self._formats.proposal(self._raft.membership, self._members, now_ns)
+                if request is not None:
+                    self._proposals.request(KEY_VALUE, request, now_ns, outputs)
+
+    def _present(self, now_ns: int) -> None:
+        """Send the heartbeat, if it is due."""
+        if now_ns < self._members.presence_due_ns:
+            return
+        standing = self._agreed.standing_hash
+        pressure = self._sender.pressure(TrafficClass.BELIEF)
+        presence = self._members.presence_due(now_ns, standing, pressure)
+        if presence is not None:
+            self._sender.heartbeat(presence)
+
+    # -- inputs ------------------------------------------------------------------------------------
+
+    def _take(self, item: Input, now_ns: int, outputs: list[Output]) -> bool:
+        """Process an input and return whether it may require further work."""
+        if type(item) is FrameArrived:
+            concerned = self._message_dispatcher.frame(item, now_ns, outputs)
+            self._stopped = self._message_dispatcher.name_taken
+            return concerned
+        self._request_dispatcher.take(item, now_ns, outputs)
+        return True
+
+    def _refusal_reason(self, of_class: TrafficClass = TrafficClass.LOG) -> str:
+        """Return why this robot refuses proposals for a traffic class, or '' if it accepts them."""
+        agreed = of_class is _AGREEMENT
+        if not agreed and (reason := self._log_members.guest_reason or self._admission.outside):
+            return reason
+        if self._agreed.held if agreed else self._work.held:
+            return 'the disk of this robot is full'
+        return self._sender.overloaded(of_class)
+
+    def _tune(self, settings: Tuned, now_ns: int, outputs: list[Output]) -> None:
+        self._deciding.weight = settings.weight
+        self._evidence.tune(settings.belief_resend_ns)
+        self._reporter.period_ns = settings.status_period_ns

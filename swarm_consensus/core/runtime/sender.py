@@ -1,0 +1,345 @@
+"""A robot's send path: packs messages into frames and batches those that can wait."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+
+from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.membership.admission import NotNamed
+from swarm_consensus.core.membership.overlay import (
+    SMALL_SWARM,
+    Overlay,
+    Reachability,
+    ring_neighbours,
+)
+from swarm_consensus.core.membership.peer_tracker import PeerTracker, Presence
+from swarm_consensus.core.raft.effects import Send
+from swarm_consensus.core.raft.messages import AppendEntries, Heartbeat
+from swarm_consensus.core.runtime.coalescing import coalescing_key
+from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime.formats import Formats, KnownFormat
+from swarm_consensus.core.runtime.ports import Transport
+from swarm_consensus.core.runtime.wire import FORMATS, MESSAGES, traffic_class
+from swarm_consensus.core.transport.budget import Budget
+from swarm_consensus.core.transport.compression import Compressor
+from swarm_consensus.core.transport.frame import Frame, FrameCounters, TrafficClass
+from swarm_consensus.core.transport.links import Links
+from swarm_consensus.core.transport.outbox import DIRECT, ClassTraffic, EnqueueResult, Outbox
+from swarm_consensus.core.transport.radio import Radio
+from swarm_consensus.core.transport.signing import Signer
+
+# A new proposal is refused if the queued data would take longer than this to send.
+DELAY_MAX_MS = 500
+# These message types are sent before their format is in use.
+_NEGOTIATION = (KnownFormat, Reachability)
+
+
+def open_outbox(
+    config: RuntimeConfig,
+    *,
+    swarm: int,
+    incarnation: int,
+    nonce: int,
+    signer: Signer | None,
+    counters: FrameCounters,
+    now_ns: int,
+) -> Outbox[object]:
+    """Create the outbox for one boot of a robot, with the configured byte budget."""
+    budget = None
+    if config.bytes_per_second:
+        budget = Budget(config.bytes_per_second, config.budget_burst_bytes, now_ns)
+    return Outbox(
+        robot=config.robot,
+        swarm=swarm,
+        incarnation=incarnation,
+        nonce=nonce,
+        codec=MESSAGES,
+        frame_bytes_max=config.frame_bytes_max,
+        signer=signer,
+        counters=counters,
+        budget=budget,
+        compressor=Compressor(config.compress_min_bytes) if config.compress_min_bytes else None,
+        linger_ns=dict.fromkeys((TrafficClass.BELIEF, TrafficClass.BULK), config.linger_ns),
+    )
+
+
+class Sender:
+    """
+    Sends the messages of one robot.
+
+    :param peers: tracker of the reachable peers.
+    :param dropped: counter of messages that could not be sent.
+    :param formats: tracks the format that all robots support.
+    :param applied: returns the applied log index.
+    :ivar now_ns: current time, used by the byte budget.
+    :ivar budgeted: whether there is a byte budget, so that messages may have to wait.
+    :ivar notice: commit notice that is waiting to be piggybacked.
+    """
+
+    def __init__(
+        self,
+        config: RuntimeConfig,
+        outbox: Outbox[object],
+        transport: Transport,
+        peers: PeerTracker,
+        dropped: Counter[str],
+        formats: Formats,
+        applied: Callable[[], int],
+        now_ns: int,
+    ) -> None:
+        self.now_ns = now_ns
+        self._outbox = outbox
+        outbox.route = self._route
+        self._config = config
+        self._own = (config.robot,)
+        self.overlay = Overlay(config, peers, outbox.framer.nonce)
+        self.links = Links(
+            outbox.framer,
+            MESSAGES,
+            frame_bytes_max=config.frame_bytes_max,
+            name_bytes=config.name_bytes,
+            applied=applied,
+            dropped=dropped,
+        )
+        rate = config.radio_bytes_per_second
+        self.radio = Radio(Budget(rate, rate, now_ns) if rate else None, self._listeners)
+        self._budgets = [each for each in (outbox.budget, self.radio.budget) if each is not None]
+        self.budgeted = bool(self._budgets)
+        self._with_heartbeat: dict[type, object] = {}
+        self._transport = transport
+        self._others = len(config.robots) - 1
+        self._has_guests = config.open_membership
+        self._peers = peers
+        self._dropped = dropped
+        self._formats = formats
+        # A commit index for the followers, sent separately only if no append carries it soon. This
+        # halves the message count of a robot that proposes sequentially.
+        self.notice: Send | None = None
+        # Appends for many learners are sent after the step, so that responses to clients go first.
+        self._deferred: list[Send] = []
+
+    @property
+    def due_ns(self) -> int | None:
+        """Return when more queued data may be sent, or None if no timer is needed."""
+        due_ns = self._outbox.due_ns
+        for other_ns in (self.links.due_ns(self.radio.held), self.radio.due_ns):
+            if other_ns is not None and (due_ns is None or other_ns < due_ns):
+                due_ns = other_ns
+        return due_ns
+
+    def begin(self, now_ns: int) -> None:
+        """Start a step: update the time and send the messages that are due."""
+        self.now_ns = now_ns
+        due_ns = self._outbox.due_ns
+        if self._offer_deferred() or (due_ns is not None and now_ns >= due_ns):
+            self.send()
+
+    def offer(
+        self,
+        message: object,
+        to: tuple[str, ...] = (),
+        key: str = '',
+        in_class: TrafficClass | None = None,
+    ) -> EnqueueResult:
+        """
+        Queue a message.
+
+        :param to: receivers; () means all robots.
+        :param key: coalescing key: a later message with the same key replaces this one; '' uses
+            only the rules in coalescing.py.
+        :param in_class: traffic class, if it differs from the default for the message type.
+        """
+        # Name probes must be broadcast, and an unlisted robot may not support direct frames.
+        direct = self._peers.direct and to not in ((), self._own) and type(message) is not NotNamed
+        if not direct and len(to) > 1 and self._are_all(to):
+            # Broadcast instead: the list of names would be larger than many messages.
+            to = ()
+        slot: object = key or None
+        if slot is None and self.budgeted:
+            slot = coalescing_key(message, to)
+        if in_class is None:
+            in_class = traffic_class(message)
+        format_ = FORMATS.get(type(message), 1)
+        if format_ == 1 or isinstance(message, _NEGOTIATION) or self._formats.allows(format_):
+            outcome = self._outbox.offer(message, to, in_class, slot, DIRECT if direct else format_)
+        else:
+            outcome = EnqueueResult.TOO_NEW
+        if not outcome.taken:
+            # The protocols retransmit lost messages; the count appears in the diagnostics.
+            self._dropped[f'NOT_SENT_{outcome.name}'] += 1
+        return outcome
+
+    def gossip(self, message: object, key: str = '') -> None:
+        """Queue a gossip message for the neighbours (overlay.py)."""
+        self._with_heartbeat.pop(type(message), None)
+        self.offer(message, self.overlay.audience, key)
+
+    def gossip_later(self, message: object, key: str = '') -> None:
+        """Like `gossip`, but a large swarm sends the latest of each type with the heartbeat."""
+        if self.overlay.audience or self._defers_gossip():
+            self._with_heartbeat[type(message)] = message
+        else:
+            self.offer(message, (), key)
+
+    def _defers_gossip(self) -> bool:
+        """Return whether few robots of a large fleet are alive, so that gossip would go to all."""
+        few = not self.overlay.large and len(self._config.robots) > SMALL_SWARM
+        return few and self._peers.direct
+
+    def heartbeat(self, presence: Presence) -> None:
+        """Queue the heartbeat and the messages deferred until then."""
+        waiting, self._with_heartbeat = self._with_heartbeat, {}
+        if presence.probing or not self._peers.direct:
+            # Address a probe only to robots with our name. Others would mistake it for a later boot
+            # of the name's holder and drop that robot's frames.
+            self.offer(presence, self._own if presence.probing else ())
+            return
+        overlay = self.overlay
+        to_all, reachability = overlay.beat(self.now_ns)
+        if to_all or self._peers.must_broadcast:
+            self._peers.must_broadcast = False
+            self.offer(presence)
+        near, audience = overlay.audience or overlay.ring, overlay.audience
+        if not to_all and not audience and self._defers_gossip():
+            near = audience = near or ring_neighbours(self._config.robot, self._config.robots)
+        if near:
+            self.offer(presence, near)
+        for message in filter(None, (reachability, *waiting.values())):
+            self.offer(message, audience, in_class=TrafficClass.ELECTION)
+
+    def _listeners(self) -> int:
+        return len(self._peers.alive(self.now_ns)) - 1
+
+    def _route(
+        self, of_class: TrafficClass, batch: bytes, to: str, receivers: tuple[str, ...]
+    ) -> list[Frame]:
+        if not receivers:
+            if len(batch) <= self.links.batch_bytes or not self._peers.direct:
+                return [self._outbox.framer.frame(of_class, to, batch)]
+            # Each robot loses different pieces, so a large broadcast is sent to each one
+            # separately.
+            receivers = tuple(r for r in self._peers.alive(self.now_ns) if r not in self._own)
+        return self.links.send(of_class, batch, receivers, self.now_ns)
+
+    def _are_all(self, robots: tuple[str, ...]) -> bool:
+        """Return whether `robots` covers all peers, or all live ones if guests are allowed."""
+        if not self._has_guests:
+            return len(robots) == self._others
+        alive = self._peers.alive(self.now_ns)
+        return len(alive) <= len(robots) + 1 and len(set(alive).difference(robots)) == 1
+
+    def offer_raft(self, send: Send) -> None:
+        """Queue a Raft message; a pure commit notice is held back for piggybacking."""
+        message, notice, voters = send.message, self.notice, self.links.voters
+        if self.overlay.large and isinstance(message, AppendEntries):
+            if len(send.to) >= SMALL_SWARM and not any(robot in voters for robot in send.to):
+                self._deferred.append(send)
+                return
+        if self._deferred and not all(robot in voters for robot in send.to):
+            self._offer_deferred()
+        if isinstance(message, Heartbeat) and not message.round:
+            if self._peers.direct and send.to[0] not in voters:
+                self.offer(message, send.to)
+                return
+            if notice is not None and notice.to != send.to:
+                self._offer_notice(notice)
+            self.notice = send
+            return
+        if notice is not None and isinstance(message, AppendEntries):
+            # This append already carries the notice's commit index.
+            if set(notice.to).issubset(send.to):
+                self.notice = None
+        self.offer(message, send.to)
+
+    def send_notice(self) -> bool:
+        """Send the notice and the deferred appends; return whether there were any."""
+        notice, self.notice = self.notice, None
+        if notice is not None:
+            self._offer_notice(notice)
+        waited = self._offer_deferred() or notice is not None
+        if waited:
+            self.send()
+        return waited
+
+    def _offer_deferred(self) -> bool:
+        if not self._deferred:
+            return False
+        for send in self._deferred:
+            self.offer(send.message, send.to)
+        self._deferred.clear()
+        return True
+
+    def _offer_notice(self, notice: Send) -> None:
+        # In the LOG class, the notice is retransmitted to voters on lossy links.
+        in_class = TrafficClass.LOG if self._peers.direct else None
+        self.offer(notice.message, notice.to, in_class=in_class)
+
+    def send(self, acks: bool = False) -> None:
+        """
+        Send everything that is queued, as far as the budgets allow.
+
+        :param acks: whether to send acknowledgements separately, because no other frames follow
+            soon.
+        """
+        now_ns, radio = self.now_ns, self.radio
+        released = radio.release([], now_ns) if radio.held else []
+        held = radio.held
+        frames = self._outbox.flush(now_ns, held)
+        frames += self.links.take(now_ns, held, acks and TrafficClass.ELECTION not in held)
+        if frames:
+            released += radio.release(frames, now_ns)
+        if released:
+            self._transport.send(released)
+
+    # -- back-pressure --------------------------------------------------------------------------
+
+    def waits(self, of_class: TrafficClass) -> bool:
+        """Return whether messages of a class were still queued after the last send."""
+        return self.budgeted and any(each.waits(of_class) for each in self._budgets)
+
+    def pressure(self, of_class: TrafficClass) -> float:
+        """Return the byte budget pressure on a traffic class, from 0.0 to 1.0."""
+        return max((each.pressure(of_class, self.now_ns) for each in self._budgets), default=0.0)
+
+    def pressures(self) -> tuple[float, ...]:
+        """Return the pressure of each traffic class, in class order."""
+        return tuple(self.pressure(each) for each in TrafficClass)
+
+    def room(self, of_class: TrafficClass) -> int | None:
+        """Return how many more bytes of a class may be sent now; None if unlimited."""
+        if not self.budgeted:
+            return None
+        room = min(each.room(of_class, self.now_ns) for each in self._budgets)
+        return room - self._waiting_bytes(of_class)
+
+    def _waiting_bytes(self, of_class: TrafficClass) -> int:
+        """Return the bytes queued ahead of a new message of the given class."""
+        return sum(
+            self._outbox.waiting_bytes(each) + self.radio.waiting_bytes(each) // (self._others or 1)
+            for each in TrafficClass
+            if each <= of_class
+        )
+
+    def overloaded(self, of_class: TrafficClass) -> str:
+        """Return why a traffic class is overloaded, or '' if it is not."""
+        if not self.budgeted:
+            return ''
+        config = self._config
+        waiting = self._waiting_bytes(of_class)
+        if waiting * 1000 <= config.rate_per_peer * DELAY_MAX_MS:
+            return ''
+        budget = f'bytes_per_second {config.bytes_per_second}'
+        if config.rate_per_peer != config.bytes_per_second:
+            budget = f'radio_bytes_per_second {config.radio_bytes_per_second}'
+        return (
+            f'OVERLOADED: {waiting} bytes wait for the budget of this robot '
+            f'({budget}); try again later'
+        )
+
+    def traffic(self) -> tuple[ClassTraffic, ...]:
+        """Return the message counters of each traffic class, in class order."""
+        traffic = self._outbox.traffic(self.now_ns)
+        if self.radio.budget is None:
+            return traffic
+        return tuple(replace(each, pressure=self.pressure(each.traffic_class)) for each in traffic)

@@ -1,0 +1,1 @@
+"""Reads and validates swarm.yaml, and composes the nodes of a swarm from it."""

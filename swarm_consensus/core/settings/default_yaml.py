@@ -1,0 +1,158 @@
+"""
+Writes the documented default swarm.yaml from the declarations.
+
+A `# text` line is an explanation; a `#key: value` line shows a default and can be uncommented to
+change it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+import re
+import textwrap
+
+from swarm_consensus.core.graph.node_names import AGENT_NODE, INFERENCE_NODE
+from swarm_consensus.core.graph.topics import NAMES
+from swarm_consensus.core.processes.parameter_file import yaml_value
+from swarm_consensus.core.settings.parameter import Parameter, Value
+from swarm_consensus.core.settings.schema import (
+    AGENTS,
+    CONSENSUS,
+    GATE,
+    INFERENCE,
+    JUDGE,
+    KEYS,
+    MEMORY,
+    NETWORK,
+    ROBOTS,
+    SIMULATION,
+    STORAGE,
+    STREAM,
+    SUBJECT,
+    WORKER,
+    Section,
+)
+from swarm_consensus.core.settings.value_check import describe_range
+
+_WIDTH = 100
+
+_HEAD = """\
+# A swarm, with every possible key. A line `#key: value` shows a default: remove `#` to change it.
+# Numbers may have a unit: `50 ms`, `64 KiB`. `swarm check <file>` names every mistake in a file.
+# Written by `swarm params --write-yaml`.
+"""
+
+_ROBOTS = """\
+# As names:
+#   robots: [scout, carrier]
+# or each with settings of its own, which replace those for all:
+#   robots:
+#     - name: scout
+#       namespace: fleet/scout           # default: its name
+#       consensus: {weight: 0.5}
+#       inference: {rate_max: 5 Hz}      # for all nodes below; a list replaces them
+"""
+
+
+def default_yaml() -> str:
+    """Return the text of config/swarm.yaml."""
+    return '\n'.join(_lines()) + '\n'
+
+
+def _lines() -> Iterator[str]:
+    yield from _HEAD.splitlines()
+    yield ''
+    yield from _comment('Name of the swarm. Frames of other swarms are dropped.', '')
+    yield 'swarm: my_swarm'
+    yield ''
+    yield from _comment(ROBOTS.description, '')
+    yield from _ROBOTS.splitlines()
+    yield f'robots: {_shown(ROBOTS.default)}'
+    for key, section in (('network', NETWORK), ('storage', STORAGE), ('keys', KEYS)):
+        yield from _section(key, section)
+    yield ''
+    yield from _comment(
+        'Other names and QoS. A value is a new name, relative to the namespace of each robot or '
+        'absolute, or a mapping: {name: ..., depth: 50, reliability: reliable}.',
+        '',
+    )
+    yield 'topics:'
+    for name in NAMES:
+        yield from _comment(f'{name.kind.value.capitalize()}. {name.description}', '  ')
+        yield f'  #{name.key}: {_shown(name.name.removeprefix("~/"))}'
+    yield from _section('consensus', CONSENSUS)
+    for section, node in ((INFERENCE, INFERENCE_NODE), (JUDGE, AGENT_NODE)):
+        yield ''
+        yield from _comment(f'{section.description} For each:', '')
+        yield f'{section.where}:'
+        yield f'#- name: {node}'
+        yield from _parameters(section.writable(), '  ')
+    yield from _section('worker', WORKER)
+    yield from _section('velocity_gate', GATE)
+    yield from _section('simulation', SIMULATION)
+    yield ''
+    yield from _comment(
+        SUBJECT.description + " The policy of 'sign' also applies to 'sign/object_17'.", ''
+    )
+    yield 'subjects:'
+    yield '  sign:'
+    yield from _parameters(SUBJECT.writable(), '    ', {'labels': ['stop', 'yield', 'go']})
+    yield ''
+    yield from _comment(STREAM.description, '')
+    yield 'streams:'
+    yield '  #events:'
+    yield from _parameters(STREAM.writable(), '    ')
+    yield ''
+    yield from _comment(MEMORY.description, '')
+    yield 'memories:'
+    yield '  #note:'
+    yield from _parameters(MEMORY.writable(), '    ')
+    yield from _section('agents', AGENTS)
+
+
+def _shown(value: Value) -> str:
+    """Format a value as it would be written by hand, with plain words unquoted."""
+    if isinstance(value, list):
+        return '[' + ', '.join(_shown(item) for item in value) + ']'
+    if isinstance(value, str) and re.fullmatch(r'/?[A-Za-z][\w/]*', value):
+        return value
+    return yaml_value(value)
+
+
+def _section(key: str, section: Section) -> Iterator[str]:
+    yield ''
+    yield from _comment(section.description, '')
+    yield f'{key}:'
+    yield from _parameters(section.writable(), '  ')
+
+
+def _parameters(
+    parameters: Iterable[Parameter], indent: str, given: dict[str, Value] | None = None
+) -> Iterator[str]:
+    for parameter in parameters:
+        limits = describe_range(parameter)
+        if parameter.choices:
+            limits = 'one of ' + ', '.join(parameter.choices)
+        if parameter.unit and not limits:
+            limits = f'in {parameter.unit}'
+        notes = [limits[:1].upper() + limits[1:]] if limits else []
+        notes += ['Required'] if parameter.required else []
+        notes += ['Can be changed while the node runs'] if parameter.tunable else []
+        yield from _comment(' '.join([parameter.description, *(f'{n}.' for n in notes)]), indent)
+        value = (given or {}).get(parameter.name)
+        if value is None:
+            yield f'{indent}#{parameter.name}: {_shown(parameter.default)}'
+        else:
+            yield f'{indent}{parameter.name}: {_shown(value)}'
+
+
+def _comment(text: str, indent: str) -> list[str]:
+    mark = f'{indent}# '
+    return textwrap.wrap(
+        text,
+        _WIDTH,
+        initial_indent=mark,
+        subsequent_indent=mark,
+        break_long_words=False,
+        break_on_hyphens=False,
+    )

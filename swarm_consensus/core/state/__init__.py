@@ -1,0 +1,1 @@
+"""The state that the Raft log determines, and its snapshots."""

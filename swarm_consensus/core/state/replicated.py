@@ -1,0 +1,374 @@
+"""
+The replicated state, driven by the log: decisions, the key-value store, missions, tasks, sessions.
+
+The state is deterministic because `apply` depends only on the entries. The digest is a hash chain
+over them, so two robots can compare their entire history in 32 bytes. Equal logs give equal states,
+and equal states give equal images.
+
+Exactly-once semantics: a command may reach the log several times, through retries by the log or by
+a client that reuses its request ID. It is applied at most once, and duplicates get the first
+outcome while it is retained (see core/state/sessions.py for limits). After that, they are refused
+as expired. The exception is a retry with a fully forgotten ID and sequence number 1 (or none),
+which looks like a new request.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+import hashlib
+import struct
+from typing import TypeVar
+
+from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.ledger import Ledger, decision_bytes, decision_row
+from swarm_consensus.core.decisions.types import (
+    AnyCommand,
+    Command,
+    Decision,
+    KeyValueCommand,
+    MissionCommand,
+    ObjectTaskCommand,
+    TaskCommand,
+    TaskWithDataCommand,
+    TimeCommand,
+    TransactionCommand,
+)
+from swarm_consensus.core.state.image import (
+    DIGEST_BYTES,
+    AnyImage,
+    MissionResultRow,
+    StateImage,
+    StateImageWithMissions,
+    StateImageWithTypes,
+    TypeImage,
+    mission_row,
+    outcomes_in,
+    result_row,
+    task_row,
+)
+from swarm_consensus.core.state.replicated_type import (
+    OperationCommand,
+    OperationOutcome,
+    ReplicatedType,
+)
+from swarm_consensus.core.state.sessions import SessionAdmission, Sessions, parse_request_id
+from swarm_consensus.features.keyvalue.protocol.operations import Result, ResultStatus
+from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
+from swarm_consensus.features.keyvalue.protocol.watch import Event
+from swarm_consensus.features.missions.protocol.operations import MissionResult, MissionResultStatus
+from swarm_consensus.features.missions.protocol.table import Missions
+from swarm_consensus.features.tasks.protocol.book import TaskBook
+from swarm_consensus.features.tasks.protocol.data import forget_data
+from swarm_consensus.features.tasks.protocol.objects import apply_with_keys
+from swarm_consensus.features.tasks.protocol.operations import TaskResult, TaskResultStatus
+from swarm_consensus.features.tasks.protocol.record import TaskRecord
+
+EXPIRED = (
+    'the session of the request id has expired, or its outcome was given up: whether it was '
+    'applied before is not known; now it was not'
+)
+
+# Key that stores the active format; the format is 1 if the key is missing.
+FORMAT_KEY = 'swarm_consensus/format'
+DIGITS_MAX = 9
+
+# Index and term of an entry in the digest.
+_PLACE = struct.Struct('>QQ')
+_NO_DATA = hashlib.blake2b(digest_size=DIGEST_BYTES)
+_RESULT_BYTES = 100
+# Enum member lookups are slow, and these are used for every entry.
+_NEW = SessionAdmission.NEW
+_DONE = ResultStatus.DONE
+# First format in which `schedule_to_start` applies to every attempt of an activity.
+BOUNDED_STARTS_FORMAT = 3
+
+Outcome = Decision | Result | MissionResult | TaskResult | OperationOutcome
+# Commands that a client requests once and that get a response.
+_Asking = (
+    Command
+    | KeyValueCommand
+    | TransactionCommand
+    | MissionCommand
+    | TaskCommand
+    | TaskWithDataCommand
+    | ObjectTaskCommand
+    | OperationCommand
+)
+TypeT = TypeVar('TypeT', bound=ReplicatedType)
+
+
+@value
+class Applied:
+    """
+    Result of applying one command.
+
+    :param outcome: outcome of the first entry with this request ID: a Decision for a Command, a
+        Result for a KeyValueCommand or TransactionCommand, a MissionResult for a MissionCommand, a
+        TaskResult for a task command, a type-specific outcome for an OperationCommand, None for a
+        TimeCommand.
+    :param fresh: whether this entry took effect; False if it was refused or a duplicate.
+    :param events: key changes, in order.
+    :param tasks: changed tasks in their new state, in order.
+    """
+
+    request_id: str
+    outcome: Outcome | None
+    fresh: bool
+    events: Sequence[Event] = ()
+    tasks: Sequence[TaskRecord] = ()
+
+
+class ReplicatedState:
+    """
+    All state that is derived from the log.
+
+    :param types: replicated types added after the first release.
+    :ivar ledger: the decisions.
+    :ivar keyvalue: the key-value store.
+    :ivar missions: the missions; their workers use the store's leases and time.
+    :ivar tasks: the tasks and their assigned robots.
+    :ivar index: index of the last applied entry.
+    :ivar term: term of the last applied entry.
+    :ivar format: newest format that all members support (docs/wire.md).
+    """
+
+    def __init__(self, types: Sequence[type[ReplicatedType]] = ()) -> None:
+        self.types = tuple(types)
+        self.ledger = Ledger()
+        self.keyvalue = KeyValueStore()
+        self.missions = Missions()
+        self.tasks = TaskBook()
+        self.index = 0
+        self.term = 0
+        self.format = 1
+        self._further: dict[type[ReplicatedType], ReplicatedType] = {
+            kind: kind() for kind in self.types
+        }
+        self._type_of = {kind.command: kind for kind in self.types}
+        self._sessions = _no_sessions()
+        self._digest = bytes(DIGEST_BYTES)
+
+    def of(self, kind: type[TypeT]) -> TypeT:
+        """Return the current state of an additional replicated type."""
+        state = self._further[kind]
+        assert isinstance(state, kind)
+        return state
+
+    @property
+    def digest(self) -> str:
+        """Return the hash chain over all entries applied, as hex digits."""
+        return self._digest.hex()
+
+    def outcome(self, request_id: str) -> Outcome | None:
+        """Return the outcome of a request, or None if it was not applied or has expired."""
+        return self._sessions.outcome(request_id)
+
+    # -- the log ----------------------------------------------------------------------------------
+
+    def apply(
+        self, index: int, term: int, data: bytes, command: AnyCommand | None
+    ) -> Applied | None:
+        """
+        Apply the next log entry.
+
+        :param data: entry data, which is added to the digest.
+        :param command: decoded command, or None if the entry has none.
+        :returns: the result of the command, or None if there is no command.
+        :raises ValueError: the entry is out of order, which violates a log invariant.
+        """
+        if index != self.index + 1:
+            raise ValueError(f'entry {index} applied after entry {self.index}')
+        chain = _NO_DATA.copy()
+        chain.update(self._digest + _PLACE.pack(index, term) + data)
+        self._digest = chain.digest()
+        self.index = index
+        self.term = term
+        if command is None:
+            return None
+        if type(command) is TimeCommand:
+            return self._elapse(command)
+        session, sequence = parse_request_id(command.request_id)
+        admission, outcome = self._sessions.admit(
+            index, session, sequence, command.acked, command.base_index
+        )
+        if admission is not _NEW:
+            if admission is SessionAdmission.EXPIRED:
+                outcome = self._expired(command)
+            return Applied(command.request_id, outcome, fresh=False)
+        applied = self._do(command)
+        for event in applied.events:
+            if event.key == FORMAT_KEY:
+                self._take_format()
+        if applied.outcome is not None:
+            self._sessions.finish(session, sequence, applied.outcome)
+        return applied
+
+    def _take_format(self) -> None:
+        """Read the active format from its key."""
+        self.format = _format_of(self.keyvalue)
+        self.missions.bounds_each_start = self.format >= BOUNDED_STARTS_FORMAT
+
+    def _elapse(self, command: TimeCommand) -> Applied:
+        counted, events = self.keyvalue.elapse(
+            self.index, command.previous_index, command.elapsed_ms
+        )
+        if events:
+            self._take_format()
+        leases = self.keyvalue.leases
+        tasks: Sequence[TaskRecord] = ()
+        if counted:
+            self.missions.elapse(leases.time_ms, leases.__contains__)
+            tasks = self.tasks.elapse(self.index, leases.time_ms)
+            if tasks:
+                events = [*events, *self._forget_data(tasks)]
+            for state in self._further.values():
+                state.elapse(self.index, leases.time_ms)
+        return Applied(command.request_id, None, counted, events, tasks)
+
+    def _do(self, command: _Asking) -> Applied:
+        # By far the most common case.
+        if isinstance(command, KeyValueCommand):
+            result, events = self.keyvalue.apply(self.index, command.put or command.operation)
+            if command.revoke is not None:
+                self.missions.leases_ended(self.keyvalue.leases.__contains__)
+            return Applied(command.request_id, result, result.status is _DONE, events)
+        if isinstance(command, Command):
+            decision, fresh = self.ledger.apply(self.index, self.term, command)
+            return Applied(command.request_id, decision, fresh)
+        if isinstance(command, TransactionCommand):
+            operations = command.operation.operations
+            result, events = self.keyvalue.transact(self.index, operations)
+            return Applied(command.request_id, result, result.status is _DONE, events)
+        leases = self.keyvalue.leases
+        if isinstance(command, MissionCommand):
+            done = self.missions.apply(
+                self.index, command.operation, leases.time_ms, leases.__contains__
+            )
+            return Applied(command.request_id, done, done.status is MissionResultStatus.DONE)
+        if isinstance(command, OperationCommand):
+            state = self._further[self._type_of[type(command)]]
+            outcome, fresh = state.apply(self.index, leases.time_ms, command)
+            return Applied(command.request_id, outcome, fresh)
+        if isinstance(command, TaskWithDataCommand | ObjectTaskCommand):
+            answer, tasks, events = apply_with_keys(
+                self.tasks, self.keyvalue, self.index, command.operation
+            )
+        else:
+            answer, tasks = self.tasks.apply(self.index, leases.time_ms, command.operation)
+            events = self._forget_data(tasks)
+        changed = answer.status is TaskResultStatus.DONE
+        return Applied(command.request_id, answer, changed, events, tasks)
+
+    def _forget_data(self, changed: Sequence[TaskRecord]) -> Sequence[Event]:
+        return forget_data(self.keyvalue, self.index, self.format, changed)
+
+    def _expired(self, command: _Asking) -> Outcome:
+        if isinstance(command, Command):
+            return self.ledger.refused(command, EXPIRED)
+        if isinstance(command, MissionCommand):
+            return MissionResult(MissionResultStatus.SESSION_EXPIRED, self.index)
+        if isinstance(command, TaskCommand | TaskWithDataCommand | ObjectTaskCommand):
+            return TaskResult(TaskResultStatus.SESSION_EXPIRED, self.index)
+        if isinstance(command, OperationCommand):
+            return self._further[self._type_of[type(command)]].expired(self.index)
+        return Result(ResultStatus.SESSION_EXPIRED, self.index)
+
+    # -- images -----------------------------------------------------------------------------------
+
+    def image(self) -> AnyImage:
+        """Return an image of the entire state."""
+        decided, results, task_results, mission_results = [], [], [], []
+        others: dict[type, list[tuple[int, int, OperationOutcome]]] = {
+            kind.outcome: [] for kind in self.types
+        }
+        for place, sequence, outcome in self._sessions.outcomes():
+            if isinstance(outcome, Decision):
+                decided.append((place, sequence, decision_row(outcome)))
+            elif isinstance(outcome, TaskResult):
+                task_results.append(task_row(place, sequence, outcome))
+            elif isinstance(outcome, Result):
+                results.append(result_row(place, sequence, outcome))
+            elif isinstance(outcome, MissionResult):
+                mission_results.append(mission_row(place, sequence, outcome))
+            else:
+                others[type(outcome)].append((place, sequence, outcome))
+        state = StateImage(
+            self.index,
+            self.term,
+            self._digest,
+            self.ledger.image(),
+            self.keyvalue.image(),
+            self._sessions.given_up_index,
+            self._sessions.rows(),
+            tuple(decided),
+            tuple(results),
+            self.tasks.image(),
+            tuple(task_results),
+        )
+        image: StateImage | StateImageWithMissions = state
+        if self.missions.used or mission_results:
+            image = StateImageWithMissions(state, self.missions.image(), tuple(mission_results))
+        types = [
+            TypeImage(kind.number, further.to_image(), tuple(others[kind.outcome]))
+            for kind, further in self._further.items()
+        ]
+        used = tuple([each for each in types if each.image is not None or each.outcomes])
+        return StateImageWithTypes(image, used) if used else image
+
+    def restore(self, image: AnyImage) -> None:
+        """
+        Restore the state from an image; on failure, the state is unchanged.
+
+        :raises ImageError: the image is inconsistent.
+        """
+        further = {kind: kind() for kind in self.types}
+        outcomes: list[tuple[int, int, Outcome]] = []
+        if isinstance(image, StateImageWithTypes):
+            types, image = image.types, image.state
+            index = (image.state if isinstance(image, StateImageWithMissions) else image).index
+            by_number = {kind.number: kind for kind in self.types}
+            for each in types:
+                kind = by_number.get(each.number)
+                if kind is None:
+                    raise ImageError(f'a type {each.number} that this release does not know')
+                if each.image is not None:
+                    further[kind] = kind.restored(each.image, index)
+                outcomes += each.outcomes
+        missions = Missions()
+        mission_results: tuple[MissionResultRow, ...] = ()
+        if isinstance(image, StateImageWithMissions):
+            time_ms = image.state.keyvalue.time_ms
+            missions = Missions.restored(image.missions, time_ms)
+            mission_results = image.mission_results
+            image = image.state
+        if len(image.digest) != DIGEST_BYTES:
+            raise ImageError(f'a digest of {len(image.digest)} bytes')
+        ledger = Ledger.restored(image.ledger, image.index)
+        keyvalue = KeyValueStore.restored(image.keyvalue, image.index)
+        tasks = TaskBook.restored(image.tasks, image.index, keyvalue.leases.time_ms)
+        outcomes += outcomes_in(image, mission_results)
+        outcomes.sort(key=lambda each: each[:2])
+        sessions = _no_sessions()
+        sessions.restore(image.index, image.given_up_index, image.sessions, outcomes)
+        self.ledger, self.keyvalue, self._sessions = ledger, keyvalue, sessions
+        self.missions, self.tasks = missions, tasks
+        self._further = further
+        self.index, self.term, self._digest = image.index, image.term, image.digest
+        self._take_format()
+
+
+def _format_of(keyvalue: KeyValueStore) -> int:
+    item = keyvalue.get(FORMAT_KEY)
+    # The value may be invalid: the first release lets users write this key.
+    if item is None or not item.value.isdigit() or len(item.value) > DIGITS_MAX:
+        return 1
+    return int(item.value)
+
+
+def _no_sessions() -> Sessions[Outcome]:
+    return Sessions(_cost)
+
+
+def _cost(outcome: Outcome) -> int:
+    return decision_bytes(outcome) if type(outcome) is Decision else _RESULT_BYTES

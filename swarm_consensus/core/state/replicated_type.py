@@ -1,0 +1,81 @@
+"""
+Base classes for replicated types added after the first release.
+
+Every state image contains decisions, the key-value store, missions and tasks. An additional type is
+registered by its runtime feature (`Feature.replicated`). It appears in images only after its first
+command, so older releases can participate until then.
+"""
+
+from __future__ import annotations
+
+from typing import Any, ClassVar, Self
+
+from swarm_consensus.core.base.values import value
+
+
+@value
+class OperationCommand:
+    """
+    Base payload of a COMMAND log entry; each additional type adds its operation.
+
+    :cvar format: format that introduced the command; it is not logged until that format is active.
+    :param request_id: as in decision.types.Command.
+    """
+
+    format: ClassVar[int]
+
+    request_id: str
+    acked: int
+    base_index: int
+
+
+class OperationOutcome:
+    """Result of an OperationCommand, cached to answer retries."""
+
+    __slots__ = ()
+
+
+class ReplicatedType:
+    """
+    State of one type. Equal logs give equal states, which give equal images.
+
+    :cvar number: permanent type ID in commands and images, 16 or higher (docs/wire.md).
+    :cvar command: value class derived from OperationCommand.
+    :cvar outcome: value class derived from OperationOutcome.
+    :cvar image: value class that holds the entire state.
+    """
+
+    number: ClassVar[int]
+    command: ClassVar[type[OperationCommand]]
+    outcome: ClassVar[type[OperationOutcome]]
+    image: ClassVar[type[Any]]
+
+    def apply(self, index: int, time_ms: int, command: Any) -> tuple[OperationOutcome, bool]:
+        """
+        Apply a command.
+
+        :param index: log index of the command.
+        :param time_ms: committed time.
+        :returns: the outcome, and whether the state changed.
+        """
+        raise NotImplementedError
+
+    def expired(self, index: int) -> OperationOutcome:
+        """Return the outcome for a command whose earlier result, if any, has expired."""
+        raise NotImplementedError
+
+    def elapse(self, index: int, time_ms: int) -> None:
+        """Advance committed time."""
+
+    def to_image(self) -> Any:
+        """Return the state image, or None if no command has changed the state."""
+        raise NotImplementedError
+
+    @classmethod
+    def restored(cls, image: Any, index: int) -> Self:
+        """
+        Restore the state from an image taken after entry `index`.
+
+        :raises ImageError: the image is inconsistent.
+        """
+        raise NotImplementedError

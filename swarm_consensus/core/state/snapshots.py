@@ -1,0 +1,160 @@
+"""
+Serializes the replicated state to and from snapshot bytes.
+
+    magic 'SWCS' | version, 1 byte | BLAKE2b of the rest, 16 bytes | image in MessagePack
+
+The image is a StateImage, or a StateImageWithMissions once a mission has existed. Once a command of
+an extension type has been applied, it is an array of that image and each such type's number, state
+and outcomes.
+
+Equal states produce equal bytes: the image order and the encoding are canonical.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+import hashlib
+from typing import Annotated, Any
+
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.state.descent import descends
+from swarm_consensus.core.state.image import (
+    AnyImage,
+    StateImage,
+    StateImageWithMissions,
+    StateImageWithTypes,
+    TypeImage,
+)
+from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.replicated_type import OperationOutcome, ReplicatedType
+from swarm_consensus.core.state.sessions import OUTCOMES_MAX
+from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.transport.errors import MalformedError
+
+VERSION = 2
+
+_MAGIC = b'SWCS'
+_CHECK_BYTES = 16
+_HEADER_BYTES = len(_MAGIC) + 1 + _CHECK_BYTES
+# Larger than any snapshot that is taken or sent (SNAPSHOT_BYTES_MAX in the settings).
+_Part = Annotated[bytes, Bounds(length_max=2**31 - 1)]
+
+
+@value
+class _TypeRow:
+    number: int
+    state: _Part
+    outcomes: Annotated[tuple[tuple[int, int, _Part], ...], Bounds(length_max=OUTCOMES_MAX)]
+
+
+@value
+class _ImageWithTypes:
+    image: _Part
+    types: tuple[_TypeRow, ...]
+
+
+_IMAGES: Codec[Any] = Codec({1: StateImage, 2: StateImageWithMissions, 3: _ImageWithTypes})
+# Codec for the state and outcomes of each extension type, created on first use.
+_CODECS: dict[type[ReplicatedType], Codec[Any]] = {}
+
+
+class SnapshotError(Exception):
+    """This version cannot read the snapshot; the message gives the reason."""
+
+
+def encode_state(state: ReplicatedState) -> bytes:
+    """Serialize a state as a snapshot."""
+    body = _bytes(state.image(), state.types)
+    return _MAGIC + bytes((VERSION,)) + _check(body) + body
+
+
+def restore_state(state: ReplicatedState, data: bytes) -> None:
+    """
+    Restore a state from a snapshot; on failure the state is unchanged.
+
+    :raises SnapshotError: if the data is corrupt, from a newer version, or not a snapshot.
+    """
+    try:
+        state.restore(_image(data, state.types))
+    except ImageError as error:
+        raise SnapshotError(f'the snapshot is whole but not of a valid state: {error}') from error
+
+
+def continues(data: bytes, state: ReplicatedState) -> bool:
+    """
+    Return whether a snapshot can be a continuation of the log that produced `state`.
+
+    :raises SnapshotError: see `restore_state`.
+    """
+    return descends(_image(data, state.types), state.image())
+
+
+def _codec_of(kind: type[ReplicatedType]) -> Codec[Any]:
+    codec = _CODECS.get(kind)
+    if codec is None:
+        codec = _CODECS[kind] = Codec({1: kind.image, 2: kind.outcome})
+    return codec
+
+
+def _bytes(image: AnyImage, types: Sequence[type[ReplicatedType]]) -> bytes:
+    if not isinstance(image, StateImageWithTypes):
+        return _IMAGES.encode(image)
+    codecs = {kind.number: _codec_of(kind) for kind in types}
+    rows = []
+    for each in image.types:
+        encode = codecs[each.number].encode
+        state = b'' if each.image is None else encode(each.image)
+        outcomes = [(place, sequence, encode(one)) for place, sequence, one in each.outcomes]
+        rows.append(_TypeRow(each.number, state, tuple(outcomes)))
+    return _IMAGES.encode(_ImageWithTypes(_IMAGES.encode(image.state), tuple(rows)))
+
+
+def _opened(image: Any, types: Sequence[type[ReplicatedType]]) -> AnyImage:
+    """
+    Decode the nested parts of a snapshot's image.
+
+    :raises MalformedError: if a part is malformed.
+    :raises SnapshotError: if the image contains an unknown type.
+    """
+    if not isinstance(image, _ImageWithTypes):
+        opened: AnyImage = image
+        return opened
+    codecs = {kind.number: _codec_of(kind) for kind in types}
+    found = []
+    for row in image.types:
+        if row.number not in codecs:
+            raise SnapshotError(
+                f'the snapshot has state of a type {row.number} that this release does not know; '
+                'bring this robot to the release of the others'
+            )
+        decode = codecs[row.number].decode
+        outcomes: list[tuple[int, int, OperationOutcome]] = [
+            (place, sequence, decode(data)) for place, sequence, data in row.outcomes
+        ]
+        state = decode(row.state) if row.state else None
+        found.append(TypeImage(row.number, state, tuple(outcomes)))
+    return StateImageWithTypes(_IMAGES.decode(image.image), tuple(found))
+
+
+def _image(data: bytes, types: Sequence[type[ReplicatedType]]) -> AnyImage:
+    if len(data) < _HEADER_BYTES or data[: len(_MAGIC)] != _MAGIC:
+        raise SnapshotError(f'{len(data)} bytes that are no snapshot of the replicated state')
+    version = data[len(_MAGIC)]
+    if version != VERSION:
+        raise SnapshotError(
+            f'a snapshot of version {version}, this robot reads version {VERSION}; bring it to '
+            'the version of the other robots'
+        )
+    body = memoryview(data)[_HEADER_BYTES:]
+    if _check(body) != data[len(_MAGIC) + 1 : _HEADER_BYTES]:
+        raise SnapshotError(f'the snapshot of {len(data)} bytes is damaged: its check is wrong')
+    try:
+        return _opened(_IMAGES.decode(body), types)
+    except MalformedError as error:
+        raise SnapshotError(f'the snapshot is whole but not of a valid state: {error}') from error
+
+
+def _check(body: bytes | memoryview) -> bytes:
+    return hashlib.blake2b(body, digest_size=_CHECK_BYTES).digest()

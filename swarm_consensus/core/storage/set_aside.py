@@ -1,0 +1,111 @@
+"""
+Moves a damaged storage aside within its directory and replaces it with an empty one marked as lost.
+
+The order of the steps makes this atomic. The new database is first completed as
+`log.sqlite.lost-<boot>`, which is the commit point: before it exists nothing has changed, and
+afterwards every open completes the remaining steps (`finish_replacing`). The damaged files move to
+`damaged-<boot>/`, then the new database is renamed. Nothing is ever deleted.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+import sqlite3
+
+from swarm_consensus.core.storage.database import (
+    COMPANIONS,
+    DATABASE_FILE,
+    create_database,
+    typed_errors,
+)
+from swarm_consensus.core.storage.folder import FolderLock, make_folder, sync_folder
+from swarm_consensus.core.storage.rows import RowError, read_boot
+from swarm_consensus.core.storage.wal import merge_wal
+
+_LOST = f'{DATABASE_FILE}.lost-'
+_DAMAGED = 'damaged-'
+
+
+def replace_damaged(folder: Path, *, swarm: str, robot: str, incarnation: int, lost: str) -> Path:
+    """
+    Replace the database with an empty one marked as lost.
+
+    :param incarnation: boot number, higher than that of any earlier recovery.
+    :returns: the directory with the damaged files.
+    :raises StorageLocked: another process is using the directory.
+    :raises StorageError: the replacement failed; the damaged files were not moved.
+    """
+    make_folder(folder)
+    lock = FolderLock(folder, robot)
+    try:
+        with typed_errors(folder / DATABASE_FILE):
+            create_database(
+                folder / f'{_LOST}{incarnation}',
+                swarm=swarm,
+                robot=robot,
+                incarnation=incarnation,
+                lost=lost,
+            )
+            finish_replacing(folder)
+    finally:
+        lock.release()
+    return folder / f'{_DAMAGED}{incarnation}'
+
+
+def finish_replacing(folder: Path) -> None:
+    """
+    Finish a recovery that a crash interrupted, if there is one.
+
+    The directory must be locked.
+
+    :raises OSError: a file cannot be moved.
+    """
+    for number, fresh in _numbered(folder, _LOST)[-1:]:
+        aside = folder / f'{_DAMAGED}{number}'
+        aside.mkdir(mode=0o700, exist_ok=True)
+        for name in (DATABASE_FILE, *(DATABASE_FILE + end for end in COMPANIONS)):
+            if (folder / name).exists():
+                (folder / name).rename(aside / name)
+        sync_folder(aside)
+        # Sync before the rename: the old write-ahead log must never be paired with the new
+        # database.
+        sync_folder(folder)
+        fresh.rename(folder / DATABASE_FILE)
+        sync_folder(folder)
+
+
+def salvage_incarnation(folder: Path) -> int:
+    """
+    Return the highest boot number that is still readable in a directory, or 0.
+
+    The sources are the names of earlier recoveries and the damaged database with the intact part of
+    its write-ahead log, if the boot row's checksum is valid.
+    """
+    found = [number for prefix in (_LOST, _DAMAGED) for number, _ in _numbered(folder, prefix)]
+    connection = sqlite3.connect(':memory:')
+    try:
+        connection.deserialize(merge_wal(folder / DATABASE_FILE))
+        rows = connection.execute('SELECT incarnation, checksum FROM boot').fetchall()
+        found.append(read_boot(rows))
+    except (OSError, sqlite3.Error, RowError, ValueError):
+        # Expected for a damaged database; the caller falls back to the wall-clock time.
+        pass
+    finally:
+        connection.close()
+    return max(found, default=0)
+
+
+def describe_damaged(folder: Path) -> str:
+    """Return a description of the number and size of the damaged copies in a directory."""
+    kept = [path for _, path in _numbered(folder, _DAMAGED)]
+    used = sum(file.stat().st_size for path in kept for file in path.iterdir())
+    return f'{len(kept)} such in all, {used / 1e6:.1f} MB; delete them when they are of no more use'
+
+
+def _numbered(folder: Path, prefix: str) -> list[tuple[int, Path]]:
+    found = []
+    for path in folder.glob(f'{prefix}*'):
+        number = path.name.removeprefix(prefix)
+        if number.isdecimal():
+            found.append((int(number), path))
+    return sorted(found)

@@ -1,0 +1,132 @@
+"""The frame type and the frame counters (msg/Frame.msg, FrameCounters)."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields
+from enum import IntEnum
+from typing import NamedTuple
+
+from swarm_consensus.core.base.values import value
+
+VERSION = 1
+# Prefix of a format number in the receiver field: the frame is for all robots that support that
+# format. Older releases treat it as addressed to another robot and drop it unread. No robot name
+# starts with it.
+FORMAT_MARK = '@'
+# Prefix of the receiver's name in a direct frame, which the carrier delivers to that robot only.
+DIRECT_MARK = '>'
+DIRECT_FORMAT = 14
+# Set in the nonce of a robot that supports direct frames. Older releases use 63 random bits.
+DIRECT_BIT = 1 << 63
+# Maximum size of an AGREEMENT batch: two contradictory frames of one robot are forwarded as proof,
+# which must fit in one frame of another class.
+AGREEMENT_BYTES_MAX = 20_000
+
+
+class TrafficClass(IntEnum):
+    """Priority of a frame when the radio is congested; lower values are sent first."""
+
+    ELECTION = 0
+    LOG = 1
+    AGREEMENT = 2
+    BELIEF = 3
+    BULK = 4
+
+
+@value
+class FrameHeader:
+    """
+    The sender, receiver and identity of a frame.
+
+    :param version: VERSION of the sender.
+    :param traffic_class: a TrafficClass; a faulty peer may send any number.
+    :param swarm: hash of the name of the swarm (`hashes.swarm_hash`).
+    :param sender: robot id.
+    :param to: robot id, or empty for every robot; FORMAT_MARK and the number of a format; or
+        DIRECT_MARK and a robot id.
+    :param incarnation: boot number of the sender; later boots have larger numbers.
+    :param nonce: random number chosen at boot; distinguishes two robots with the same name.
+    :param sequence: frame number within the sender's boot, across all classes, starting at 1.
+    """
+
+    version: int
+    traffic_class: int
+    swarm: int
+    sender: str
+    to: str
+    incarnation: int
+    nonce: int
+    sequence: int
+
+
+class Frame(NamedTuple):
+    """
+    A header and its batch of encoded messages.
+
+    :param signature: the sender's signature; empty if the swarm has no keys.
+    """
+
+    header: FrameHeader
+    batch: bytes
+    signature: bytes = b''
+
+
+def direct_receiver(header: FrameHeader) -> str:
+    """Return the receiver of a direct frame, or '' if the frame is broadcast."""
+    return header.to[1:] if header.to[:1] == DIRECT_MARK else ''
+
+
+def batch_bytes_max(traffic_class: int, frame_bytes_max: int) -> int:
+    """
+    Return the maximum batch size of a traffic class.
+
+    :param frame_bytes_max: the swarm's maximum batch size for any class.
+    """
+    if traffic_class == TrafficClass.AGREEMENT:
+        return min(AGREEMENT_BYTES_MAX, frame_bytes_max // 3)
+    return frame_bytes_max
+
+
+@dataclass(slots=True)
+class FrameCounters:
+    """
+    Frame statistics of this robot; the fields match msg/FrameCounters.msg.
+
+    Invariant: received == accepted + not_for_us + foreign + stranger + oversize + malformed +
+    replayed + impostor + forged. The robot's own looped-back frames are not counted. Frames blocked
+    by a simulated radio count as `out_of_reach`, not as received.
+    """
+
+    sent: int = 0
+    sent_bytes: int = 0
+    received: int = 0
+    received_bytes: int = 0
+    accepted: int = 0
+    not_for_us: int = 0
+    foreign: int = 0
+    stranger: int = 0
+    oversize: int = 0
+    malformed: int = 0
+    replayed: int = 0
+    impostor: int = 0
+    forged: int = 0
+    refused_to_send: int = 0
+    out_of_reach: int = 0
+
+    @property
+    def dropped(self) -> int:
+        """Return how many received frames were not accepted, for whatever reason."""
+        return (
+            self.not_for_us
+            + self.foreign
+            + self.stranger
+            + self.oversize
+            + self.malformed
+            + self.replayed
+            + self.impostor
+            + self.forged
+        )
+
+    def copy(self) -> FrameCounters:
+        """Return an independent copy of the counters."""
+        return FrameCounters(*(getattr(self, field.name) for field in fields(self)))

@@ -1,0 +1,93 @@
+"""Loss and round-trip time of one link, from reports piggybacked on its frames (as in RTCP)."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
+
+# A little less than the default presence_period, so that each heartbeat carries a report.
+REPORT_PERIOD_NS = 450_000_000
+# Weight of earlier samples at each report; loss is averaged over about 10 s.
+DECAY = 0.95
+# Minimum number of datagrams for a loss measurement.
+SAMPLES_MIN = 5
+LOSSY = 0.02
+
+
+@value
+class LinkReport:
+    """
+    The sender's view of its link to the receiver.
+
+    :param sent: number of direct frames sent on the link, including this one.
+    :param loss_permille: frame loss in the opposite direction; -1 if not measured.
+    :param stamp_us: the sender's clock.
+    :param echo_us: timestamp of the last report received, plus the time since; 0 if there is no new
+        report.
+    :param applied: index up to which the sender has applied the log.
+    """
+
+    sent: int
+    loss_permille: Annotated[int, Bounds(minimum=-1, maximum=1000)]
+    stamp_us: Annotated[int, Bounds(maximum=2**62)]
+    echo_us: int
+    applied: int
+
+
+class LinkMeter:
+    """
+    Statistics of one link; values are None until measured.
+
+    :ivar sent: number of direct frames sent; counted by the caller, like `received`.
+    :ivar last: the peer's newest report, which arrived at `last_ns`.
+    :ivar echoed_ns: when the peer last showed that it receives this robot's reports.
+    :ivar lag: number of entries by which the peer's log lagged when its report arrived.
+    """
+
+    def __init__(self) -> None:
+        self.sent = self.received = 0
+        self.due_ns = 0
+        self.last: LinkReport | None = None
+        self.last_ns = self.echoed_ns = self.lag = 0
+        self.loss_in: float | None = None
+        self.loss_out: float | None = None
+        self.round_trip_ns: int | None = None
+        self._expected = self._arrived = 0.0
+        self._echo = False
+
+    @property
+    def lossy(self) -> bool:
+        """Return whether the link is known to lose datagrams in either direction."""
+        return max(self.loss_in or 0.0, self.loss_out or 0.0) >= LOSSY
+
+    def report(self, applied: int, now_ns: int) -> LinkReport:
+        """Return the report for the most recently counted frame."""
+        self.due_ns = now_ns + REPORT_PERIOD_NS
+        echo_us = 0
+        if self._echo and self.last is not None:
+            echo_us = self.last.stamp_us + (now_ns - self.last_ns) // 1000
+        self._echo = False
+        loss = -1 if self.loss_in is None else round(self.loss_in * 1000)
+        return LinkReport(self.sent, loss, now_ns // 1000, echo_us, applied)
+
+    def receive(self, report: LinkReport, applied: int, now_ns: int) -> None:
+        """Process the peer's report; `applied` is this robot's index."""
+        last = self.last
+        if last is not None and report.stamp_us <= last.stamp_us:
+            return
+        if last is not None and report.sent > last.sent:
+            self._expected = DECAY * self._expected + report.sent - last.sent
+            self._arrived = DECAY * self._arrived + self.received
+            if self._expected >= SAMPLES_MIN:
+                self.loss_in = max(0.0, 1.0 - self._arrived / self._expected)
+        self.received = 0
+        self.last, self.last_ns, self._echo = report, now_ns, True
+        self.lag = max(0, applied - report.applied)
+        self.loss_out = None if report.loss_permille < 0 else report.loss_permille / 1000
+        if report.echo_us:
+            self.echoed_ns = now_ns
+            sample_ns = max(0, now_ns - report.echo_us * 1000)
+            before_ns = sample_ns if self.round_trip_ns is None else self.round_trip_ns
+            self.round_trip_ns = before_ns + (sample_ns - before_ns) // 4

@@ -1,0 +1,306 @@
+"""
+Splitting of large batches into pieces that need no IP fragmentation (docs/wire.md, "Pieces").
+
+A *lane* carries the batches of one traffic class to one peer, in order. The receiver acknowledges
+selectively, and a piece counts as lost once a later one has arrived (RACK, RFC 8985). A timeout
+sends a single piece as a probe, at growing intervals. A lane that gets no answer discards its
+batches: the protocols tolerate the loss of any message.
+
+A datagram carries a *run* of consecutive pieces. Runs grow while nothing is lost, and reset to one
+piece at the first loss.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from dataclasses import dataclass, field
+from itertools import islice
+from typing import Annotated
+
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.transport.frame import TrafficClass
+
+PIECE_BYTES_MIN = 256
+# Maximum overhead of a `BatchPiece` in a batch, excluding its data.
+PIECE_OVERHEAD_BYTES = 48
+# Maximum number of incomplete batches per lane at the receiver.
+BATCHES_MAX = 32
+# Maximum unacknowledged pieces per lane; with long runs, the limit is in runs instead.
+WINDOW_PIECES, WINDOW_RUNS = 32, 8
+RUN_GROWTH = 4
+TIMEOUT_NS_MIN, TIMEOUT_NS_MAX = 15_000_000, 1_000_000_000
+# Consecutive timeouts after which the sender backs off, and after which it discards its batches.
+BACKOFF_TIMEOUTS, TIMEOUTS_MAX = 3, 10
+# How long runs stay short after a loss; doubled whenever a longer run is lost.
+HOLD_NS_MIN, HOLD_NS_MAX = 1_000_000_000, 64_000_000_000
+
+_Mask = Annotated[bytes, Bounds(length_max=512)]
+
+
+@value
+class BatchPiece:
+    """
+    Consecutive pieces of one batch.
+
+    :param number: number of the batch in its lane.
+    :param behind: number of earlier batches that the sender still holds; older ones will never
+        arrive.
+    :param size: size of the whole batch in bytes, including its signature.
+    :param piece_bytes: size of each piece but the last.
+    :param index: index of the first piece in `data`.
+    :param stamp_us: the sender's clock.
+    """
+
+    number: int
+    behind: Annotated[int, Bounds(maximum=BATCHES_MAX - 1)]
+    size: Annotated[int, Bounds(minimum=1)]
+    piece_bytes: Annotated[int, Bounds(minimum=PIECE_BYTES_MIN)]
+    index: int
+    stamp_us: int
+    data: bytes
+
+
+@value
+class PieceAck:
+    """
+    Acknowledgement of the pieces received on one lane.
+
+    :param number: the first incomplete batch; all earlier ones are complete.
+    :param masks: little-endian bitmaps of received pieces, for that batch and the following ones.
+    :param stamp_us: the newest timestamp received.
+    """
+
+    traffic_class: TrafficClass
+    number: int
+    masks: Annotated[tuple[_Mask, ...], Bounds(length_max=BATCHES_MAX)]
+    stamp_us: int
+
+
+@dataclass(slots=True)
+class _Transfer:
+    """
+    One batch at the sender. Masks have a bit for each piece.
+
+    :ivar flights: (mask, stamp) of the datagrams that are neither acknowledged nor lost.
+    """
+
+    data: bytes
+    unacked: int
+    unsent: int
+    flights: list[tuple[int, int]] = field(default_factory=list)
+
+
+class OutgoingLane:
+    """
+    The sending end of a lane.
+
+    :param number: number of the first batch. It must differ between boots, because acks do not
+        identify the boot.
+    :param run_max: maximum number of pieces per datagram.
+    :param queue_bytes_max: maximum queue size; further batches are dropped.
+    :ivar due_ns: when `take` is next due, unless the lane is empty.
+    """
+
+    def __init__(self, number: int, piece_bytes: int, run_max: int, queue_bytes_max: int) -> None:
+        self._first = number
+        self._piece_bytes = piece_bytes
+        self._run_max = run_max
+        self._queue_bytes_max = queue_bytes_max
+        self._transfers: deque[_Transfer] = deque()
+        self._queue_bytes = 0
+        self._run = 1
+        self._hold_ns = HOLD_NS_MIN
+        self._grow_from_ns = 0
+        self._round_trip_ns = 0
+        self._arrived_us = -1
+        self._timeouts = 0
+        self._timeout_at_ns = 0
+        self.due_ns = 0
+
+    def __len__(self) -> int:
+        return len(self._transfers)
+
+    def put(self, data: bytes) -> bool:
+        """Queue a batch, unless an equal one is queued; returns False if the lane is full."""
+        if any(each.data == data for each in self._transfers):
+            return True
+        if self._transfers and self._queue_bytes + len(data) > self._queue_bytes_max:
+            return False
+        pieces = (1 << -(-len(data) // self._piece_bytes)) - 1
+        self._transfers.append(_Transfer(data, pieces, pieces))
+        self._queue_bytes += len(data)
+        self.due_ns = 0
+        return True
+
+    def clear(self) -> None:
+        """Discard all batches."""
+        self._first += len(self._transfers)
+        self._transfers.clear()
+        self._queue_bytes = 0
+        self._timeouts = min(self._timeouts, BACKOFF_TIMEOUTS)
+        self._run = 1
+
+    def take(self, now_ns: int, lossy: bool) -> list[BatchPiece]:
+        """
+        Return the datagrams to send now.
+
+        :param lossy: whether the link is known to lose datagrams, which limits runs to one piece.
+        """
+        if lossy:
+            self._run = 1
+        transfers = list(islice(self._transfers, BATCHES_MAX))
+        waiting = any(each.flights for each in transfers)
+        timed_out = waiting and now_ns >= self._timeout_at_ns
+        if timed_out:
+            self._timeouts += 1
+            if self._timeouts > TIMEOUTS_MAX:
+                self.clear()
+                return []
+            self._mark_lost(self._arrived_us + 1, now_ns)
+        pieces = self._fill_window(transfers, now_ns)
+        if timed_out and not pieces:
+            pieces = [self._datagram(0, _lowest(transfers[0].unacked), 1, now_ns)]
+        if timed_out or not waiting:
+            self._start_timer(now_ns)
+        self.due_ns = self._timeout_at_ns
+        return pieces
+
+    def acknowledged(self, ack: PieceAck, now_ns: int) -> None:
+        """Process an acknowledgement; ignores one that is outdated or for another boot."""
+        transfers = self._transfers
+        complete = ack.number - self._first
+        sample_ns = now_ns - ack.stamp_us * 1000
+        if not 0 <= complete <= len(transfers) or sample_ns < 0:
+            return
+        if ack.stamp_us > self._arrived_us:
+            self._arrived_us = ack.stamp_us
+            self._round_trip_ns += (sample_ns - self._round_trip_ns) // 4
+        for transfer, mask in zip(islice(transfers, complete, None), ack.masks, strict=False):
+            transfer.unacked &= ~int.from_bytes(mask, 'little')
+            transfer.unsent &= transfer.unacked
+        grow = False
+        while transfers and (self._first < ack.number or not transfers[0].unacked):
+            size = len(transfers.popleft().data)
+            self._first += 1
+            self._queue_bytes -= size
+            grow |= size > self._run * self._piece_bytes
+        if grow and now_ns >= self._grow_from_ns:
+            self._run = min(self._run * RUN_GROWTH, self._run_max)
+        # Allow half a round trip for reordered datagrams.
+        self._mark_lost(self._arrived_us - self._round_trip_ns // 2000, now_ns)
+        self._timeouts = self.due_ns = 0
+        self._start_timer(now_ns)
+
+    def _start_timer(self, now_ns: int) -> None:
+        timeout_ns = TIMEOUT_NS_MIN + 2 * self._round_trip_ns
+        timeout_ns <<= max(0, self._timeouts - BACKOFF_TIMEOUTS + 1)
+        self._timeout_at_ns = now_ns + min(timeout_ns, TIMEOUT_NS_MAX)
+
+    def _mark_lost(self, before_us: int, now_ns: int) -> None:
+        """Schedule the unacknowledged pieces that were sent before a time for resending."""
+        for transfer in islice(self._transfers, BATCHES_MAX):
+            flights = [each for each in transfer.flights if each[0] & transfer.unacked]
+            transfer.flights = [each for each in flights if each[1] >= before_us]
+            for mask, stamp_us in flights:
+                if stamp_us < before_us:
+                    transfer.unsent |= mask & transfer.unacked
+                    self._grow_from_ns = now_ns + self._hold_ns
+                    if self._run > 1:
+                        self._run, self._hold_ns = 1, min(2 * self._hold_ns, HOLD_NS_MAX)
+
+    def _fill_window(self, transfers: list[_Transfer], now_ns: int) -> list[BatchPiece]:
+        silent = self._timeouts >= BACKOFF_TIMEOUTS
+        room = 1 if silent else max(WINDOW_PIECES, WINDOW_RUNS * self._run)
+        room -= sum((each.unacked & ~each.unsent).bit_count() for each in transfers)
+        pieces = []
+        for place, transfer in enumerate(transfers):
+            while transfer.unsent and room > 0:
+                index = _lowest(transfer.unsent)
+                count = min(self._run, room, _lowest(~(transfer.unsent >> index)))
+                pieces.append(self._datagram(place, index, count, now_ns))
+                room -= count
+        return pieces
+
+    def _datagram(self, place: int, index: int, count: int, now_ns: int) -> BatchPiece:
+        transfer, size, stamp_us = self._transfers[place], self._piece_bytes, now_ns // 1000
+        mask = (1 << count) - 1 << index
+        transfer.unsent &= ~mask
+        transfer.flights.append((mask, stamp_us))
+        data = transfer.data[index * size : (index + count) * size]
+        number = self._first + place
+        return BatchPiece(number, place, len(transfer.data), size, index, stamp_us, data)
+
+
+@dataclass(slots=True)
+class _Assembly:
+    """One batch at the receiver; `mask` has a bit for each piece that has arrived."""
+
+    data: bytearray
+    piece_bytes: int
+    mask: int = 0
+
+    @property
+    def complete(self) -> bool:
+        return self.mask.bit_count() * self.piece_bytes >= len(self.data)
+
+
+class IncomingLane:
+    """
+    The receiving end of a lane. It holds at most BATCHES_MAX batches.
+
+    :param bytes_max: maximum batch size, including the signature.
+    """
+
+    def __init__(self, traffic_class: TrafficClass, bytes_max: int) -> None:
+        self._traffic_class = traffic_class
+        self._bytes_max = bytes_max
+        self._next = 0
+        self._assemblies: dict[int, _Assembly] = {}
+        self._stamp_us = 0
+
+    def receive(self, piece: BatchPiece) -> list[bytes]:
+        """
+        Return the batches that a piece completes, in order.
+
+        :raises MalformedError: the piece does not fit its batch.
+        """
+        start = piece.index * piece.piece_bytes
+        end = start + len(piece.data)
+        partial = end < piece.size and end % piece.piece_bytes
+        if partial or not start < end <= piece.size <= self._bytes_max or piece.number >> 62:
+            raise MalformedError('a piece is out of range')
+        self._stamp_us = max(self._stamp_us, piece.stamp_us)
+        if piece.number - piece.behind > self._next:
+            self._next = piece.number - piece.behind
+            self._assemblies = {n: each for n, each in self._assemblies.items() if n >= self._next}
+        if piece.number < self._next:
+            return []
+        assemblies = self._assemblies
+        if piece.number not in assemblies:
+            assemblies[piece.number] = _Assembly(bytearray(piece.size), piece.piece_bytes)
+        assembly = assemblies[piece.number]
+        if (len(assembly.data), assembly.piece_bytes) != (piece.size, piece.piece_bytes):
+            raise MalformedError('the pieces of a batch disagree about its size')
+        assembly.data[start:end] = piece.data
+        assembly.mask |= (1 << -(-len(piece.data) // piece.piece_bytes)) - 1 << piece.index
+        batches = []
+        while self._next in assemblies and assemblies[self._next].complete:
+            batches.append(bytes(assemblies.pop(self._next).data))
+            self._next += 1
+        return batches
+
+    def ack(self) -> PieceAck:
+        """Return the acknowledgement of all received pieces."""
+        masks = [
+            self._assemblies[number].mask if number in self._assemblies else 0
+            for number in range(self._next, max(self._assemblies, default=-1) + 1)
+        ]
+        packed = tuple(mask.to_bytes(-(-mask.bit_length() // 8), 'little') for mask in masks)
+        return PieceAck(self._traffic_class, self._next, packed, self._stamp_us)
+
+
+def _lowest(mask: int) -> int:
+    """Return the position of the lowest bit that is set."""
+    return (mask & -mask).bit_length() - 1

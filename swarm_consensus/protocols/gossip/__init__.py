@@ -1,1 +1,0 @@
-"""Gossip protocols of the `fused` level, which need no leader or quorum."""

@@ -1,0 +1,44 @@
+"""The JSON writer's output passes a strict parser and holds nothing that a terminal would obey."""
+
+from __future__ import annotations
+
+import json
+import math
+import sys
+
+import msgspec
+import numpy as np
+import pytest
+
+from swarm_consensus.core.base.json_text import json_text, valid_json
+
+
+def test_every_character_is_read_back_and_none_is_printed_raw() -> None:
+    text = ''.join(chr(code) for code in range(sys.maxunicode + 1) if not 0xD800 <= code < 0xE000)
+    written = json_text({text[:300]: text})
+    assert written.isprintable()
+    assert msgspec.json.decode(written) == {text[:300]: text}
+
+
+def test_printable_text_stays_readable_and_a_lone_surrogate_is_replaced() -> None:
+    assert json_text('Öl 箱\xa0\udc80') == '"Öl 箱\\u00a0\ufffd"'
+
+
+def test_numbers_that_are_not_finite_are_null_but_words_stay() -> None:
+    words = ['NaN', 'a "NaN" \\', '-Infinity']
+    value = [*words, math.nan, -math.inf, np.array([math.inf, 1.5]), np.float32('nan')]
+    assert msgspec.json.decode(json_text(value)) == [*words, None, None, [None, 1.5], None]
+
+
+def test_stored_json_changes_only_where_it_is_invalid() -> None:
+    stored = json.dumps({'Öl NaN': [math.inf, 1.0]}, ensure_ascii=False).encode()
+    assert valid_json(stored) == '{"Öl NaN": [null, 1.0]}'.encode()
+
+
+def test_indented_output_keeps_its_lines() -> None:
+    assert json_text(['a\n'], indent=1) == '[\n "a\\n"\n]'
+
+
+def test_an_unknown_type_is_refused() -> None:
+    with pytest.raises(TypeError, match='set cannot be written as JSON'):
+        json_text({'a': {1}})

@@ -1,0 +1,76 @@
+"""Requests that come faster than a robot takes them are kept, and so are the answers."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+import time
+from typing import Any
+
+import pytest
+import rclpy
+from swarm_testing.patience import WAIT_S
+
+from swarm_consensus.client import SwarmClient
+from swarm_consensus.core.client import calls
+from swarm_consensus.core.ros.executor import make_executor
+from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.participant import destroy_last_node
+from swarm_consensus.msg import Decision
+from swarm_consensus.srv import Propose
+
+COUNT = 300
+
+
+def test_a_burst_of_requests_is_answered_without_asking_again(
+    ros_environment: dict[str, str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(calls, 'RESEND_S', 10 * WAIT_S)
+    context = rclpy.Context()
+    rclpy.init(args=[], context=context)
+    node = ManagedNode('consensus_node', namespace='alpha', context=context)
+    user = rclpy.create_node('behaviour', context=context)
+    robots, users = make_executor(context), make_executor(context)
+    robots.add_node(node)
+    users.add_node(user)
+
+    def turn(executor: Any, condition: Callable[[], Any]) -> None:
+        deadline = time.monotonic() + WAIT_S
+        while not condition():
+            assert time.monotonic() < deadline, 'not in time'
+            executor.spin_once(timeout_sec=0.05)
+
+    asked: list[str] = []
+
+    def propose(request: Any, response: Any) -> Any:
+        asked.append(request.subject)
+        response.decision.subject = request.subject
+        response.decision.level, response.decision.status = (
+            Decision.LEVEL_COMMITTED,
+            Decision.STATUS_DECIDED,
+        )
+        return response
+
+    node.create_service(Propose, 'propose', propose)
+    client = SwarmClient(user, robot='alpha')
+    try:
+        first = client.propose('first', 'a')
+
+        def answered() -> bool:
+            robots.spin_once(timeout_sec=0.05)
+            return bool(first.done())
+
+        turn(users, answered)
+        # The robot is busy with something else meanwhile, and then the user is.
+        wanted = [f'subject {number}' for number in range(COUNT)]
+        answers = [client.propose(subject, 'a') for subject in wanted]
+        turn(robots, lambda: len(asked) > COUNT)
+        turn(users, lambda: all(answer.done() for answer in answers))
+        assert asked[1:] == wanted
+        assert [answer.result().subject for answer in answers] == wanted
+    finally:
+        client.close()
+        for executor in (robots, users):
+            executor.shutdown()
+        user.destroy_node()
+        destroy_last_node(node)
+        context.try_shutdown()

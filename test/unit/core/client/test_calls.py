@@ -1,0 +1,81 @@
+"""The calls of a client, where its executor is behind."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from rclpy.task import Future
+
+from swarm_consensus.core.client import calls as client_calls
+from swarm_consensus.core.client.calls import ServiceCall
+from swarm_consensus.core.client.errors import RobotNotFoundError
+from swarm_consensus.core.client.open_calls import OpenCalls
+
+
+class Timer:
+    """As one of rclpy: once destroyed it bears nothing any more."""
+
+    def __init__(self) -> None:
+        self.destroyed = False
+
+    def cancel(self) -> None:
+        assert not self.destroyed, 'the timer is destroyed'
+
+
+class Node:
+    def create_timer(self, *_: Any, **__: Any) -> Timer:
+        return Timer()
+
+    def destroy_timer(self, timer: Timer) -> None:
+        timer.destroyed = True
+
+
+def test_a_tick_that_was_on_its_way_when_the_client_was_closed_does_nothing() -> None:
+    calls = OpenCalls(Node(), None)
+    calls._tick()
+    calls.close()
+    calls._tick()
+
+
+class Service:
+    """As a client of rclpy, whose answer comes when a test says so."""
+
+    def __init__(self) -> None:
+        self.asked: list[Future[str]] = []
+
+    def service_is_ready(self) -> bool:
+        return True
+
+    def call_async(self, request: object) -> Future[str]:
+        self.asked.append(Future())
+        return self.asked[-1]
+
+    def remove_pending_request(self, pending: Future[str]) -> None:
+        """Nobody waits for it any more."""
+
+
+@pytest.mark.parametrize('answered', [True, False])
+def test_an_answer_that_waits_where_the_program_was_held_up_is_taken(
+    monkeypatch: pytest.MonkeyPatch, answered: bool
+) -> None:
+    """The tick that is late comes before the answer, and does not end the call."""
+    now_s = 100.0
+    monkeypatch.setattr(client_calls.time, 'monotonic', lambda: now_s)
+    service: Any = Service()
+    call = ServiceCall[str](
+        lambda _: service,
+        request=lambda left: left,
+        convert=str,
+        otherwise=lambda: 'unknown',
+        timeout=1.0,
+        discovery_timeout=1.0,
+        missing=lambda: RobotNotFoundError('nobody there'),
+    )
+    call.advance(now_s)
+    now_s += 60.0
+    call.advance(now_s)
+    if answered:
+        service.asked[0].set_result('well')
+    call.advance(now_s)
+    assert call.future.result() == ('well' if answered else 'unknown')

@@ -1,0 +1,143 @@
+"""A client that is closed ends what is under way, and nobody complains of what nobody awaits."""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import threading
+
+import pytest
+from rclpy.node import Node
+
+from swarm_consensus.client import ClientClosedError, RobotNotFoundError, SharedEvent, SwarmClient
+from swarm_consensus.core.client import asyncio_bridge
+from swarm_consensus.core.client.asyncio_bridge import Bridge
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.ros.executor import make_context, make_executor
+from swarm_consensus.core.ros.participant import destroy_last_node
+
+
+def test_calls_of_a_node_that_nobody_awaits_end_in_silence(
+    ros_environment: dict[str, str], capfd: pytest.CaptureFixture[str]
+) -> None:
+    """Also those that are coroutines of the client; who awaits one is told."""
+    context = make_context()
+    node = Node('closing', context=context, enable_rosout=False, start_parameter_services=False)
+    executor = make_executor(context)
+    executor.add_node(node)
+    client = SwarmClient(node, robot='robot_1')
+    awaited, _, waiting = client.get('k'), client.get('l'), client.wait_mission('m')
+    for _ in range(5):
+        executor.spin_once(timeout_sec=0.05)
+    client.close()
+    for _ in range(5):
+        executor.spin_once(timeout_sec=0.05)
+    assert waiting.done()
+    with pytest.raises(ClientClosedError):
+        awaited.result()
+    del awaited, waiting, _
+    executor.shutdown()
+    destroy_last_node(node)
+    context.try_shutdown()
+    gc.collect()
+    assert 'never retrieved' not in capfd.readouterr().err
+
+
+def test_a_call_that_is_cancelled_after_it_has_failed_ends_in_silence(
+    capfd: pytest.CaptureFixture[str],
+) -> None:
+    """A watch that is closed cancels what it has asked a robot that is not there."""
+    call: PollingFuture[None] = PollingFuture()
+    call.set_exception(RobotNotFoundError('nobody is there'))
+    call.cancel()
+    del call
+    gc.collect()
+    assert 'never retrieved' not in capfd.readouterr().err
+
+
+def test_a_program_that_gives_up_and_closes_hears_nothing_more(
+    ros_environment: dict[str, str], capfd: pytest.CaptureFixture[str]
+) -> None:
+    async def main() -> None:
+        bridge = Bridge('closing', [], lambda node: SwarmClient(node, robot='robot_1'))
+        await bridge.open()
+        calls = [asyncio.create_task(bridge.ask(lambda client: client.get('k'))) for _ in range(9)]
+        await asyncio.sleep(0.2)
+        closing = asyncio.create_task(bridge.close())
+        await asyncio.sleep(0)
+        for call in calls[1:]:
+            call.cancel()
+        ends = await asyncio.gather(*calls, return_exceptions=True)
+        await closing
+        assert isinstance(ends[0], ClientClosedError)
+
+    asyncio.run(main())
+    gc.collect()
+    assert 'never retrieved' not in capfd.readouterr().err
+
+
+def test_what_was_answered_before_is_asked_in_the_event_loop_itself(
+    ros_environment: dict[str, str],
+) -> None:
+    """So is not what was never answered: it may have to make entities of ROS, which takes long."""
+    threads: list[int] = []
+
+    def ask(client: SwarmClient) -> PollingFuture[str]:
+        threads.append(threading.get_ident())
+        client._connection.check_open()
+        answer: PollingFuture[str] = PollingFuture(client._connection.node)
+        answer.set_result('yes')
+        return answer
+
+    async def main() -> None:
+        bridge = Bridge('asking', [], lambda node: SwarmClient(node, robot='robot_1'))
+        await bridge.open()
+        for service in ('a', 'a', 'b', None, None):
+            assert await bridge.ask(ask, service) == 'yes'
+        own = threading.get_ident()
+        assert [each == own for each in threads] == [False, True, False, False, False]
+        await bridge.close()
+        with pytest.raises(ClientClosedError):
+            await bridge.ask(ask, 'a')
+
+    asyncio.run(main())
+
+
+def test_what_waits_for_the_thread_is_done_in_the_order_of_asking(
+    ros_environment: dict[str, str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Also in an executor that runs its newest task first, as that of Jazzy does."""
+    thread = asyncio_bridge._ClientThread('order', [], SwarmClient, print)
+    tasks, order = [], []
+    monkeypatch.setattr(thread._executor, 'create_task', tasks.append)
+    for number in range(3):
+        thread.run(lambda _, number=number: order.append(number), order.append)
+    monkeypatch.undo()
+    for task in reversed(tasks):
+        task()
+    thread.close()
+    assert order == [0, 1, 2]
+
+
+def test_a_watch_may_end_as_it_is_told_that_another_robot_takes_over(
+    ros_environment: dict[str, str],
+) -> None:
+    context = make_context()
+    node = Node('moving', context=context, enable_rosout=False, start_parameter_services=False)
+    client = SwarmClient(node, robot=['robot_1', 'robot_2'])
+    told: list[bool] = []
+
+    def missed(event: SharedEvent) -> None:
+        told.append(event.missed)
+        watch.close()
+
+    watch = client.shared.on_change('', missed)
+    robots = client._connection.robots
+    robots.move(1)
+    assert client.namespace == '/robot_2'
+    robots.move(0)
+    assert told == [True]
+    assert not [each for each in node.subscriptions if each.topic_name.endswith('shared_events')]
+    client.close()
+    destroy_last_node(node)
+    context.try_shutdown()

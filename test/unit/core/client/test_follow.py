@@ -1,0 +1,180 @@
+"""Following things through gaps: what is told of them, and which robot is asked."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+import pytest
+
+from swarm_consensus.core.client import failover, follow
+from swarm_consensus.core.client.administration import Member, MemberChanges
+from swarm_consensus.core.client.errors import RobotNotFoundError
+from swarm_consensus.core.client.failover import Robots
+from swarm_consensus.core.client.follow import Follower
+from swarm_consensus.core.client.loops import AsyncioLoop
+from swarm_consensus.features.missions.client.values import MissionReport, follows
+from swarm_consensus.features.missions.protocol.events import MissionStatus
+from swarm_consensus.msg import PeerStatus, SwarmStatus
+
+
+@dataclass(frozen=True)
+class Thing:
+    name: str
+    revision: int
+    ended: bool = False
+
+
+def follower(told: list[Thing], past: bool = False) -> Follower[Thing]:
+    return Follower(
+        told.append,
+        name=lambda thing: thing.name,
+        ended=lambda thing: thing.ended,
+        follows=lambda new, old: new.revision > old.revision,
+        past=past,
+    )
+
+
+@pytest.mark.parametrize('past', [False, True])
+def test_what_was_missed_is_read_and_told_once(past: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A robot that does not answer is asked again, and what it tells late is no news."""
+    for name in ('SETTLE_S', 'RETRY_S', 'LOOK_PERIOD_S'):
+        monkeypatch.setattr(follow, name, 0.01)
+    told: list[Thing] = []
+    stands = {'a': Thing('a', 3), 'b': Thing('b', 2), 'old': Thing('old', 9, ended=True)}
+    reads: list[str] = []
+
+    async def read(after: str) -> tuple[Sequence[Thing], bool] | None:
+        reads.append(after)
+        if len(reads) == 1:
+            return None
+        if len(reads) == 2:
+            raise RobotNotFoundError('away')
+        above = [stands[name] for name in sorted(stands) if name > after]
+        return above[:2], len(above) > 2
+
+    async def main() -> None:
+        follows = follower(told, past)
+        running = asyncio.create_task(follows.run(AsyncioLoop(), read))
+
+        async def until(count: int) -> None:
+            async with asyncio.timeout(10):
+                while len(told) < count:
+                    await asyncio.sleep(0.001)
+
+        await until(2 + past)
+        follows.take(Thing('a', 4))
+        follows.take(Thing('a', 3))
+        # The robot was restarted, and told this while nobody could hear it.
+        stands['a'], stands['c'] = Thing('a', 5), Thing('c', 7, ended=True)
+        for incarnation in (1, 1, 2):
+            follows.see_status(SwarmStatus(incarnation=incarnation))
+        await until(5 + past)
+        running.cancel()
+
+    asyncio.run(main())
+    old = [Thing('old', 9, ended=True)] if past else []
+    assert told == [
+        Thing('a', 3), Thing('b', 2), *old, Thing('a', 4), Thing('a', 5), Thing('c', 7, True),
+    ]  # fmt: skip
+
+
+REPORT = MissionReport('m', 'code', MissionStatus.RUNNING, 1, 'r1', '', False, None, '', '', (), 5)
+
+
+@pytest.mark.parametrize(
+    ('changes', 'news'),
+    [
+        ({}, False),
+        ({'history_length': 6}, True),
+        ({'history_length': 4}, False),
+        ({'run': 2, 'history_length': 1}, True),
+        ({'worker': 'r2'}, True),
+    ],
+)
+def test_reports_of_a_mission_have_an_order(changes: dict[str, Any], news: bool) -> None:
+    assert follows(replace(REPORT, **changes), REPORT) is news
+
+
+def test_a_mission_may_have_the_name_of_one_that_has_ended() -> None:
+    """What a robot tells that is behind is something else."""
+    ended = replace(REPORT, status=MissionStatus.COMPLETED, history_length=9)
+    assert follows(replace(REPORT, history_length=1), ended)
+    assert not follows(replace(REPORT, history_length=7), ended)
+
+
+class Time:
+    """The clock of the module, moved by hand."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.now = 100.0
+        monkeypatch.setattr(failover.time, 'monotonic', lambda: self.now)
+
+
+def test_another_robot_is_asked_when_one_is_silent_or_cut_off(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    clock = Time(monkeypatch)
+    robots = Robots(['/a', '/b', '/c'])
+    moves: list[int] = []
+    forget = robots.on_move(lambda: moves.append(robots.current))
+
+    def tell(seconds: float, **quorum: bool) -> None:
+        for _ in range(round(seconds)):
+            clock.now += 1.0
+            for name, has in quorum.items():
+                place = robots.namespaces.index(f'/{name}')
+                robots.heard(place, SwarmStatus(has_quorum=has))
+            robots.look()
+
+    tell(5, a=True, b=True, c=True)
+    assert moves == []
+    tell(5, b=True, c=True)
+    assert moves == [1], 'a is silent'
+    tell(5, a=True, b=False, c=True)
+    assert moves == [1, 2], 'b is cut off'
+    tell(5, a=False, b=False, c=False)
+    tell(5)
+    assert moves == [1, 2], 'nobody is better'
+    forget()
+    tell(5, a=True)
+    assert robots.current == 0 and moves == [1, 2]
+
+
+def test_a_request_goes_round_the_robots_that_are_there() -> None:
+    robots = Robots(['/a', '/b', '/c'])
+    there = {'a', 'c'}
+    asked = [robots.choose(('a', 'b', 'c'), there.__contains__, n) for n in range(3)]
+    assert asked == ['a', 'c', 'a']
+    robots.settle(lambda place: place == 2)
+    assert [robots.choose(('a', 'b', 'c'), there.__contains__, n) for n in range(2)] == ['c', 'a']
+    assert robots.choose(('a', 'b', 'c'), lambda _: False, 1) == 'a'
+
+
+def test_members_are_told_once_whoever_tells_of_them() -> None:
+    def status(robot: str, incarnation: int, **peers: tuple[bool, int]) -> SwarmStatus:
+        return SwarmStatus(
+            robot=robot,
+            incarnation=incarnation,
+            peers=[
+                PeerStatus(robot=name, alive=alive, incarnation=boot)
+                for name, (alive, boot) in peers.items()
+            ],
+        )
+
+    changes = MemberChanges()
+    assert changes.take(status('a', 3, b=(True, 4), c=(True, 5))) == [
+        Member('a', True, 3),
+        Member('b', True, 4),
+        Member('c', True, 5),
+    ]
+    # Another robot tells from here on, and has not heard of the last boot of c.
+    assert changes.take(status('b', 4, a=(False, 3), c=(True, 1))) == [Member('a', False, 3)]
+    assert changes.take(status('b', 4, a=(True, 6))) == [
+        Member('a', True, 6),
+        Member('c', False, 1),
+    ]
+    # What is gone for good is told once, and kept no longer.
+    assert changes.take(status('b', 4, a=(True, 6))) == []

@@ -1,0 +1,187 @@
+"""Who begins to watch late acts once on each subject, whatever the robot publishes again."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+from rclpy.task import Future
+
+from swarm_consensus.core.client.errors import RobotNotFoundError
+from swarm_consensus.core.client.from_now import FromNow
+from swarm_consensus.core.client.in_force import InForce
+from swarm_consensus.core.client.values import Decision, Reading
+from swarm_consensus.core.decisions.types import Level, Status
+
+MADE = Decision(
+    *('sign', 1, 'stop', b'', 0.9, Level.COMMITTED, Status.DECIDED, 1, 1),
+    *('r1', ('r1',), 0.25, '', 1),
+)
+
+
+def at_once(result: Any) -> Future:
+    future = Future()
+    if isinstance(result, Exception):
+        future.set_exception(result)
+    else:
+        future.set_result(result)
+    return future
+
+
+class Robot:
+    """A robot as its services show it: what it has applied, and whether it hears a quorum."""
+
+    def __init__(self, *subjects: str, level: Level = Level.COMMITTED) -> None:
+        self.made: list[Decision] = []
+        self.time_ns = 0
+        self.has_quorum = True
+        self.there = True
+        for subject in subjects:
+            self.decide(subject, level)
+
+    def decide(self, subject: str, level: Level = Level.COMMITTED) -> Decision:
+        self.time_ns += 10
+        revision = 1 + sum(each.subject == subject for each in self.made)
+        index = len(self.made) + 1 if level is Level.COMMITTED else 0
+        made = replace(
+            MADE,
+            subject=subject,
+            revision=revision,
+            level=level,
+            index=index,
+            choice=f'{subject} {revision}',
+            stamp_ns=self.time_ns,
+        )
+        self.made.append(made)
+        return made
+
+    def status(self) -> Future:
+        if not self.there:
+            return at_once(RobotNotFoundError('nobody'))
+        leader = 'r1' if self.has_quorum else ''
+        return at_once(SimpleNamespace(guest=False, has_quorum=self.has_quorum, leader=leader))
+
+    def read(self, subject: str, *, linearizable: bool = True) -> Future:
+        return self._answer(subject, [d for d in self.made if d.subject == subject][-1:])
+
+    def read_log(
+        self,
+        from_index: int = 1,
+        count_max: int = 1000,
+        *,
+        linearizable: bool = True,
+        timeout: float = 2.0,
+    ) -> Future:
+        if not self.there:
+            return at_once(RobotNotFoundError('nobody'))
+        if linearizable and not self.has_quorum:
+            return at_once(Reading('', Status.NO_QUORUM, 'alone', 0, '', ()))
+        return self._answer('', self.made[:count_max])
+
+    def _answer(self, subject: str, found: list[Decision]) -> Future:
+        if not self.there:
+            return at_once(RobotNotFoundError('nobody'))
+        self.time_ns += 1
+        read = tuple(replace(decision, stamp_ns=self.time_ns) for decision in found)
+        index = max((decision.index for decision in self.made), default=0)
+        return at_once(Reading(subject, Status.DECIDED, '', index, '', read))
+
+
+def told(watch: InForce | FromNow, decisions: list[Decision]) -> list[str]:
+    """Return what is passed on of what a robot publishes."""
+    passed: list[Decision] = []
+    for decision in decisions:
+        watch.take(decision)
+        passed += watch.step()
+    for _ in range(5):
+        passed += watch.step()
+    return [decision.choice for decision in passed]
+
+
+@pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED, Level.FUSED])
+def test_the_decision_in_force_of_each_subject_and_what_follows(level: Level) -> None:
+    robot = Robot('sign/1', 'sign/2', 'sign/1', 'sign/1', 'sign/2', level=level)
+    watch = InForce(robot, '')
+    assert sorted(told(watch, list(robot.made))) == ['sign/1 3', 'sign/2 2']
+    assert told(watch, [robot.decide('sign/1', level) for _ in range(3)]) == [
+        'sign/1 4',
+        'sign/1 5',
+        'sign/1 6',
+    ]
+
+
+def test_a_robot_that_starts_with_the_watch_tells_its_log_as_if_it_were_news() -> None:
+    """There is no leader yet, so it has applied nothing of its log."""
+    robot = Robot()
+    robot.has_quorum = False
+    watch = InForce(robot, 'mode')
+    assert told(watch, []) == []
+    robot.has_quorum = True
+    for _ in range(3):
+        robot.decide('mode')
+    assert told(watch, list(robot.made)) == ['mode 3']
+    assert told(watch, [robot.decide('mode'), robot.decide('mode')]) == ['mode 4', 'mode 5']
+
+
+def test_a_robot_that_comes_long_after_the_watch_is_asked_all_the_same() -> None:
+    robot = Robot('mode', 'mode')
+    robot.there = False
+    watch = InForce(robot, 'mode')
+    assert told(watch, []) == [] and watch.waiting
+    robot.there = True
+    assert told(watch, []) == ['mode 2'] and not watch.waiting
+
+
+def test_a_robot_that_restarts_under_a_watch_tells_nothing_twice() -> None:
+    robot = Robot('mode', 'mode')
+    watch = InForce(robot, 'mode')
+    assert told(watch, [*robot.made, robot.decide('mode')]) == ['mode 2', 'mode 3']
+    assert told(watch, [replace(each, stamp_ns=10**6) for each in robot.made]) == []
+
+
+def test_without_a_quorum_what_the_robot_knows_has_to_do() -> None:
+    robot = Robot('mode', 'mode')
+    robot.has_quorum = False
+    assert told(InForce(robot, 'mode'), list(robot.made)) == ['mode 2']
+
+
+def test_a_decision_that_is_not_published_any_more_is_told_all_the_same() -> None:
+    robot = Robot('mode', *['sign'] * 200)
+    assert told(InForce(robot, 'mode'), []) == ['mode 1']
+
+
+def test_a_robot_without_a_quorum_tells_at_once_what_needs_none() -> None:
+    robot = Robot()
+    robot.has_quorum = False
+    doubted = replace(MADE, index=0, level=Level.FUSED, status=Status.NOT_ROBUST, choice='doubted')
+    watch = InForce(robot, '')
+    assert told(watch, [doubted]) == ['doubted']
+    assert told(watch, [robot.decide('sign', Level.FUSED)]) == ['sign 1']
+
+
+def test_what_named_no_answer_is_over() -> None:
+    robot = Robot('sign')
+    alone = replace(MADE, index=0, revision=0, status=Status.NO_QUORUM, choice='alone')
+    watch = InForce(robot, 'sign')
+    assert told(watch, [replace(alone, stamp_ns=1), *robot.made]) == ['sign 1']
+    assert told(watch, [replace(alone, stamp_ns=1000)]) == ['alone']
+
+
+@pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED, Level.FUSED])
+def test_who_wants_none_that_is_past_gets_none(level: Level) -> None:
+    """Cyclone DDS may bring them all the same, and a robot that restarts publishes its log."""
+    robot = Robot('mode', 'sign')
+    robot.decide('mode', level)
+    watch = FromNow(robot)
+    assert told(watch, list(robot.made)) == []
+    assert told(watch, [robot.decide('mode', level), robot.decide('sign')]) == ['mode 3', 'sign 2']
+    assert told(watch, [replace(each, stamp_ns=10**6) for each in robot.made[:2]]) == []
+
+
+def test_who_gets_no_answer_gets_all_that_is_published() -> None:
+    robot = Robot('mode', 'mode')
+    robot.there = False
+    watch = FromNow(robot)
+    assert told(watch, list(robot.made)) == ['mode 1', 'mode 2'] and not watch.waiting

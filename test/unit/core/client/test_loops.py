@@ -1,0 +1,165 @@
+"""Coroutines in the executors of rclpy that can be cancelled, and pauses, as in asyncio."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterator
+import time
+from typing import Any
+
+import pytest
+from rclpy.executors import MultiThreadedExecutor, SingleThreadedExecutor
+from rclpy.node import Node
+from rclpy.task import Future
+from swarm_testing.executors import shut_down
+from swarm_testing.patience import WAIT_S
+
+from swarm_consensus.core.client.loops import Deadline, NodeJob, NodeLoop, ended, first_ended
+from swarm_consensus.core.client.open_calls import OpenCalls
+from swarm_consensus.core.ros.executor import make_context, make_executor
+from swarm_consensus.core.ros.participant import destroy_last_node
+
+EXECUTORS: dict[str, Callable[[Any], Any]] = {
+    'events': make_executor,
+    'single': lambda context: SingleThreadedExecutor(context=context),
+    'multi': lambda context: MultiThreadedExecutor(2, context=context),
+}
+
+
+class Home:
+    def __init__(self, kind: str) -> None:
+        self.context = make_context()
+        self.node = Node('home', context=self.context, enable_rosout=False)
+        self.calls = OpenCalls(self.node, self.node.default_callback_group)
+        self.loop = NodeLoop(self.node, self.calls)
+        self.executor = EXECUTORS[kind](self.context)
+
+    def turn(self, condition: Callable[[], Any]) -> None:
+        end = time.monotonic() + WAIT_S
+        while not condition():
+            assert time.monotonic() < end, 'not in time'
+            self.executor.spin_once(timeout_sec=0.05)
+
+
+@pytest.fixture(params=list(EXECUTORS))
+def home(request: pytest.FixtureRequest, ros_environment: dict[str, str]) -> Iterator[Home]:
+    home = Home(request.param)
+    yield home
+    shut_down(home.executor)
+    destroy_last_node(home.node)
+    home.context.try_shutdown()
+
+
+def test_a_coroutine_begins_before_the_node_spins_and_ends_with_its_result(home: Home) -> None:
+    foreign: Future[str] = Future()
+
+    async def work() -> tuple[str, float]:
+        began = time.monotonic()
+        await home.loop.sleep(0.1)
+        slept = time.monotonic() - began
+        # One of rclpy itself, which in older versions does not say that it is awaited.
+        return str(await foreign), slept
+
+    job = home.loop.spawn(work())
+    home.executor.add_node(home.node)
+    home.turn(lambda: time.monotonic() and home.node.executor)
+    foreign.set_result('here')
+    home.turn(job.done)
+    text, slept = job.result()
+    assert text == 'here' and slept >= 0.1
+
+
+def test_a_coroutine_is_cancelled_where_it_waits_and_cleans_up(home: Home) -> None:
+    home.executor.add_node(home.node)
+    seen: list[str] = []
+
+    async def work() -> None:
+        try:
+            seen.append('begun')
+            await home.loop.future()
+        finally:
+            await home.loop.sleep(0.05)
+            seen.append('clean')
+
+    async def failing() -> None:
+        raise ValueError('broken')
+
+    async def watch() -> None:
+        with pytest.raises(ValueError, match='broken'):
+            await first_ended(home.loop, [job, home.loop.spawn(failing())])
+        job.cancel()
+        await ended(home.loop, job)
+        seen.append('seen')
+
+    job = home.loop.spawn(work())
+    home.turn(lambda: seen)
+    watching = home.loop.spawn(watch())
+    home.turn(watching.done)
+    watching.result()
+    assert seen == ['begun', 'clean', 'seen'] and job.cancelled()
+    with pytest.raises(asyncio.CancelledError):
+        job.result()
+
+
+def test_a_coroutine_that_is_cancelled_while_its_node_has_no_executor_ends_in_the_next_one(
+    home: Home,
+) -> None:
+    home.executor.add_node(home.node)
+    seen: list[str] = []
+
+    async def work() -> None:
+        seen.append('begun')
+        await home.loop.future()
+
+    job = home.loop.spawn(work())
+    home.turn(lambda: seen)
+    home.executor.remove_node(home.node)
+    home.node.executor = None
+    job.cancel()
+    home.executor.add_node(home.node)
+    home.turn(job.done)
+    assert job.cancelled()
+
+
+def test_a_coroutine_that_is_cancelled_just_as_another_thread_begins_it_never_runs(
+    home: Home,
+) -> None:
+    class Coroutine:
+        def close(self) -> None:
+            job.step(0)
+
+        def send(self, _: object) -> object:
+            raise AssertionError('it was cancelled')
+
+    work: Any = Coroutine()
+    job: NodeJob[None] = NodeJob(home.node, home.loop, work)
+    job.cancel()
+    assert job.cancelled()
+
+
+def test_who_waits_for_a_job_that_was_cancelled_just_now_goes_on(home: Home) -> None:
+    """Futures of Jazzy call nobody who asks after they were cancelled."""
+    home.executor.add_node(home.node)
+
+    class Late(Future):  # type: ignore[type-arg]
+        looked = 0
+
+        def done(self) -> bool:
+            self.looked += 1
+            return self.looked > 1
+
+        def add_done_callback(self, callback: Any) -> None:
+            pass
+
+    waiting = home.loop.spawn(ended(home.loop, Late()))
+    home.turn(waiting.done)
+
+
+def test_a_deadline_may_be_put_off(home: Home) -> None:
+    home.executor.add_node(home.node)
+    deadline = Deadline(0.05)
+    began = time.monotonic()
+    job = home.loop.spawn(deadline.passed(home.loop))
+    deadline.put_off(0.3)
+    home.turn(job.done)
+    assert time.monotonic() - began >= 0.3

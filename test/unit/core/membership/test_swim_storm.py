@@ -1,0 +1,75 @@
+"""
+Robots that come, go, stall and are cut off: what the membership promises holds, seed by seed.
+"""
+
+from __future__ import annotations
+
+import pytest
+from swarm_testing.seeds import seeds
+from swarm_testing.simulations.membership.checks import Violation
+from swarm_testing.simulations.membership.storm import run_seed
+
+from swarm_consensus.core.membership.protocol import comparing, member_table, probes, swim
+
+
+@seeds(8)
+def test_the_promises_hold_in_a_storm(seed):
+    run_seed(seed)
+
+
+def test_who_was_forgotten_is_a_newcomer():
+    # All had forgotten a robot, with all its refutations, when it was back between two looks.
+    run_seed(7_000_037)
+
+
+def test_a_seed_is_one_run():
+    assert run_seed(5) == run_seed(5)
+
+
+def _no_refutation(monkeypatch):
+    monkeypatch.setattr(swim.Swim, '_answer', lambda self, claim: None)
+
+
+def _the_dead_are_never_asked(monkeypatch):
+    monkeypatch.setattr(probes.Probes, '_reconnect', lambda self: setattr(
+        self, '_reconnect_at', self._table.now + 100))  # fmt: skip
+    monkeypatch.setattr(comparing.Comparing, 'step', lambda self, own: setattr(
+        self, 'due', self._table.now + 100))  # fmt: skip
+
+
+def _a_death_counts_for_more_than_a_leave(monkeypatch):
+    real = member_table.MemberTable._end
+
+    def end(self, member, state, accuser, since):
+        real(self, member, member_table.MemberState.DEAD, accuser or 'somebody', since)
+
+    monkeypatch.setattr(member_table.MemberTable, '_end', end)
+
+
+def _old_boots_are_believed(monkeypatch):
+    real = member_table.MemberTable.heard
+
+    def heard(self, robot, incarnation, at):
+        member = self.get(robot)
+        if member is not None and incarnation < member.incarnation:
+            member.incarnation = incarnation
+        return real(self, robot, incarnation, at)
+
+    monkeypatch.setattr(member_table.MemberTable, 'heard', heard)
+
+
+# Each with a seed that finds it; where that changes, the ones behind it do.
+@pytest.mark.parametrize(
+    ('mistake', 'first'),
+    [
+        (_no_refutation, 1),
+        (_the_dead_are_never_asked, 1),
+        (_a_death_counts_for_more_than_a_leave, 9),
+        (_old_boots_are_believed, 26),
+    ],
+)
+def test_a_mistake_is_found(mistake, first, monkeypatch):
+    mistake(monkeypatch)
+    with pytest.raises(Violation):
+        for seed in range(first, first + 40):
+            run_seed(seed)

@@ -1,0 +1,54 @@
+"""What the runtime tells goes to one place in consensus_node: a part, who asked, or the node."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import fields
+import importlib
+import subprocess
+import sys
+from typing import get_args
+
+from msgspec import Struct
+
+from swarm_consensus.core.node import consensus_parts
+from swarm_consensus.core.node.node_part import NodePart
+from swarm_consensus.core.runtime.events import BeginAgain, NameTaken, Notice, Outdated, Output
+from swarm_consensus.core.runtime.feature_values import FeatureOutput
+from swarm_consensus.features.objects.node import object_topics
+
+OF_THE_NODE = {BeginAgain, NameTaken, Notice, Outdated}
+
+
+def parts(kind: type[NodePart] = NodePart) -> Iterator[type[NodePart]]:
+    for below in kind.__subclasses__():
+        yield below
+        yield from parts(below)
+
+
+def test_every_output_has_one_place():
+    # One that is imported only where it is used.
+    assert consensus_parts.PARTS and object_topics.ObjectTopics
+    # Only a robot with the map of objects imports it.
+    importlib.import_module('swarm_consensus.features.objects.node.object_topics')
+    taken = Counter(output for part in parts() for output in vars(part).get('outputs', ()))
+    assert [output for output, count in taken.items() if count > 1] == []
+    assert not OF_THE_NODE & set(taken)
+    features = {kind for kind in FeatureOutput.__subclasses__() if issubclass(kind, Struct)}
+    of_runtime = {*get_args(Output)} - {FeatureOutput}
+    assert len(features) > 20
+    for output in (features | of_runtime) - set(taken) - OF_THE_NODE:
+        names = [field.name for field in fields(output)]
+        assert 'key' in names, f'no part publishes {output.__name__}, and nobody asked for it'
+
+
+def test_a_robot_that_tracks_nothing_imports_nothing_for_it():
+    program = (
+        'import sys, swarm_consensus.core.node.consensus_node; '
+        "print([name for name in sys.modules if 'perception' in name or 'vision_msgs' in name])"
+    )
+    result = subprocess.run(
+        [sys.executable, '-c', program], capture_output=True, text=True, check=True
+    )
+    assert result.stdout.strip() == '[]'

@@ -1,0 +1,49 @@
+"""Where the middleware gives up a write, it is made again."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+
+import pytest
+
+from swarm_consensus.core.ros import dds_writes
+
+RCLError = dds_writes.rclpy_implementation.RCLError
+
+
+@pytest.fixture(autouse=True)
+def pauses(monkeypatch) -> list[float]:
+    """How long was slept each time, without the wait."""
+    slept: list[float] = []
+    monkeypatch.setattr(dds_writes, 'time', SimpleNamespace(sleep=slept.append))
+    return slept
+
+
+class Busy:
+    """Gives up so many times."""
+
+    def __init__(self, times: int) -> None:
+        self.times = times
+        self.published: list[str] = []
+
+    def publish(self, message: str) -> None:
+        if self.times:
+            self.times -= 1
+            raise RCLError('cannot publish data')
+        self.published.append(message)
+
+
+@pytest.mark.parametrize('times', [0, 1, len(dds_writes.PAUSES_S)])
+def test_a_message_that_is_given_up_is_published_once(times: int, pauses: list[float]) -> None:
+    busy = Busy(times)
+    dds_writes.retrying(busy.publish)('a')
+    assert busy.published == ['a']
+    # A try at once would meet the same: another thread has to run first.
+    assert len(pauses) == times and all(pauses)
+
+
+def test_what_never_succeeds_is_an_error() -> None:
+    busy = Busy(1_000)
+    with pytest.raises(RCLError):
+        dds_writes.retrying(busy.publish)('a')
+    assert busy.times == 1_000 - len(dds_writes.PAUSES_S) - 1

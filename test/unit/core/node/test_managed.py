@@ -1,0 +1,32 @@
+"""What holds for every node."""
+
+from __future__ import annotations
+
+from importlib import import_module
+import inspect
+import re
+
+import pytest
+
+
+def assigned(kind: type) -> set[str]:
+    """Return the attributes that the methods of a class set."""
+    return set(re.findall(r'self\.(\w+)(?:: [^=\n]+)? = ', inspect.getsource(kind)))
+
+
+@pytest.mark.parametrize(
+    ('module', 'name'),
+    [
+        ('swarm_consensus.core.node.consensus_node', 'ConsensusNode'),
+        ('swarm_consensus.inference.node.inference_node', 'InferenceNode'),
+        ('swarm_consensus.simulation.node.sim_node', 'SimNode'),
+        ('swarm_consensus.views.live.view_node', 'ViewNode'),
+    ],
+)
+def test_a_node_leaves_the_attributes_of_rclpy_alone(module: str, name: str) -> None:
+    """Executors read some of them."""
+    node = getattr(import_module(module), name)
+    bases = [each for each in node.__mro__ if each.__module__.startswith('rclpy')]
+    theirs = set().union(*map(assigned, bases))
+    assert '_timers' in theirs
+    assert not assigned(node) & theirs

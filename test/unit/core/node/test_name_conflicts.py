@@ -1,0 +1,44 @@
+"""A conflict of names refuses every service with its reason, and ends with the other robot."""
+
+from __future__ import annotations
+
+from unittest.mock import Mock
+
+import pytest
+
+from swarm_consensus import srv
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.node import name_conflicts
+from swarm_consensus.core.node.name_conflicts import NameConflicts, refuse
+from swarm_consensus.msg import SwarmStatus
+
+SERVICES = sorted(name for name in vars(srv) if name[0].isupper() and '_' not in name)
+# Of a node, and not of a robot.
+SERVICES.remove('AdoptModel')
+
+
+@pytest.mark.parametrize('name', SERVICES)
+def test_a_response_says_no_and_why(name: str) -> None:
+    response = refuse(getattr(srv, name).Response(), 'two of us')
+    said = response.decision if hasattr(response, 'decision') else response
+    assert said.reason == 'two of us'
+    if hasattr(response, 'status'):
+        assert response.status == int(Status.REFUSED)
+
+
+def test_a_status_that_is_handed_over_after_its_robot_is_gone_begins_no_conflict(monkeypatch):
+    """The executor may have taken it before the subscription ended; no real one does on demand."""
+    monkeypatch.setattr(name_conflicts, 'CHECK_S', 0.0)
+    node = Mock(**{'get_publishers_info_by_topic.return_value': []})
+    conflicts = NameConflicts(node, 'ours', 'robot_1')
+    theirs = SwarmStatus(swarm='theirs', robot='robot_1')
+    node.handle.get_count_publishers.return_value = 2
+    conflicts.check()
+    hand_over = node.create_subscription.call_args.args[2]
+    hand_over(theirs)
+    assert 'theirs' in conflicts.conflict
+
+    node.handle.get_count_publishers.return_value = 1
+    assert not conflicts.check()
+    hand_over(theirs)
+    assert not conflicts.check()

@@ -1,0 +1,352 @@
+"""Coroutines that wait are resumed when what they await is done, and not before."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+import io
+import os
+import subprocess
+import sys
+import threading
+import time
+from typing import Any
+
+import pytest
+import rclpy
+from rclpy.action import ActionClient, ActionServer
+from rclpy.callback_groups import ReentrantCallbackGroup
+from swarm_testing.patience import WAIT_S as LIMIT_S
+from swarm_testing.resumed import Counted
+
+from swarm_consensus.action import Decide
+from swarm_consensus.core.ros import executor as executors
+from swarm_consensus.core.ros import parking
+from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.parking import ImmediateFuture, YieldingFuture
+from swarm_consensus.srv import Propose
+
+WAIT_S = 0.3
+
+
+@pytest.fixture
+def context(ros_environment: dict[str, str]) -> Iterator[Any]:
+    context = rclpy.Context()
+    rclpy.init(args=[], context=context)
+    yield context
+    context.try_shutdown()
+
+
+@pytest.fixture(params=['ours', 'single'])
+def executor(request: pytest.FixtureRequest, context: Any) -> Iterator[Any]:
+    """The executor of this distribution's nodes, and the one of Jazzy's."""
+    if request.param == 'ours':
+        executor = executors.make_executor(context)
+    else:
+        executor = parking.parking_single_executor(context)
+    yield executor
+    executor.shutdown()
+
+
+def turn(executor: Any, condition: Callable[[], Any]) -> None:
+    """Spin until a condition holds."""
+    deadline = time.monotonic() + LIMIT_S
+    while not condition():
+        assert time.monotonic() < deadline, 'not in time'
+        executor.spin_once(timeout_sec=0.1)
+
+
+def closed_file() -> io.TextIOBase:
+    with open(os.devnull, 'w') as file:
+        return file
+
+
+@pytest.mark.parametrize('make_stderr', [io.StringIO, object, closed_file, lambda: None])
+def test_an_executor_needs_no_stderr_with_a_descriptor(
+    context: Any, monkeypatch: pytest.MonkeyPatch, make_stderr: Callable[[], object]
+) -> None:
+    """Notebooks, log redirectors and daemons replace or close it."""
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, 'stderr', make_stderr())
+        executors.make_executor(context).shutdown()
+
+
+WITH_NEWER_FUTURES = """
+import io, sys
+import rclpy
+
+def await_once(future):
+    if not future.done():
+        yield future
+    assert future.done(), 'resumed before the future was done'
+    return future.result()
+
+rclpy.Future.__await__ = await_once
+from swarm_consensus.core.ros.executor import make_context, make_executor
+
+async def fail(future):
+    raise KeyError(await future)
+
+context = make_context()
+if sys.argv[1] == 'replaced':
+    sys.stderr = io.StringIO()
+try:
+    executor = make_executor(context)
+    future = rclpy.Future()
+    executor.create_task(fail, future)
+    for turn in range(10):
+        if turn == 5:
+            future.set_result('after the await')
+        executor.spin_once(timeout_sec=0.01)
+except Exception as error:
+    print(repr(error))
+"""
+
+
+@pytest.mark.parametrize('stderr', ['kept', 'replaced'])
+def test_coroutines_are_also_parked_with_the_futures_of_newer_rclpy(
+    ros_environment: dict[str, str], stderr: str
+) -> None:
+    """From 7.1.9 and 9.1.4 on, futures yield themselves once. The wheels are older."""
+    run = subprocess.run(
+        [sys.executable, '-c', WITH_NEWER_FUTURES, stderr],
+        capture_output=True,
+        text=True,
+        timeout=LIMIT_S,
+        check=False,
+    )
+    assert (run.stdout.strip(), run.returncode) == ("KeyError('after the await')", 0), run.stderr
+
+
+@pytest.mark.parametrize('count', [1, 100])
+def test_who_waits_is_resumed_once_and_any_thread_may_wake_it(executor: Any, count: int) -> None:
+    futures = [YieldingFuture() for _ in range(count)]
+    waits = [Counted(future) for future in futures]
+    answers: list[object] = []
+
+    async def wait(counted: Counted[object]) -> None:
+        answers.append(await counted)
+
+    for counted in waits:
+        executor.create_task(wait, counted)
+
+    def answer() -> None:
+        for number, future in enumerate(futures):
+            future.set_result(number)
+
+    timer = threading.Timer(WAIT_S, answer)
+    timer.start()
+    turn(executor, lambda: len(answers) == count)
+    timer.join()
+    assert sorted(answers) == list(range(count))
+    assert [counted.resumed for counted in waits] == [1] * count
+
+
+def test_an_error_is_raised_where_it_is_awaited_and_ends_the_spin_where_nobody_takes_it(
+    executor: Any,
+) -> None:
+    future: YieldingFuture[None] = YieldingFuture()
+    caught: list[str] = []
+
+    async def take() -> None:
+        try:
+            await future
+        except KeyError as error:
+            caught.append(str(error))
+
+    async def take_not() -> None:
+        await future
+
+    taking, taking_not = executor.create_task(take), executor.create_task(take_not)
+    executor.create_task(future.set_exception, KeyError('lost'))
+    with pytest.raises(KeyError, match='lost'):
+        turn(executor, taking_not.done)
+        turn(executor, lambda: False)
+    turn(executor, taking.done)
+    assert caught == ["'lost'"]
+    assert isinstance(taking_not.exception(), KeyError)
+
+
+def test_who_need_not_go_on_in_the_executor_goes_on_at_once_and_its_errors_are_raised_there(
+    executor: Any,
+) -> None:
+    futures = [Counted(ImmediateFuture()) for _ in range(2)]
+    threads: list[int | None] = []
+
+    async def wait(counted: Counted[None]) -> None:
+        await counted
+        threads.append(threading.get_ident())
+        if counted is futures[1]:
+            raise KeyError('broken')
+
+    for counted in futures:
+        executor.create_task(wait, counted)
+    turn(executor, lambda: all(counted.waiting for counted in futures))
+
+    def answer() -> None:
+        for counted in futures:
+            counted._awaited.set_result(None)
+
+    thread = threading.Thread(target=answer)
+    thread.start()
+    thread.join()
+    assert threads == [thread.ident] * 2
+    with pytest.raises(KeyError, match='broken'):
+        turn(executor, lambda: False)
+
+
+def test_who_awaits_what_is_cancelled_goes_on_without_a_result(executor: Any) -> None:
+    future: YieldingFuture[int] = YieldingFuture()
+
+    async def wait() -> object:
+        return await future
+
+    task = executor.create_task(wait)
+    executor.create_task(future.cancel)
+    turn(executor, task.done)
+    assert task.result() is None
+
+
+def one_that_waits(executor: Any) -> tuple[YieldingFuture[int], Counted[int], Any]:
+    """Return a future, who awaits it, and its task, which is parked by now."""
+    future: YieldingFuture[int] = YieldingFuture()
+    counted = Counted(future)
+
+    async def wait() -> None:
+        await counted
+
+    task = executor.create_task(wait)
+    turn(executor, lambda: counted.waiting)
+    return future, counted, task
+
+
+def test_a_task_that_is_cancelled_ends_where_it_awaits(executor: Any) -> None:
+    future, counted, task = one_that_waits(executor)
+    task.cancel()
+    assert task.cancelled() and not counted.waiting
+    future.set_result(1)
+    after = executor.create_task(lambda: None)
+    turn(executor, after.done)
+    assert counted.resumed == 0 and not task.done()
+
+
+def test_an_executor_that_is_shut_down_ends_what_waits(executor: Any) -> None:
+    future, counted, task = one_that_waits(executor)
+    executor.shutdown()
+    assert task.cancelled() and not counted.waiting
+    future.set_result(1)
+    assert counted.resumed == 0
+
+
+def test_what_does_not_say_that_it_is_awaited_is_awaited_all_the_same(executor: Any) -> None:
+    future = rclpy.Future()
+
+    async def wait() -> object:
+        return await future
+
+    task = executor.create_task(wait)
+    turn(executor, executor.create_task(lambda: None).done)
+    executor.create_task(future.set_result, 5)
+    turn(executor, task.done)
+    assert task.result() == 5
+
+
+class Waiting(ManagedNode):
+    """A node whose service and action wait for what the test sets."""
+
+    def __init__(self, context: Any) -> None:
+        super().__init__('waiting', context=context, enable_rosout=False)
+        self.waits: dict[str, Counted[str]] = {}
+        self.futures: dict[str, YieldingFuture[str]] = {}
+        group = ReentrantCallbackGroup()
+        self.service = self.create_service(Propose, 'propose', self.serve, callback_group=group)
+        self.action = ActionServer(self, Decide, 'decide', self.execute, callback_group=group)
+
+    def wait(self, subject: str) -> Counted[str]:
+        self.futures[subject] = YieldingFuture()
+        self.waits[subject] = Counted(self.futures[subject])
+        return self.waits[subject]
+
+    async def serve(self, request: Propose.Request, response: Propose.Response) -> Any:
+        response.request_id = await self.wait(request.subject)
+        return response
+
+    async def execute(self, goal: Any) -> Decide.Result:
+        result = Decide.Result()
+        result.decision.subject = await self.wait(goal.request.subject)
+        goal.succeed()
+        return result
+
+
+@pytest.fixture
+def node(executor: Any, context: Any) -> Iterator[Waiting]:
+    node = Waiting(context)
+    executor.add_node(node)
+    yield node
+    executor.remove_node(node)
+    node.action.destroy()
+    node.destroy_node()
+
+
+def test_services_and_actions_of_a_node_wait_parked_and_each_gets_its_answer(
+    executor: Any, node: Waiting
+) -> None:
+    services = node.create_client(Propose, 'propose')
+    actions = ActionClient(node, Decide, 'decide')
+    turn(executor, lambda: services.service_is_ready() and actions.server_is_ready())
+    asked, results = {}, []
+    # One by one, asked and answered: DDS keeps ten for who does not take them.
+    for number in range(30):
+        asked[f's{number}'] = services.call_async(Propose.Request(subject=f's{number}'))
+        turn(executor, lambda: len(node.waits) == len(asked))
+    for number in range(5):
+        sent = actions.send_goal_async(Decide.Goal(subject=f'a{number}'))
+        turn(executor, sent.done)
+        results.append(sent.result().get_result_async())
+    turn(executor, lambda: len(node.waits) == 35)
+    for (subject, future), answer in zip(
+        node.futures.items(), (*asked.values(), *results), strict=True
+    ):
+        future.set_result(f'answer to {subject}')
+        turn(executor, answer.done)
+    assert all(
+        future.result().request_id == f'answer to {subject}' for subject, future in asked.items()
+    )
+    assert [result.result().result.decision.subject for result in results] == [
+        f'answer to a{n}' for n in range(5)
+    ]
+    assert {counted.resumed for counted in node.waits.values()} == {1}
+    actions.destroy()
+
+
+def test_an_error_of_a_service_that_waited_ends_the_spin(executor: Any, node: Waiting) -> None:
+    services = node.create_client(Propose, 'propose')
+    turn(executor, services.service_is_ready)
+    services.call_async(Propose.Request(subject='s'))
+    turn(executor, lambda: node.waits)
+    node.futures['s'].set_exception(KeyError('broken'))
+    with pytest.raises(KeyError, match='broken'):
+        turn(executor, lambda: False)
+
+
+def test_an_error_inside_an_action_server_ends_the_spin(executor: Any, node: Waiting) -> None:
+    """EventsExecutor makes that task by itself, and crashes with its error if it has one node."""
+    node.action.register_goal_callback(lambda _: {}['broken'])
+    actions = ActionClient(node, Decide, 'decide')
+    turn(executor, actions.server_is_ready)
+    actions.send_goal_async(Decide.Goal())
+    with pytest.raises(KeyError, match='broken'):
+        turn(executor, lambda: False)
+    actions.destroy()
+
+
+def test_a_service_may_go_while_one_waits(executor: Any, node: Waiting) -> None:
+    services = node.create_client(Propose, 'propose')
+    turn(executor, services.service_is_ready)
+    asked = services.call_async(Propose.Request(subject='s'))
+    turn(executor, lambda: node.waits)
+    node.destroy_service(node.service)
+    node.futures['s'].set_result('too late')
+    turn(executor, lambda: not node.waits['s'].waiting)
+    after = executor.create_task(lambda: None)
+    turn(executor, after.done)
+    assert not asked.done()

@@ -1,0 +1,129 @@
+"""Requests that wait for the runtime: who gets which response, in which order."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Coroutine
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from swarm_consensus.core.node.runtime_requests import RuntimeRequests, duration_ns
+
+
+class Executor:
+    """Runs tasks when it is told to."""
+
+    def __init__(self) -> None:
+        self.tasks: list[Callable[[], object]] = []
+
+    def create_task(self, callback: Callable[[], object]) -> None:
+        self.tasks.append(callback)
+
+    def run(self) -> None:
+        while self.tasks:
+            self.tasks.pop(0)()
+
+
+class Driver:
+    """A runtime that only remembers its inputs."""
+
+    def __init__(self) -> None:
+        self.inputs: list[Any] = []
+
+    def put(self, item: Any) -> None:
+        self.inputs.append(item)
+
+
+class Waiter:
+    """Whoever waits for one response, stepped by hand."""
+
+    def __init__(self, coroutine: Coroutine[Any, None, Any]) -> None:
+        self._coroutine = coroutine
+        self.response: Any = 'none yet'
+        self.go_on()
+
+    def go_on(self) -> None:
+        try:
+            self._coroutine.send(None)
+        except StopIteration as end:
+            self.response = end.value
+
+
+@pytest.fixture
+def executor() -> Executor:
+    return Executor()
+
+
+@pytest.fixture
+def requests(executor: Executor) -> RuntimeRequests:
+    node: Any = SimpleNamespace(executor=executor)
+    return RuntimeRequests(node)
+
+
+def ask(requests: RuntimeRequests, at_once: bool = False) -> Waiter:
+    return Waiter(requests.ask(lambda key: key, at_once=at_once))
+
+
+def respond(requests: RuntimeRequests, key: int, text: str) -> None:
+    requests.respond(SimpleNamespace(key=key, text=text))
+
+
+def test_a_response_reaches_who_asked_for_it(requests: RuntimeRequests, executor: Executor):
+    driver: Any = Driver()
+    requests.begin(driver)
+    first, second = (ask(requests) for _ in range(2))
+    assert driver.inputs == [1, 2]
+    respond(requests, 2, 'to the second')
+    respond(requests, 7, 'to nobody')
+    assert len(executor.tasks) == 1, 'one task takes all that is there'
+    executor.run()
+    first.go_on()
+    second.go_on()
+    assert first.response == 'none yet'
+    assert second.response.text == 'to the second'
+
+
+def test_who_wants_it_at_once_needs_no_turn_of_the_executor(
+    requests: RuntimeRequests, executor: Executor
+):
+    driver: Any = Driver()
+    requests.begin(driver)
+    waiter = ask(requests, at_once=True)
+    respond(requests, 1, 'now')
+    waiter.go_on()
+    assert waiter.response.text == 'now'
+    assert not executor.tasks
+
+
+def test_what_comes_in_turn_keeps_its_order(requests: RuntimeRequests, executor: Executor):
+    """The last feedback of a goal comes before its result."""
+    seen: list[Any] = []
+    requests.in_turn(seen.append, 'feedback')
+    requests.in_turn(seen.append, 'result')
+    assert seen == [], 'only the thread of the executor calls back'
+    executor.run()
+    requests.in_turn(seen.append, 'later')
+    executor.run()
+    assert seen == ['feedback', 'result', 'later']
+
+
+def test_without_a_runtime_nobody_waits(requests: RuntimeRequests, executor: Executor):
+    assert ask(requests).response is None
+    driver: Any = Driver()
+    requests.begin(driver)
+    answered, waiting = (ask(requests) for _ in range(2))
+    respond(requests, 1, 'in time')
+    requests.end()
+    answered.go_on()
+    waiting.go_on()
+    assert answered.response.text == 'in time', 'what was there already is handed over'
+    assert waiting.response is None
+
+
+@pytest.mark.parametrize(
+    ('seconds', 'expected'),
+    [(1.5, 1_500_000_000), (0.0, 0), (-1.0, 0), (float('nan'), 0), (1e300, 86_400 * 10**9)],
+)
+def test_durations_of_requests_are_bounded(seconds: float, expected: int):
+    assert duration_ns(seconds) == expected

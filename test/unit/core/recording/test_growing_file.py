@@ -1,0 +1,119 @@
+"""The file below recordings: readable at any time, on the disk soon, whole where that is full."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+import os
+from pathlib import Path
+import resource
+import signal
+import struct
+import time
+from typing import IO, cast
+
+from mcap.exceptions import McapError
+from mcap.reader import make_reader
+from mcap.records import Message
+from mcap.stream_reader import StreamReader
+from mcap.writer import Writer
+import pytest
+from swarm_testing.patience import WAIT_S
+
+from swarm_consensus.core.recording.growing_file import END, SYNC_S, GrowingFile
+from swarm_consensus.core.recording.mending import mend
+
+
+class Notes:
+    """A recording of notes, each on the disk before the next."""
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        self.file = GrowingFile(path)
+        self.writer = Writer(cast(IO[bytes], self.file))
+        self.writer.start()
+        self.channel = self.writer.register_channel('/notes', 'text', 0)
+
+    def add(self, text: bytes) -> None:
+        self.writer.add_message(self.channel, 1, text, 1)
+        self.writer.flush()
+
+    def read(self) -> list[bytes]:
+        """Return what a reader finds that knows nothing of us."""
+        with self.path.open('rb') as file:
+            return [message.data for _, _, message in make_reader(file).iter_messages()]
+
+
+@pytest.fixture
+def notes(tmp_path: Path) -> Iterator[Notes]:
+    it = Notes(tmp_path / 'notes.mcap')
+    yield it
+    if not it.file.closed:
+        it.file.close()
+
+
+def test_it_can_be_read_while_it_grows_and_so_after_a_kill(notes: Notes) -> None:
+    for count in range(1, 4):
+        notes.add(b'%d' % count)
+        assert notes.read() == [b'1', b'2', b'3'][:count]
+    notes.writer.finish()
+    notes.file.close()
+    assert notes.read() == [b'1', b'2', b'3']
+    with notes.path.open('rb') as file:
+        summary = make_reader(file).get_summary()
+    assert summary is not None and summary.statistics is not None
+    assert summary.statistics.message_count == 3
+
+
+def test_cut_off_in_the_middle_it_is_read_up_to_there(notes: Notes) -> None:
+    notes.add(b'first')
+    size = notes.path.stat().st_size
+    notes.add(b'second' * 100)
+    os.truncate(notes.path, size + 20)
+    found = []
+    with notes.path.open('rb') as file, pytest.raises((McapError, struct.error)):
+        for record in StreamReader(file).records:
+            found.append(record)
+    assert [each.data for each in found if isinstance(each, Message)] == [b'first']
+    # Readers that look for the end first need one.
+    data = notes.path.read_bytes()
+    rest = mend(notes.path)
+    assert notes.read() == [b'first'] and mend(notes.path) is None
+    assert rest is not None and notes.path.read_bytes()[: -len(END)] + rest.read_bytes() == data
+
+
+def test_the_disk_has_it_within_two_seconds(notes: Notes, monkeypatch: pytest.MonkeyPatch) -> None:
+    """At the next time that it looks, however late the machine is."""
+    assert SYNC_S < 2.0
+    synced = []
+    sync = os.fdatasync
+
+    def fdatasync(descriptor: int) -> None:
+        size = os.fstat(descriptor).st_size
+        sync(descriptor)
+        synced.append(size)
+
+    monkeypatch.setattr(os, 'fdatasync', fdatasync)
+    notes.add(b'before the power went')
+    size = notes.path.stat().st_size
+    deadline = time.monotonic() + WAIT_S
+    while size not in synced:
+        assert time.monotonic() < deadline
+        time.sleep(0.01)
+
+
+def test_on_a_full_disk_it_ends_before_what_had_no_room(notes: Notes) -> None:
+    notes.add(b'kept')
+    limit = resource.getrlimit(resource.RLIMIT_FSIZE)
+    before = signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+    resource.setrlimit(resource.RLIMIT_FSIZE, (notes.path.stat().st_size + 100, limit[1]))
+    try:
+        with pytest.raises(OSError, match='too large'):
+            notes.add(os.urandom(5_000))
+        assert notes.read() == [b'kept']
+        notes.writer.finish()
+        with pytest.raises(OSError, match='too large'):
+            notes.file.close()
+    finally:
+        resource.setrlimit(resource.RLIMIT_FSIZE, limit)
+        signal.signal(signal.SIGXFSZ, before)
+    assert notes.read() == [b'kept']

@@ -1,0 +1,76 @@
+"""What makes an older message useless, and what does not."""
+
+from __future__ import annotations
+
+import pytest
+
+from swarm_consensus.core.membership.peer_tracker import Presence
+from swarm_consensus.core.raft.entry import Entry, EntryKind
+from swarm_consensus.core.raft.messages import (
+    AppendEntries,
+    AppendReply,
+    Heartbeat,
+    HeartbeatReply,
+    ProposalForward,
+    ReadReply,
+    ReadRequest,
+    VoteReply,
+    VoteRequest,
+)
+from swarm_consensus.core.runtime.coalescing import coalescing_key
+from swarm_consensus.features.agreed.protocol import messages as agreement
+
+ONE, ALL = ('r2',), ()
+ENTRY = Entry(8, 5, EntryKind.COMMAND, b'x')
+
+# Two messages of which the second makes the first useless where both are for the same robots.
+SUPERSEDING = [
+    (Heartbeat(5, 'r1', 6, 3), Heartbeat(5, 'r1', 7, 4)),
+    (HeartbeatReply(5, 'r1', 3, 6), HeartbeatReply(6, 'r1', 1, 6)),
+    (AppendReply(5, 'r1', False, 6), AppendReply(5, 'r1', False, 9)),
+    (AppendEntries(5, 'r1', 7, 4, (), 6), AppendEntries(5, 'r1', 7, 4, (ENTRY,), 7)),
+    (ReadRequest('r1', 1), ReadRequest('r1', 2)),
+    (ReadReply('r1', 1, 6), ReadReply('r1', 2, 7)),
+    (VoteRequest(5, 'r1', 7, 4, True), VoteRequest(6, 'r1', 7, 4, True)),
+    (Presence(False, 1), Presence(False, 2)),
+    (agreement.Statement('a', 1, True), agreement.Statement('a', 1, True, ((0, b'h'),))),
+    (agreement.OutcomeWanted('a', 1), agreement.OutcomeWanted('a', 2)),
+]
+# Two that both have to be said.
+BOTH = [
+    (Heartbeat(5, 'r1', 6, 3), Heartbeat(5, 'r1', 7, 0)),
+    (AppendReply(5, 'r1', True, 6), AppendReply(5, 'r1', True, 9)),
+    (AppendReply(5, 'r1', False, 6), AppendReply(5, 'r1', True, 9)),
+    (AppendEntries(5, 'r1', 7, 4, (), 6), AppendEntries(5, 'r1', 8, 5, (), 6)),
+    (VoteRequest(5, 'r1', 7, 4, True), VoteRequest(5, 'r1', 7, 4, False)),
+    (VoteReply(5, 'r1', True, True), VoteReply(6, 'r1', True, True)),
+    (ProposalForward('r1', ('a',), (b'',)), ProposalForward('r1', ('b',), (b'',))),
+    (agreement.Statement('a', 1, True), agreement.Statement('a', 2, True)),
+    (agreement.Piece('a', 1, 0, 9, (), 0, b''), agreement.Piece('a', 1, 0, 9, (), 1, b'')),
+]
+
+
+@pytest.mark.parametrize(('older', 'newer'), SUPERSEDING)
+@pytest.mark.parametrize('to', [ONE, ALL])
+def test_the_newer_takes_the_place_of_the_older(
+    older: object, newer: object, to: tuple[str, ...]
+) -> None:
+    key = coalescing_key(older, to)
+    assert key is not None and key == coalescing_key(newer, to)
+    # But never where others are to have it.
+    assert key != coalescing_key(newer, ('r3',)) and hash(key) is not None
+
+
+@pytest.mark.parametrize(('first', 'second'), BOTH)
+def test_what_is_about_something_else_stays(first: object, second: object) -> None:
+    key = coalescing_key(first, ALL)
+    assert key is None or key != coalescing_key(second, ALL)
+
+
+def test_only_the_whole_of_what_was_said_replaces_a_statement() -> None:
+    new = agreement.Statement('a', 1, False, ((0, b'h'),))
+    # To all goes what is new; an answer to one robot is everything, and so is what is said again.
+    assert coalescing_key(new, ALL) is None
+    assert coalescing_key(new, ONE) is not None
+    again = agreement.Statement('a', 1, True, ((0, b'h'),))
+    assert coalescing_key(again, ONE) != coalescing_key(new, ONE)

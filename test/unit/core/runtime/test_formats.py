@@ -1,0 +1,152 @@
+"""Robots of several releases in one swarm: nobody uses what a member does not know."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import ClassVar
+
+import pytest
+from swarm_testing.virtual_swarm import Swarm
+
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.membership.peer_tracker import Presence
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.events import Outdated
+from swarm_consensus.core.runtime.formats import (
+    FORMAT_KEY,
+    NEWEST_FORMAT,
+    PROPOSAL,
+    SILENT_NS,
+    KnownFormat,
+)
+from swarm_consensus.core.runtime.wire import KNOWN_FORMAT_KIND, MESSAGES
+from swarm_consensus.core.transport.codec import Codec, Unknown
+from swarm_consensus.core.transport.compression import Expander
+from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.transport.frame import Frame, FrameCounters
+from swarm_consensus.core.transport.guard import FrameVerdict, Guard
+from swarm_consensus.core.transport.hashes import swarm_hash
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest
+from swarm_consensus.features.keyvalue.protocol.operations import Put
+from swarm_consensus.simulation.network import Faults
+from swarm_consensus.simulation.observer import Observer
+
+
+def formats(swarm: Swarm) -> set[int]:
+    """The formats that the robots say are in force."""
+    return {swarm.status(robot).status.format for robot in swarm.robots}
+
+
+def test_a_swarm_uses_the_newest_format_that_all_members_know() -> None:
+    """Also where a third of all frames is lost; users see nothing of it in their keys."""
+    swarm = Swarm(3, faults=Faults(loss=0.3))
+    swarm.elect()
+    watch = swarm.watch('r1')
+    swarm.run(12.0)
+    assert formats(swarm) == {NEWEST_FORMAT}
+    swarm.change('r1', Put('swarm', b'1'))
+    swarm.change('r1', Put('tail', b'1'))
+    swarm.run(2.0)
+    everything, own = swarm.range('r2'), swarm.range('r2', 'swarm_consensus/')
+    swarm.run(2.0)
+    answer, asked_for = swarm.ranged(everything), swarm.ranged(own)
+    assert answer is not None and asked_for is not None
+    assert [item.key for item in answer.items] == ['swarm', 'tail']
+    assert asked_for.items[0].key == FORMAT_KEY
+    assert [event.key for event in swarm.watched(watch)] == ['swarm', 'tail']
+
+
+def test_one_member_that_holds_back_keeps_the_way_back_open_for_all() -> None:
+    """Until it is told otherwise, and begins again."""
+    swarm = Swarm(3, own={'r3': {'format_max': 1}})
+    swarm.elect()
+    swarm.run(10.0)
+    assert formats(swarm) == {1}
+    swarm.reconfigure('r3', format_max=0)
+    swarm.world.crash('r3')
+    swarm.run(0.5)
+    swarm.world.start('r3')
+    swarm.run(5.0)
+    assert formats(swarm) == {NEWEST_FORMAT}
+
+
+def test_a_member_that_is_away_is_waited_for() -> None:
+    """It may come back with any release."""
+    swarm = Swarm(3)
+    swarm.world.crash('r3')
+    swarm.elect()
+    swarm.run(10.0)
+    assert {swarm.status(robot).status.format for robot in ('r1', 'r2')} == {1}
+
+
+def test_a_robot_that_went_back_to_an_older_release_is_named() -> None:
+    swarm = Swarm(3)
+    swarm.elect()
+    swarm.run(5.0)
+    swarm.reconfigure('r3', format_max=1)
+    swarm.world.crash('r3')
+    swarm.run(0.5)
+    swarm.world.start('r3')
+    swarm.run(SILENT_NS / SECOND + 5.0)
+    assert swarm.status('r1').status.lagging == ('r3',)
+
+
+def test_a_robot_stops_before_it_applies_what_it_does_not_know() -> None:
+    """The log stays as it is, so that the right release goes on from there."""
+    swarm = Swarm(3)
+    leader = swarm.elect()
+    swarm.run(5.0)
+    newer = str(NEWEST_FORMAT + 1).encode()
+    swarm.world.put(leader, KeyValueRequest(PROPOSAL, Put(FORMAT_KEY, newer), '', SECOND))
+    late = swarm.change(leader, Put('k', b'1'))
+    swarm.run(2.0)
+    [told] = swarm.outputs(leader, Outdated)
+    assert f'uses format {newer.decode()}' in told.reason
+    assert swarm.changed(late) is None
+
+
+def test_users_do_not_write_the_keys_of_the_package() -> None:
+    swarm = Swarm(1)
+    swarm.elect()
+    asked = swarm.change('r1', Put(FORMAT_KEY, b'99'))
+    swarm.run(0.5)
+    answer = swarm.changed(asked)
+    assert answer is not None and answer.status is Status.REFUSED
+    assert "begin with 'swarm_consensus/'" in answer.reason
+
+
+def test_what_is_new_has_frames_of_its_own_that_the_first_release_drops_unread() -> None:
+    class Radio(Observer):
+        frames: ClassVar[list[Frame]] = []
+
+        def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
+            self.frames.extend(frames)
+
+    swarm = Swarm(3, observer=Radio())
+    swarm.elect()
+    swarm.run(3.0)
+    expand = Expander(60_000).expand
+    first = Guard(
+        robot='r9', nonce=1, swarm=swarm_hash('zoo'), robots=swarm.robots, frame_bytes_max=60_000,
+        counters=FrameCounters(), codec=MESSAGES,
+    )  # fmt: skip
+    new = 0
+    for frame in Radio.frames:
+        kinds = {type(message) for message in MESSAGES.decode_batch(expand(frame.batch))}
+        receipt = first.receive(*frame)
+        if KnownFormat in kinds:
+            new += 1
+            assert kinds == {KnownFormat} and receipt.verdict is FrameVerdict.NOT_FOR_US
+    assert new and not first.counters.malformed
+
+
+def test_a_message_of_a_newer_release_does_not_cost_the_others_in_its_batch() -> None:
+    older = Codec({kind: cls for kind, cls in MESSAGES.table.items() if cls is not KnownFormat})
+    batch = MESSAGES.encode_batch([Presence(probing=False), KnownFormat(2), Presence(probing=True)])
+    assert older.decode_batch(batch) == (
+        Presence(probing=False), Unknown(KNOWN_FORMAT_KIND), Presence(probing=True),
+    )  # fmt: skip
+    assert [item.kind for item in older.inspect_batch(batch)] == [48, KNOWN_FORMAT_KIND, 48]
+    for broken in (batch[:-1], MESSAGES.join([b'\x92\x30\x92\xc2\x01', b'\x92\x3b\x91\x02'])):
+        with pytest.raises(MalformedError):
+            older.decode_batch(broken + b'\xc1')

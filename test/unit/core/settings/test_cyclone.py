@@ -1,0 +1,119 @@
+"""What Cyclone DDS is told, and by which release."""
+
+from __future__ import annotations
+
+from pathlib import Path
+import re
+from xml.etree import ElementTree
+
+import pytest
+
+from swarm_consensus.core.processes import cyclone, middleware
+from swarm_consensus.core.settings.swarm import NetworkSettings
+
+DELAYS = ('InitialLocatorPruneDelay', 'DiscoveredLocatorPruneDelay')
+NETWORKS = (
+    NetworkSettings(-1, 'localhost', (), '', 'rmw_cyclonedds_cpp', 'default'),
+    NetworkSettings(-1, 'localhost', ('10.0.0.2',), '', 'rmw_cyclonedds_cpp', 'default'),
+    NetworkSettings(-1, 'subnet', ('10.0.0.2',), 'lo', 'rmw_cyclonedds_cpp', 'default'),
+)
+
+
+def install(folder: Path, *libraries: str) -> str:
+    """Have ROS load its libraries from a folder that holds these; returns LD_LIBRARY_PATH."""
+    folder.mkdir()
+    for library in libraries:
+        (folder / library).touch()
+    return f'{folder.parent / "none"}::{folder}'
+
+
+@pytest.mark.parametrize(
+    ('libraries', 'lasting'),
+    [
+        (('libddsc.so', 'libddsc.so.11', 'libddsc.so.11.0.1'), True),
+        (('libddsc.so.12',), True),
+        # Of 0.10, which does not start with settings that it does not know.
+        (('libddsc.so', 'libddsc.so.0', 'libddsc.so.0.10.5'), False),
+        ((), False),
+    ],
+)
+@pytest.mark.parametrize('network', NETWORKS)
+@pytest.mark.parametrize('robots', [0, 3])
+def test_peers_are_never_forgotten_where_cyclone_would(
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    libraries: tuple[str, ...],
+    lasting: bool,
+    network: NetworkSettings,
+    robots: int,
+) -> None:
+    monkeypatch.delenv('CYCLONEDDS_URI', raising=False)
+    monkeypatch.setenv('LD_LIBRARY_PATH', install(tmp_path / 'lib', *libraries))
+    uri = ElementTree.fromstring(middleware.environment(network, robots)['CYCLONEDDS_URI'])
+    said = [uri.findtext(f'Domain/Discovery/{name}') for name in DELAYS]
+    assert said == (['inf', 'inf'] if lasting else [None, None])
+
+
+@pytest.mark.parametrize(
+    ('environ', 'pinned'),
+    [
+        ({'ROS_AUTOMATIC_DISCOVERY_RANGE': 'LOCALHOST'}, True),
+        ({'ROS_LOCALHOST_ONLY': '1'}, True),
+        ({'ROS_AUTOMATIC_DISCOVERY_RANGE': 'LOCALHOST', 'ROS_STATIC_PEERS': '10.0.0.2'}, False),
+        ({'ROS_AUTOMATIC_DISCOVERY_RANGE': 'SUBNET'}, False),
+        ({}, False),
+    ],
+)
+def test_clients_and_commands_are_where_the_robots_are(
+    environ: dict[str, str], pinned: bool
+) -> None:
+    users = environ | {'CYCLONEDDS_URI': '<CycloneDDS/>'}
+    middleware.use_profile(environ)
+    robots = middleware.environment(NETWORKS[0])['CYCLONEDDS_URI']
+    assert environ.get('CYCLONEDDS_URI') == (robots if pinned else None)
+    middleware.use_profile(users)
+    assert users['CYCLONEDDS_URI'] == '<CycloneDDS/>'
+
+
+def test_a_client_keeps_no_robots_of_its_program_on_loopback(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.delenv('CYCLONEDDS_URI', raising=False)
+    expected = middleware.environment(NETWORKS[1])
+    monkeypatch.setenv('CYCLONEDDS_URI', cyclone.loopback())
+    assert middleware.environment(NETWORKS[1]) == expected
+
+
+def test_the_line_for_ros_tools_is_the_configuration_of_the_robots(repository: Path) -> None:
+    text = (repository / 'docs' / 'network.md').read_text()
+    (line,) = re.findall(r"^export CYCLONEDDS_URI='([^']*)'$", text, re.MULTILINE)
+    assert re.sub(r'\n *', '', line) == cyclone.loopback({})
+
+
+@pytest.mark.parametrize(
+    ('users', 'kept'),
+    [
+        ('', False),
+        ('<CycloneDDS><Domain><Tracing/></Domain></CycloneDDS>', False),
+        (cyclone.loopback(), True),
+        ('file:///etc/cyclone.xml', True),
+        ('<CycloneDDS/>,/etc/cyclone.xml', True),
+    ],
+)
+def test_interfaces_of_the_user_stay_as_they_are(users: str, kept: bool) -> None:
+    told = cyclone.with_loopback(users)
+    assert told.endswith(users) and (told == users) is kept
+    assert cyclone.with_loopback(told) == told
+
+
+def test_cyclone_itself_takes_what_it_is_told(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It makes no domain with a setting that it does not know or cannot read."""
+    domain = pytest.importorskip('cyclonedds.domain')
+    monkeypatch.delenv('CYCLONEDDS_URI', raising=False)
+    major = cyclone.FORGETS
+    monkeypatch.setenv('LD_LIBRARY_PATH', install(tmp_path / 'lib', f'libddsc.so.{major}'))
+    for number, network in enumerate(NETWORKS, start=200):
+        text = middleware.environment(network, robots=3)['CYCLONEDDS_URI']
+        assert domain.Domain(number, text)

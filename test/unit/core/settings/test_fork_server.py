@@ -1,0 +1,130 @@
+"""Programs that a fork server starts: processes like any other, and no worse off without it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+import json
+import os
+from pathlib import Path
+import select
+import signal
+import subprocess
+import sys
+import time
+
+import pytest
+
+from swarm_consensus.core.processes.child_process import ChildProcess, ProcessCommand
+from swarm_consensus.core.processes.fork_server import ForkServer, server_for
+from swarm_consensus.core.processes.forked import PRELOADED
+
+pytestmark = pytest.mark.skipif(sys.platform != 'linux', reason='as on Linux alone')
+
+PROGRAM = """
+import json, os, signal, sys
+from pathlib import Path
+sys.stdout.reconfigure(errors='backslashreplace')  # fails where it takes a pipe for a file
+print(json.dumps({
+    'pid': os.getpid(), 'parent': os.getppid(), 'session': os.getsid(0), 'name': __name__,
+    'arguments': sys.argv[1:], 'variable': os.environ.get('VARIABLE'), 'folder': os.getcwd(),
+    'home': os.environ.get('HOME'), 'blocked': sorted(signal.pthread_sigmask(0, ())),
+    'shown': Path('/proc/self/cmdline').read_text().strip(chr(0)).split(chr(0)),
+    'ready': 'swarm_consensus.core.runtime.robot' in sys.modules, 'input': sys.stdin.read(),
+}))
+print('last words', file=sys.stderr)
+if sys.argv[1] == 'wait':
+    signal.pause()
+sys.exit(3)
+"""
+
+
+@pytest.fixture
+def program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
+    """The name of a module in the folder of the test, which this process is in."""
+    (tmp_path / 'told.py').write_text(PROGRAM)
+    monkeypatch.chdir(tmp_path)
+    return 'told'
+
+
+@pytest.fixture(scope='module')
+def server() -> Iterator[ForkServer]:
+    with ForkServer() as server:
+        yield server
+
+
+def test_a_forked_program_is_a_process_as_any_other(
+    server: ForkServer, program: str, tmp_path: Path
+) -> None:
+    command = (sys.executable, '-m', program, 'a', 'b c')
+    process = server.start(command, {'VARIABLE': 'é'}, signals_wait=True)
+    told, last = process.stdout.read().decode().splitlines()
+    assert process.wait() == 3
+    assert last == 'last words'
+    assert json.loads(told) == {
+        'pid': process.pid,
+        'parent': os.getpid(),
+        'session': process.pid,
+        'name': '__main__',
+        'arguments': ['a', 'b c'],
+        'variable': 'é',
+        'folder': str(tmp_path),
+        'home': None,
+        'blocked': [signal.SIGINT, signal.SIGTERM],
+        'shown': [*command],
+        'ready': True,
+        'input': '',
+    }
+    process.stdout.close()
+
+
+def test_without_its_server_a_program_is_started_as_any_other(program: str) -> None:
+    command = ProcessCommand('a/told', 'a', (sys.executable, '-m', program, 'a'))
+    with ForkServer() as server:
+        os.kill(server.pid, signal.SIGKILL)
+        process = ChildProcess(command, server)
+    while process.exit_code() is None:
+        time.sleep(0.01)
+    told, last = process.last_lines()
+    assert (process.exit_code(), last) == (3, 'last words')
+    assert not json.loads(told)['ready']
+    process.release()
+
+
+def test_what_it_started_dies_with_whoever_asked_and_not_with_the_server(program: str) -> None:
+    code = (
+        'import os, signal, sys\n'
+        'from swarm_consensus.core.processes.fork_server import ForkServer\n'
+        'with ForkServer() as server:\n'
+        f"    process = server.start([sys.executable, '-m', {program!r}, 'wait'], os.environ)\n"
+        'print(process.stdout.readline().decode(), flush=True)\n'
+        'signal.pause()\n'
+    )
+    with subprocess.Popen([sys.executable, '-c', code], stdout=subprocess.PIPE) as asker:
+        assert asker.stdout is not None
+        pid = json.loads(asker.stdout.readline())['pid']
+        left = os.pidfd_open(pid)
+        asker.kill()
+    try:
+        # Readable once it has ended.
+        assert select.select([left], [], [], 20.0)[0]
+    finally:
+        os.close(left)
+
+
+def test_few_programs_and_those_of_others_need_no_server() -> None:
+    ours = (sys.executable, '-m', 'told')
+    with server_for([ours, ours, ('/bin/true',)]) as server:
+        assert server is None
+
+
+def test_what_is_imported_before_a_fork_starts_no_thread_and_loads_no_ros() -> None:
+    """Threads are not copied; libraries of ROS start some as soon as they are loaded."""
+    code = (
+        'import importlib, os, sys\n'
+        f'for name in {PRELOADED!r}: importlib.import_module(name)\n'
+        "print(len(os.listdir('/proc/self/task')), 'rclpy' in sys.modules)\n"
+    )
+    # NumPy's own library ends its threads before a fork, and starts them again.
+    environment = {**os.environ, 'OPENBLAS_NUM_THREADS': '1'}
+    done = subprocess.run([sys.executable, '-c', code], env=environment, capture_output=True)
+    assert done.stdout.split() == [b'1', b'False'], done.stderr.decode()

@@ -1,0 +1,44 @@
+"""LinkMeter measures loss, round-trip time and lag, and reports None until it has samples."""
+
+from __future__ import annotations
+
+import pytest
+
+from swarm_consensus.core.transport.link_meter import REPORT_PERIOD_NS, LinkMeter
+
+MS = 1_000_000
+
+
+def send(sender, receiver, now_ns, lost=0, applied=(0, 0)):
+    """Send ten frames that take 3 ms; the last one has a report."""
+    sender.sent += 10
+    receiver.received += 10 - lost
+    report = sender.report(applied[0], now_ns)
+    receiver.receive(report, applied[1], now_ns + 3 * MS)
+    return report
+
+
+def test_both_ends_learn_the_loss_of_each_direction_and_the_round_trip_time():
+    a, b = LinkMeter(), LinkMeter()
+    for period in range(1, 20):
+        send(a, b, period * REPORT_PERIOD_NS, lost=3)
+        send(b, a, period * REPORT_PERIOD_NS + 100 * MS)
+    assert (a.loss_out, a.loss_in) == pytest.approx((0.3, 0.0))
+    assert (b.loss_in, b.loss_out) == pytest.approx((0.3, 0.0))
+    assert a.round_trip_ns == b.round_trip_ns == 6 * MS
+    assert a.lossy and b.lossy
+
+
+def test_a_first_report_measures_only_the_lag():
+    a, b = LinkMeter(), LinkMeter()
+    send(a, b, MS, applied=(5, 12))
+    assert (b.loss_in, b.loss_out, b.round_trip_ns, b.lossy) == (None, None, None, False)
+    assert b.lag == 7
+
+
+def test_a_report_that_was_overtaken_is_ignored():
+    a, b = LinkMeter(), LinkMeter()
+    older = send(a, b, MS, applied=(5, 12))
+    newer = send(a, b, REPORT_PERIOD_NS, applied=(12, 12))
+    b.receive(older, 12, 2 * REPORT_PERIOD_NS)
+    assert (b.last, b.lag) == (newer, 0)
