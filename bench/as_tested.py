@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 import os
 from pathlib import Path
-import sys
 import tempfile
 from typing import TYPE_CHECKING
 
@@ -15,14 +14,10 @@ from swarm_consensus.core.processes.domains import reserve_domain_id
 if TYPE_CHECKING:
     from swarm_testing.processes import ProcessGroup
 
-SUPPORT = Path(__file__).resolve().parents[1] / 'test' / 'support'
-
 
 @contextmanager
 def process_group() -> Iterator[ProcessGroup]:
     """Start processes in a domain of their own on loopback, which this process is on too."""
-    if str(SUPPORT) not in sys.path:
-        sys.path.insert(0, str(SUPPORT))
     from swarm_testing.environment import process_environment
     from swarm_testing.processes import ProcessGroup
 

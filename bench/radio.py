@@ -19,7 +19,6 @@ import sys
 from typing import Any, NamedTuple
 
 from bench import radio_simulated
-from bench.as_tested import SUPPORT
 from bench.rows import percentile, row
 
 Rows = list[dict[str, Any]]
@@ -63,7 +62,6 @@ def rows(parts: Sequence[str] = PARTS, sizes: Sizes = FULL, plot: Path = PLOT) -
 
 def _require_namespaces() -> None:
     """Make the test support importable, and exit if this machine cannot run the real parts."""
-    sys.path.insert(0, str(SUPPORT))
     from swarm_testing.namespaces import NamespacesUnavailable
     from swarm_testing.packet_filter import Loopback
 

@@ -7,13 +7,11 @@ the exchange (test/support/swarm_testing/digit_shares.py).
 
 from __future__ import annotations
 
-import sys
 import time
 from typing import Any
 
 import numpy as np
 
-from bench.as_tested import SUPPORT
 from bench.rows import row
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind, Update, merge
 from swarm_consensus.features.models.protocol.quantise import Encoding, encode
@@ -33,8 +31,6 @@ def rows() -> list[dict[str, Any]]:
 
 def _accuracies() -> list[dict[str, Any]]:
     # The robots of the tests.
-    if str(SUPPORT) not in sys.path:
-        sys.path.insert(0, str(SUPPORT))
     from swarm_testing.digit_shares import ALONE, SHARED, TRIMMED, Digits, alone, central, exchange
     from threadpoolctl import threadpool_limits
 

@@ -19,7 +19,6 @@ from typing import Any
 
 import numpy as np
 
-from bench.as_tested import SUPPORT
 from bench.features.objects.calibration_world import QUALITIES, Floats
 from bench.rows import row
 
@@ -76,7 +75,6 @@ def _sample(quality: str, sources: Path) -> Sample:
 
 def rows(plot: Path = PLOT) -> list[dict[str, Any]]:
     """Return the figures for each detector, and draw the reliability diagram."""
-    sys.path.insert(0, str(SUPPORT))
     from swarm_testing.released import SECOND_RELEASE, sources_of
 
     samples = {}

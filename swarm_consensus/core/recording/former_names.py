@@ -58,17 +58,6 @@ FORMER_QUALIFIED_NAMES = {
     'protocols.crdt.operations:Operation': 'SharedOperation',
 }
 
-# Modules searched for the feature requests and responses imported from runtime/events.py.
-EVENT_MODULES = (
-    'subject_events',
-    'membership_events',
-    'keyvalue_events',
-    'shared_events',
-    'task_events',
-    'mission_events',
-    'model_events',
-)
-
 # Messages that were reworded; recordings hold the earlier wording.
 FORMER_TEXTS = {
     'told how it fares, and does no longer': 'no longer publishes on inference_status',

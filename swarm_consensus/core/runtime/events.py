@@ -3,13 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from importlib import import_module
-from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.membership.protocol.messages import MemberState
 from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.recording.former_names import EVENT_MODULES, FORMER_NAMES
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.core.transport.frame import FrameCounters, FrameHeader
 from swarm_consensus.core.transport.outbox import ClassTraffic
@@ -276,16 +273,3 @@ Output = (
     | WatchEnded
     | FeatureOutput
 )
-
-if not TYPE_CHECKING:
-
-    def __getattr__(name: str) -> Any:
-        """Look up a feature's request or response type by its current or former name."""
-        now = FORMER_NAMES.get(name, name)
-        if now in globals():
-            return globals()[now]
-        for module in EVENT_MODULES if now[:1] != '_' else ():
-            found = getattr(import_module(f'swarm_consensus.core.runtime.{module}'), now, None)
-            if found is not None:
-                return found
-        raise AttributeError(f'module {__name__!r} has no attribute {name!r}')

@@ -65,7 +65,8 @@ class RobotProcesses:
         robot: str,
         parameters: Mapping[str, Any] | None = None,
         environment: Mapping[str, str] | None = None,
-        module: str = 'swarm_consensus.core.node.consensus_node',
+        # The released path, which also exists where a test runs an older release.
+        module: str = 'swarm_consensus.nodes.consensus_node',
     ) -> Process:
         """
         Start the node of a robot; it is not waited for.

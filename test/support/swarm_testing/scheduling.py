@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 from xdist.scheduler import LoadScopeScheduling
 
@@ -15,7 +17,7 @@ TOGETHER = (
 # Whole swarms that drive, render or work all the time. The longer they take the more they cost, so
 # many of them at once never catch up. Those of a lane run one after the other, beside lighter ones.
 LANES = tuple(
-    tuple(f'test/node/test_{name}.py' for name in names.split())
+    tuple(f'test_{name}.py' for name in names.split())
     for names in (
         'tasks_through_kills agent_team releases getting_started event_log_faults recall',
         'sim_tasks gazebo warehouse demo nav_robots your_detector places_in_simulation',
@@ -48,7 +50,7 @@ class LaneScheduling(LoadScopeScheduling):
 
     def _split_scope(self, nodeid: str) -> str:
         file = nodeid.partition('::')[0]
-        return next((lane[0] for lane in LANES if file in lane), file)
+        return next((lane[0] for lane in LANES if Path(file).name in lane), file)
 
     def _assign_work_unit(self, node: object) -> None:
         for lane in LANES:

@@ -40,7 +40,6 @@ from swarm_consensus.core.recording.recorder import (
 )
 from swarm_consensus.core.recording.replay import Begun, Replayed, _compare_outputs, replay
 from swarm_consensus.core.recording.values import ValueFormError, Values
-from swarm_consensus.core.runtime import events
 from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.core.runtime.events import Input, Notice, Output
 from swarm_consensus.core.runtime.robot import RobotRuntime
@@ -57,6 +56,7 @@ from swarm_consensus.features.tasks.messages import TaskRequest, WorkerUpdate
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.missions import Mission, Registry
+from swarm_consensus.runtime import events
 from swarm_consensus.simulation import world as world_module
 from swarm_consensus.simulation.network import Faults
 

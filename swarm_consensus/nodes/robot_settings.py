@@ -1,0 +1,7 @@
+"""Released import path."""
+
+import sys
+
+from swarm_consensus.core.node import robot_settings
+
+sys.modules[__name__] = robot_settings

@@ -1,0 +1,1 @@
+"""Stubs that keep released import paths working."""
