@@ -1,0 +1,42 @@
+"""
+Manifests: everything that the core knows about a feature.
+
+A manifest imports only this module and other declarations. It names its classes and functions as
+strings, so declaring a feature does not import it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cache
+from importlib import import_module
+from typing import Any
+
+from swarm_consensus.features import FEATURES
+
+
+@dataclass(frozen=True, kw_only=True)
+class Manifest:
+    """
+    Declaration of one feature.
+
+    :param name: name of its directory in `features/`.
+    :param requires: features whose modules it may import.
+    """
+
+    name: str
+    requires: tuple[str, ...] = ()
+
+    def load(self, reference: str) -> Any:
+        """Import `module` or `module:attribute`, where the module is relative to the feature."""
+        module, _, attribute = reference.partition(':')
+        found = import_module(f'swarm_consensus.features.{self.name}.{module}')
+        return getattr(found, attribute) if attribute else found
+
+
+@cache
+def manifests() -> tuple[Manifest, ...]:
+    """Return the manifests of all features, in the order of `features.FEATURES`."""
+    return tuple(
+        import_module(f'swarm_consensus.features.{name}.manifest').MANIFEST for name in FEATURES
+    )

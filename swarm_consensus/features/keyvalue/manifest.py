@@ -1,0 +1,5 @@
+"""Manifest of the key-value store."""
+
+from swarm_consensus.core.manifest import Manifest
+
+MANIFEST = Manifest(name='keyvalue')

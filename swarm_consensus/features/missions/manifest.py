@@ -1,0 +1,5 @@
+"""Manifest of missions."""
+
+from swarm_consensus.core.manifest import Manifest
+
+MANIFEST = Manifest(name='missions')

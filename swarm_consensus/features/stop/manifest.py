@@ -1,0 +1,5 @@
+"""Manifest of the fleet stop."""
+
+from swarm_consensus.core.manifest import Manifest
+
+MANIFEST = Manifest(name='stop')
