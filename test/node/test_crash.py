@@ -17,7 +17,7 @@ def test_nothing_acknowledged_is_lost_or_doubled_when_the_leader_is_killed(swarm
         victim = probe.leader()
         swarm.kill([victim])
         others = [robot for robot in swarm.names if robot != victim]
-        load.run_until(lambda: all(probe.statuses[r].leader in others for r in others))
+        load.run_until(lambda: all(probe.statuses[r].leader in others for r in others))  # noqa: B023
         load.run_for(20)
         probe.forget([victim])
         swarm.start(victim)

@@ -40,7 +40,7 @@ LINES = {
     ),
     'client/features.py': (
         (
-            'from swarm_consensus.features.shared_state.client.methods import AsyncioSharedState, SharedState',
+            'from swarm_consensus.features.shared_state.client.methods import AsyncioSharedState, SharedState',  # noqa: E501
             'from swarm_consensus.client.tally import AsyncioTally, Tally',
         ),
         ('    tasks = Feature(Tasks, AsyncioTasks)', '    tally = Feature(Tally, AsyncioTally)'),
