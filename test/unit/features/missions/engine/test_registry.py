@@ -73,8 +73,10 @@ def test_a_fingerprint_tells_code_apart_and_is_the_same_at_every_boot(tmp_path: 
     assert fingerprint(deliver) != fingerprint(other)
     module = tmp_path / 'printed.py'
     text = "async def f(m, x):\n    return x in {'a', 'b', 'c'} or g()\ndef g():\n    return 1\n"
-    ask = 'import printed, swarm_consensus.features.missions.engine.registry as r; '
-            'print(r.fingerprint(printed.f))'
+    ask = (
+        'import printed, swarm_consensus.features.missions.engine.registry as r; '
+        'print(r.fingerprint(printed.f))'
+    )
     path = f'{tmp_path}:{Path(__file__).parents[5]}'
 
     def printed(seed: str) -> str:
