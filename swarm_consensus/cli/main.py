@@ -4,31 +4,36 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Sequence
-import importlib
+import importlib.util
 import os
 from pathlib import Path
 import sys
 
 from swarm_consensus.core.cli.arguments import Parser
 from swarm_consensus.core.cli.printing import escape_unencodable, escaped_output
+from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
 
-_NO_VERBS = ('main',)
+
+def verb_modules() -> dict[str, str]:
+    """Return the module of each verb, in alphabetical order: this package's and the features'."""
+    own = {path.stem for path in Path(__file__).parent.glob('[!_]*.py')} - {'main'}
+    found = {name.replace('_', '-'): f'swarm_consensus.cli.{name}' for name in own}
+    for manifest in manifests():
+        found |= {verb.name: manifest.module_name(verb.module) for verb in manifest.verbs}
+    return dict(sorted(found.items()))
 
 
 def verbs() -> dict[str, str]:
-    """Return the verbs and their help, by name."""
+    """Return the help of each verb, without importing its module."""
     found = {}
-    for name, path in _files().items():
-        text = ast.get_docstring(ast.parse(path.read_text(encoding='utf-8'))) or ''
-        found[name] = text.partition('\n')[0]
+    for name, module in verb_modules().items():
+        spec = importlib.util.find_spec(module)
+        if spec is None or spec.origin is None:
+            raise ModuleNotFoundError(f'the verb {name} has no module {module}')
+        source = Path(spec.origin).read_text(encoding='utf-8')
+        found[name] = (ast.get_docstring(ast.parse(source)) or '').partition('\n')[0]
     return found
-
-
-def _files() -> dict[str, Path]:
-    """Return the file of each verb."""
-    paths = sorted(Path(__file__).parent.glob('[!_]*.py'))
-    return {path.stem.replace('_', '-'): path for path in paths if path.stem not in _NO_VERBS}
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -58,12 +63,13 @@ def _run(given: list[str]) -> int:
             print(line, flush=True)
         return 0
     choices = parser.add_subparsers(title='verbs', dest='verb', metavar='<verb>', required=True)
-    if not given or given[0] not in _files():
+    modules = verb_modules()
+    if not given or given[0] not in modules:
         for verb, text in verbs().items():
             choices.add_parser(verb, help=text)
         parser.parse_args(given)
         parser.error('the verb comes first')
-    module = importlib.import_module(f'swarm_consensus.cli.{given[0].replace("-", "_")}')
+    module = importlib.import_module(modules[given[0]])
     text = (module.__doc__ or '').strip().partition('\n')[0]
     module.add_arguments(choices.add_parser(given[0], help=text, description=text))
     parsed = parser.parse_args(given)

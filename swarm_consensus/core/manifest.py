@@ -15,6 +15,28 @@ from typing import Any
 from swarm_consensus.features import FEATURES
 
 
+@dataclass(frozen=True)
+class Verb:
+    """A verb of the command `swarm`; `swarm_consensus.cli` describes what its module defines."""
+
+    name: str
+    module: str
+
+
+@dataclass(frozen=True)
+class ClientAttribute:
+    """
+    The attribute `client.<name>` of both Python clients.
+
+    :param methods: a subclass of `ClientMethods`, for `SwarmClient`.
+    :param twin: its `Twin`, for `AsyncioSwarmClient`.
+    """
+
+    name: str
+    methods: str
+    twin: str
+
+
 @dataclass(frozen=True, kw_only=True)
 class Manifest:
     """
@@ -26,11 +48,17 @@ class Manifest:
 
     name: str
     requires: tuple[str, ...] = ()
+    verbs: tuple[Verb, ...] = ()
+    client: ClientAttribute | None = None
+
+    def module_name(self, module: str) -> str:
+        """Return the full name of one of the feature's modules."""
+        return f'swarm_consensus.features.{self.name}.{module}'
 
     def load(self, reference: str) -> Any:
         """Import `module` or `module:attribute`, where the module is relative to the feature."""
         module, _, attribute = reference.partition(':')
-        found = import_module(f'swarm_consensus.features.{self.name}.{module}')
+        found = import_module(self.module_name(module))
         return getattr(found, attribute) if attribute else found
 
 

@@ -22,7 +22,7 @@ from swarm_testing.seeds import BASE, TIMES
 from swarm_testing.unicode_robot import ROBOT, STREAM, unicode_robot
 from swarm_testing.unicode_texts import blank_texts, invalid_texts, mixed_text
 
-from swarm_consensus.cli.main import main, verbs
+from swarm_consensus.cli.main import main, verb_modules, verbs
 from swarm_consensus.core.cli.printing import escaped
 
 NUMBERS = count()
@@ -119,7 +119,7 @@ def arguments() -> dict[str, list[argparse.Action]]:
     found = {}
     for verb in verbs():
         parser = argparse.ArgumentParser()
-        importlib.import_module(f'swarm_consensus.cli.{verb}').add_arguments(parser)
+        importlib.import_module(verb_modules()[verb]).add_arguments(parser)
         found |= parsers(parser, verb)
     return found
 

@@ -22,7 +22,7 @@ import pytest
 from swarm_testing.manual import FENCE, examples
 import yaml
 
-from swarm_consensus.cli.main import main, verbs
+from swarm_consensus.cli.main import main, verb_modules, verbs
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
 from swarm_consensus.core.cli.arguments import Parser
 from swarm_consensus.core.settings.swarm_file import parse_swarm
@@ -103,7 +103,7 @@ def test_pages_that_the_source_names_are_there() -> None:
 @cache
 def parser_of(verb: str) -> argparse.ArgumentParser:
     parser = Parser(prog=f'swarm {verb}')
-    importlib.import_module(f'swarm_consensus.cli.{verb.replace("-", "_")}').add_arguments(parser)
+    importlib.import_module(verb_modules()[verb]).add_arguments(parser)
     return parser
 
 
@@ -130,9 +130,7 @@ def test_commands_are_understood(page: Path, monkeypatch: pytest.MonkeyPatch) ->
     for line in '\n'.join(examples(page, 'sh')).splitlines():
         if line.startswith('swarm '):
             arguments = shlex.split(line, comments=True)[1:]
-            module = importlib.import_module(
-                f'swarm_consensus.cli.{arguments[0].replace("-", "_")}'
-            )
+            module = importlib.import_module(verb_modules()[arguments[0]])
             monkeypatch.setattr(module, 'run', lambda _: 0)
             assert main(arguments) == 0, line
 

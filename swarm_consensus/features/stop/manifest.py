@@ -1,5 +1,9 @@
 """Manifest of the fleet stop."""
 
-from swarm_consensus.core.manifest import Manifest
+from swarm_consensus.core.manifest import ClientAttribute, Manifest, Verb
 
-MANIFEST = Manifest(name='stop')
+MANIFEST = Manifest(
+    name='stop',
+    verbs=(Verb('stop', 'cli'),),
+    client=ClientAttribute('fleet', 'client:Fleet', 'client:AsyncioFleet'),
+)

@@ -8,7 +8,7 @@ import shlex
 
 import pytest
 
-from swarm_consensus.cli.main import main
+from swarm_consensus.cli.main import main, verb_modules
 
 
 @pytest.mark.parametrize(
@@ -29,7 +29,7 @@ def test_a_verb_gets_what_was_meant(
 ) -> None:
     words = shlex.split(line)
     given: list[argparse.Namespace] = []
-    verb = importlib.import_module(f'swarm_consensus.cli.{words[0]}')
+    verb = importlib.import_module(verb_modules()[words[0]])
     monkeypatch.setattr(verb, 'run', lambda arguments: given.append(arguments) or 0)
     assert main(words) == 0
     assert {name: getattr(given[0], name) for name in expected} == expected
