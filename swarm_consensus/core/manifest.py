@@ -37,6 +37,42 @@ class ClientAttribute:
     twin: str
 
 
+@dataclass(frozen=True)
+class Part:
+    """
+    The feature's services, topics and actions in consensus_node.
+
+    :param factory: takes a `PartContext` and returns a `NodePart`, or None if none is needed.
+    :param enabled_by: the part is imported only if one of these parameters is set; () for always.
+    :param validator: takes the parameter values, the `RuntimeConfig` and a function that resolves
+        topic names; raises ValueError. `swarm check` calls it too, so it must not import ROS.
+    :param taps: whether the part taps the topics of other parts, and so is created before them.
+    :param replay: takes a recording's settings and returns the `RobotRuntime` arguments that the
+        part supplied when it was recorded.
+    """
+
+    factory: str
+    enabled_by: tuple[str, ...] = ()
+    validator: str = ''
+    taps: bool = False
+    replay: str = ''
+
+
+@dataclass(frozen=True)
+class Diagnostic:
+    """
+    A field of `RobotStatus` that consensus_node publishes on /diagnostics under `key`.
+
+    :param separator: joins the items of a tuple.
+    :param warns: whether the items are problems, which raise the level to WARN.
+    """
+
+    key: str
+    field: str
+    separator: str = ' '
+    warns: bool = False
+
+
 @dataclass(frozen=True, kw_only=True)
 class Manifest:
     """
@@ -48,6 +84,8 @@ class Manifest:
 
     name: str
     requires: tuple[str, ...] = ()
+    part: Part | None = None
+    diagnostics: tuple[Diagnostic, ...] = ()
     verbs: tuple[Verb, ...] = ()
     client: ClientAttribute | None = None
 

@@ -1,5 +1,12 @@
 """Manifest of the model exchange."""
 
-from swarm_consensus.core.manifest import Manifest
+from swarm_consensus.core.manifest import Manifest, Part
 
-MANIFEST = Manifest(name='models')
+MANIFEST = Manifest(
+    name='models',
+    part=Part(
+        'node.services:model_services',
+        enabled_by=('models', 'model_trials'),
+        validator='node.validation:validate',
+    ),
+)

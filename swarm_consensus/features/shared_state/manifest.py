@@ -1,6 +1,6 @@
 """Manifest of the shared state."""
 
-from swarm_consensus.core.manifest import ClientAttribute, Manifest, Verb
+from swarm_consensus.core.manifest import ClientAttribute, Manifest, Part, Verb
 
 MANIFEST = Manifest(
     name='shared_state',
@@ -8,4 +8,5 @@ MANIFEST = Manifest(
     client=ClientAttribute(
         'shared', 'client.methods:SharedState', 'client.methods:AsyncioSharedState'
     ),
+    part=Part('node.services:SharedServices'),
 )
