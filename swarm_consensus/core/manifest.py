@@ -7,11 +7,14 @@ strings, so declaring a feature does not import it.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cache
 from importlib import import_module
 from typing import Any
 
+from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.features import FEATURES
 
 
@@ -73,6 +76,62 @@ class Diagnostic:
     warns: bool = False
 
 
+@dataclass(frozen=True)
+class MessageKind:
+    """
+    A peer message. Its number never changes its meaning (docs/wire.md).
+
+    :param reference: its value class, imported when the first such message is sent or received.
+    :param format: format that introduced it; it is not sent until that format is active.
+    :param named_only: whether only robots listed in swarm.yaml exchange it.
+    :param log_guests: whether guests that were admitted to the log exchange it nevertheless.
+    :param coalescing: a newer message replaces a queued one with the same receivers and equal
+        values in these fields. A string names a function `(message, receivers)` that returns the
+        value to compare, or None to keep both. None never replaces.
+    """
+
+    number: int
+    reference: str
+    traffic_class: TrafficClass = TrafficClass.LOG
+    format: int = 1
+    named_only: bool = False
+    log_guests: bool = False
+    coalescing: tuple[str, ...] | str | None = None
+
+
+@dataclass(frozen=True)
+class CommandKind:
+    """
+    A log command, with its part of the replicated state. Every robot applies it.
+
+    :param number: permanent number in the log and in snapshots, 16 or higher.
+    :param reference: a subclass of `ReplicatedType`.
+    :param format: format that introduced it; it is not logged until that format is active.
+    """
+
+    number: int
+    reference: str
+    format: int
+
+
+@dataclass(frozen=True)
+class RecordKind:
+    """
+    A record on the robot's own disk. Its number and fields never change.
+
+    :param key: its key, or the prefix of its keys if it ends with a slash.
+    :param reference: its value class.
+    """
+
+    key: str
+    number: int
+    reference: str
+
+    def matches(self, key: str) -> bool:
+        """Return whether a record with this key is of this kind."""
+        return key.startswith(self.key) if self.key.endswith('/') else key == self.key
+
+
 @dataclass(frozen=True, kw_only=True)
 class Manifest:
     """
@@ -84,10 +143,17 @@ class Manifest:
 
     name: str
     requires: tuple[str, ...] = ()
+    messages: tuple[MessageKind, ...] = ()
+    commands: tuple[CommandKind, ...] = ()
+    records: tuple[RecordKind, ...] = ()
     part: Part | None = None
     diagnostics: tuple[Diagnostic, ...] = ()
     verbs: tuple[Verb, ...] = ()
     client: ClientAttribute | None = None
+
+    def own_records(self, records: Iterable[Record]) -> list[Record]:
+        """Return the records that belong to this feature."""
+        return [each for each in records if any(kind.matches(each.key) for kind in self.records)]
 
     def module_name(self, module: str) -> str:
         """Return the full name of one of the feature's modules."""

@@ -1,9 +1,32 @@
 """Manifest of the level `agreed`."""
 
-from swarm_consensus.core.manifest import Diagnostic, Manifest
+from functools import partial
+
+from swarm_consensus.core.manifest import Diagnostic, Manifest, MessageKind, RecordKind
+from swarm_consensus.core.transport.frame import TrafficClass
+
+# Frames of the class AGREEMENT are small enough for a proof to hold two; catching up is not urgent.
+_vote = partial(MessageKind, traffic_class=TrafficClass.AGREEMENT, named_only=True)
+_bulk = partial(MessageKind, traffic_class=TrafficClass.BULK, named_only=True)
 
 MANIFEST = Manifest(
     name='agreed',
+    messages=(
+        _vote(64, 'protocol.messages:Piece', coalescing=('subject', 'epoch', 'proposer', 'index')),
+        _vote(65, 'protocol.messages:PiecesWanted', coalescing=('subject', 'epoch', 'proposer')),
+        _vote(66, 'protocol.messages:Statement', coalescing='protocol.messages:statement_scope'),
+        _bulk(67, 'protocol.messages:OutcomeWanted', coalescing=('subject',)),
+        _bulk(68, 'protocol.messages:OutcomeNotification', coalescing=('subject',)),
+        _bulk(69, 'protocol.messages:StandingsWanted', coalescing=('after',)),
+        _bulk(70, 'protocol.messages:Standings', coalescing=('after',)),
+        _bulk(79, 'runtime.accusations:Accusation', coalescing=('first.sender',)),
+    ),
+    records=(
+        RecordKind('said/', 1, 'protocol.effects:SaidKept'),
+        RecordKind('input/', 2, 'protocol.effects:InputKept'),
+        RecordKind('subject/', 3, 'protocol.effects:SubjectKept'),
+        RecordKind('accused/', 79, 'runtime.accusations:Accusation'),
+    ),
     diagnostics=(
         Diagnostic('agreed quorum', 'agreed_quorum_size'),
         Diagnostic('agreed epochs under way', 'agreed_open'),

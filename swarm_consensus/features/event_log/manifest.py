@@ -1,9 +1,19 @@
 """Manifest of the event log."""
 
-from swarm_consensus.core.manifest import ClientAttribute, Manifest, Part, Verb
+from functools import partial
+
+from swarm_consensus.core.manifest import ClientAttribute, Manifest, MessageKind, Part, Verb
+from swarm_consensus.core.transport.frame import TrafficClass
+
+_message = partial(MessageKind, traffic_class=TrafficClass.BULK, format=12)
 
 MANIFEST = Manifest(
     name='event_log',
+    messages=(
+        _message(88, 'protocol.messages:StreamHoldings'),
+        _message(89, 'protocol.messages:StreamFetch'),
+        _message(90, 'protocol.messages:StreamPiece'),
+    ),
     verbs=(Verb('log', 'cli.log'),),
     client=ClientAttribute('log', 'client.methods:EventLog', 'client.methods:AsyncioEventLog'),
     part=Part('node.services:StreamServices', validator='node.validation:validate', taps=True),

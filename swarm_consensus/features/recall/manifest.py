@@ -1,9 +1,23 @@
 """Manifest of recall."""
 
-from swarm_consensus.core.manifest import ClientAttribute, Manifest, Part, Verb
+from functools import partial
+
+from swarm_consensus.core.manifest import ClientAttribute, Manifest, MessageKind, Part, Verb
+from swarm_consensus.core.transport.frame import TrafficClass
+
+_message = partial(MessageKind, traffic_class=TrafficClass.BULK, format=11, named_only=True)
 
 MANIFEST = Manifest(
     name='recall',
+    messages=(
+        _message(120, 'protocol.messages:RecallQuestion'),
+        _message(121, 'protocol.messages:RecallReply'),
+        _message(122, 'protocol.messages:MemoriesWanted'),
+        _message(123, 'protocol.messages:MemoryNotification'),
+        _message(124, 'protocol.messages:SketchNotification'),
+        _message(125, 'protocol.messages:SketchRenewal'),
+        _message(126, 'protocol.messages:SketchAck'),
+    ),
     verbs=(Verb('recall', 'cli.recall'), Verb('remember', 'cli.remember')),
     client=ClientAttribute('memory', 'client:Memories', 'client:AsyncioMemories'),
     part=Part(

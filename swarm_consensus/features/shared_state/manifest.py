@@ -1,9 +1,29 @@
 """Manifest of the shared state."""
 
-from swarm_consensus.core.manifest import ClientAttribute, Manifest, Part, Verb
+from swarm_consensus.core.manifest import (
+    ClientAttribute,
+    Manifest,
+    MessageKind,
+    Part,
+    RecordKind,
+    Verb,
+)
+from swarm_consensus.core.transport.frame import TrafficClass
 
 MANIFEST = Manifest(
     name='shared_state',
+    messages=(
+        MessageKind(96, 'protocol.messages:Delta', TrafficClass.BELIEF),
+        MessageKind(97, 'protocol.messages:StateDigest', TrafficClass.BELIEF, coalescing=()),
+        MessageKind(98, 'protocol.messages:Pull', TrafficClass.BULK, coalescing=()),
+        MessageKind(99, 'protocol.messages:Dots', TrafficClass.BULK),
+        MessageKind(100, 'protocol.messages:Pulled', TrafficClass.BULK),
+    ),
+    records=(
+        RecordKind('shared', 1, 'protocol.effects:ReplicaMetadata'),
+        RecordKind('shared/', 1, 'runtime.records:KeptWrite'),
+        RecordKind('shared_request/', 1, 'runtime.requests:DoneRequest'),
+    ),
     verbs=(Verb('state', 'cli'),),
     client=ClientAttribute(
         'shared', 'client.methods:SharedState', 'client.methods:AsyncioSharedState'

@@ -192,3 +192,10 @@ MESSAGE_TYPES = (
     StandingsWanted,
     Standings,
 )
+
+
+def statement_scope(message: Statement, receivers: tuple[str, ...]) -> object:
+    """Return the coalescing key of a statement that covers its whole epoch, or None."""
+    # Only a retransmitted or requested statement is whole; any other is incremental.
+    whole = message.again or len(receivers) == 1
+    return (message.subject, message.epoch, message.again) if whole else None
