@@ -22,10 +22,10 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.released import SECOND_RELEASE
 
 from swarm_consensus.client import Status, SwarmClient, TaskStatus
+from swarm_consensus.core.base.problems import Problems
+from swarm_consensus.core.geometry.transforms import TransformBuffer
 from swarm_consensus.core.node.simulated_radio import LINKS_QOS
-from swarm_consensus.features.objects.node.transform_topics import feed_transforms
-from swarm_consensus.features.objects.perception.errors import Problems
-from swarm_consensus.features.objects.perception.transforms import TransformBuffer
+from swarm_consensus.core.ros.transform_topics import feed_transforms
 from swarm_consensus.msg import RadioLinks
 from swarm_consensus.simulation.embedded.arena import draw
 

@@ -11,8 +11,8 @@ from rclpy.serialization import deserialize_message
 from std_msgs.msg import Int32, String
 from swarm_testing.node_probe import NodeProbe
 
+from swarm_consensus.core.base.problems import Problems
 from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
-from swarm_consensus.features.objects.perception.errors import Problems
 
 STRONG = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 WEAK = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)

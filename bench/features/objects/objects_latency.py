@@ -19,7 +19,7 @@ from bench.rows import percentile, row
 from bench.swarm_processes import Robots, loopback
 from swarm_consensus.core.ros.cdr import ORDERS, CdrReader
 from swarm_consensus.core.ros.participant import destroy_last_node
-from swarm_consensus.features.objects.node.perception_messages import Things, things_to_serialized
+from swarm_consensus.inference.node.detection_messages import Things, things_to_serialized
 
 ROBOTS, OBJECTS = 5, 50
 # No multiple of the period of any timer in the robots, so that each phase occurs.

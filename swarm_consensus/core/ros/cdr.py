@@ -12,6 +12,8 @@ import struct
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.problems import PerceptionError
+
 ENCAPSULATION = b'\0\1\0\0'  # CDR, little endian, no options
 # Alignment is relative to the end of the encapsulation.
 ORIGIN = len(ENCAPSULATION)
@@ -105,6 +107,14 @@ class CdrReader:
         """Check that the message ends here."""
         if not self.at <= len(self._data) <= self.at + TRAILING_MAX:
             raise ValueError('the message goes on')
+
+
+def open_reader(data: bytes) -> CdrReader:
+    """Return a reader for a serialized message; raise PerceptionError if it is not CDR."""
+    order = ORDERS.get(data[:2])
+    if order is None:
+        raise PerceptionError('unreadable', 'a message in another form than CDR')
+    return CdrReader(data, order)
 
 
 class CdrWriter:

@@ -16,9 +16,9 @@ from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, ReliabilityPolicy
 
+from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.ros.matching_qos import matching_qos
 from swarm_consensus.core.ros.sensor_subscription import NO_EVENTS
-from swarm_consensus.features.objects.perception.errors import PerceptionError, Problems
 
 
 def type_name(kind: type) -> str:

@@ -13,6 +13,7 @@ from rclpy.node import Node, NodeNameNonExistentError
 from sensor_msgs.msg import CompressedImage, Image
 
 from swarm_consensus.client import AsyncioSwarmClient
+from swarm_consensus.core.base.problems import Problems
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.discovery import robots_there
 from swarm_consensus.core.client.loops import Loop
@@ -20,7 +21,6 @@ from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.ros.matched_subscription import MatchedSubscription, type_name
-from swarm_consensus.features.objects.perception.errors import Problems
 from swarm_consensus.inference.node.image_messages import pixels_from_serialized
 from swarm_consensus.inference.pixels import Pixels
 

@@ -15,15 +15,15 @@ from sensor_msgs.msg import Image
 from vision_msgs.msg import Detection2DArray
 
 from swarm_consensus.core.ros.managed import ManagedNode
-from swarm_consensus.features.objects.node.perception_messages import boxes_to_serialized
 from swarm_consensus.inference.detection.boxes import Floats, Indices
 from swarm_consensus.inference.detection.detector import Boxes, Detector, Thresholds
 from swarm_consensus.inference.detection.drawing import draw
+from swarm_consensus.inference.node.detection_messages import boxes_to_serialized
 from swarm_consensus.inference.node.detector_status import RecentResults
 from swarm_consensus.inference.node.output import Arrival, Loaded
 
 if TYPE_CHECKING:
-    from swarm_consensus.features.objects.node.place_topics import PlaceTopics
+    from swarm_consensus.inference.node.place_topics import PlaceTopics
 
 DEPTH = 10
 

@@ -51,7 +51,7 @@ from swarm_consensus.inference.worker import InferenceWorker
 from swarm_consensus.srv import AdoptModel
 
 if TYPE_CHECKING:
-    from swarm_consensus.features.objects.node.place_topics import PlaceTopics
+    from swarm_consensus.inference.node.place_topics import PlaceTopics
 
 DIAGNOSTICS_PERIOD = 1.0  # s
 WARNING_PERIOD = 5.0  # seconds between two logged warnings
@@ -196,7 +196,7 @@ class InferenceNode(ManagedNode):
     def _make_places(self) -> PlaceTopics | None:
         if self._settings.values['places'] == 'none':
             return None
-        from swarm_consensus.features.objects.node.place_topics import PlaceTopics
+        from swarm_consensus.inference.node.place_topics import PlaceTopics
 
         return PlaceTopics(self, self._robot, self._settings.values)
 

@@ -13,7 +13,7 @@ from xml.etree.ElementTree import Element
 
 import numpy as np
 
-from swarm_consensus.features.objects.perception.rigid import Transform
+from swarm_consensus.core.geometry.rigid import Transform
 from swarm_consensus.simulation.embedded.arena import Arena, Pose, Wall, checked_starts
 from swarm_consensus.simulation.gazebo import sdf
 

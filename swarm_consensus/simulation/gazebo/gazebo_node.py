@@ -23,19 +23,18 @@ from sensor_msgs.msg import LaserScan
 from std_msgs.msg import String
 from tf2_msgs.msg import TFMessage
 
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.core.geometry.rigid import Transform, quaternion
 from swarm_consensus.core.graph.node_names import GAZEBO_NODE
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
+from swarm_consensus.core.ros.transform_topics import MOVING, steps_from_serialized
 from swarm_consensus.core.settings.parameter import Parameter
-from swarm_consensus.features.objects.node.perception_messages import (
+from swarm_consensus.inference.node.range_messages import (
     header_from_serialized,
     scan_from_serialized,
-    steps_from_serialized,
 )
-from swarm_consensus.features.objects.node.transform_topics import MOVING
-from swarm_consensus.features.objects.perception.errors import PerceptionError
-from swarm_consensus.features.objects.perception.rigid import Transform, quaternion
 from swarm_consensus.simulation.gazebo import robot_model, sdf
 from swarm_consensus.simulation.gazebo.bodies import GazeboBodies
 from swarm_consensus.simulation.gazebo.bridge_config import RAW_CLOCK

@@ -6,8 +6,8 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from swarm_consensus.features.objects.perception.errors import PerceptionError
-from swarm_consensus.features.objects.perception.places import (
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.inference.places.places import (
     EDGE_SHARE,
     Answer,
     Noise,
@@ -15,8 +15,8 @@ from swarm_consensus.features.objects.perception.places import (
     from_depth,
     from_scan,
 )
-from swarm_consensus.features.objects.perception.sighting import CameraView
-from swarm_consensus.features.objects.perception.surfaces import DepthPicture
+from swarm_consensus.inference.places.sighting import CameraView
+from swarm_consensus.inference.places.surfaces import DepthPicture
 from swarm_testing.seen_things import CAMERA, Thing, all_rays, camera_at, draw_thing, misplaced
 
 NOISE = Noise()

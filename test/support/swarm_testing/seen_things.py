@@ -11,9 +11,9 @@ from functools import cache
 
 import numpy as np
 
-from swarm_consensus.features.objects.perception.camera import Camera, CameraCalibration
-from swarm_consensus.features.objects.perception.rigid import Transform
-from swarm_consensus.features.objects.perception.sighting import CameraView
+from swarm_consensus.core.geometry.rigid import Transform
+from swarm_consensus.inference.places.camera import Camera, CameraCalibration
+from swarm_consensus.inference.places.sighting import CameraView
 
 OPTICAL = np.array([[0.0, 0.0, 1.0], [-1.0, 0.0, 0.0], [0.0, -1.0, 0.0]])
 CAMERA = Camera(

@@ -10,14 +10,14 @@ from rclpy.qos import QoSProfile
 from sensor_msgs.msg import CameraInfo
 from vision_msgs.msg import Detection3DArray
 
-from swarm_consensus.features.objects.node.camera_topic import camera_taker
-from swarm_consensus.features.objects.node.perception_messages import look_from_serialized
+from swarm_consensus.core.ros.transform_topics import feed_transforms
+from swarm_consensus.features.objects.node.convert import look_from_serialized
 from swarm_consensus.features.objects.node.track_topics import DETECTIONS, settings_from
-from swarm_consensus.features.objects.node.transform_topics import feed_transforms
-from swarm_consensus.features.objects.perception.camera import Camera
 from swarm_consensus.features.objects.perception.tracker import Tracks
 from swarm_consensus.features.objects.perception.tracking import Tracking
 from swarm_consensus.features.objects.settings import TRACK_PARAMETERS
+from swarm_consensus.inference.node.camera_topic import camera_taker
+from swarm_consensus.inference.places.camera import Camera
 
 CENTRE = ''
 

@@ -7,17 +7,17 @@ from pathlib import Path
 
 import numpy as np
 
+from swarm_consensus.core.geometry.rigid import Transform
 from swarm_consensus.core.settings.swarm_paths import resolve
-from swarm_consensus.features.objects.perception.camera import Camera, CameraCalibration
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
 from swarm_consensus.features.objects.perception.own_pose import spread
-from swarm_consensus.features.objects.perception.places import Noise, Place, from_depth
-from swarm_consensus.features.objects.perception.rigid import Transform
-from swarm_consensus.features.objects.perception.sighting import CameraView
-from swarm_consensus.features.objects.perception.surfaces import DepthPicture
 from swarm_consensus.features.objects.perception.tracking import NEAR_M, TO_OPTICAL, WHOLE_SHARE
 from swarm_consensus.inference.detection.detector import Detector, Thresholds
 from swarm_consensus.inference.pixels import pixels_of
+from swarm_consensus.inference.places.camera import Camera, CameraCalibration
+from swarm_consensus.inference.places.places import Noise, Place, from_depth
+from swarm_consensus.inference.places.sighting import CameraView
+from swarm_consensus.inference.places.surfaces import DepthPicture
 from swarm_consensus.inference.spec import Color, InputKind, ModelTask, Spec
 from swarm_consensus.simulation.embedded.model import CAMERA_AHEAD_M, CAMERA_DOWN, CAMERA_HEIGHT_M
 from swarm_consensus.simulation.embedded.physics import Physics

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.recording.replay import ObjectPage
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
 from swarm_consensus.features.objects.node.convert import object_name
 from swarm_consensus.features.objects.node.pages import decode_page
-from swarm_consensus.features.objects.perception.errors import PerceptionError
 
 
 def last_map(pages: Iterable[ObjectPage]) -> list[str]:

@@ -14,6 +14,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.features.objects.map.absences import Absences, Visibility
 from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.association import AssociationSettings
@@ -43,7 +44,6 @@ from swarm_consensus.features.objects.map.reidentification import reidentified
 from swarm_consensus.features.objects.map.reliability import Doubt, Floods
 from swarm_consensus.features.objects.map.teammates import TeamMates
 from swarm_consensus.features.objects.perception.detections import FieldOfView
-from swarm_consensus.features.objects.perception.errors import PerceptionError, Problems
 from swarm_consensus.features.objects.perception.tracker import Tracks
 
 SECOND = 1_000_000_000

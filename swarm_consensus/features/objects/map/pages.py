@@ -18,8 +18,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.objects.perception.errors import PerceptionError
 from swarm_consensus.features.objects.perception.tracker import Tracks
 
 Floats = NDArray[np.float64]

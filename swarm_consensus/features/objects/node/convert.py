@@ -1,21 +1,34 @@
-"""Serialization of the object map as a standard Detection3DArray or an ObjectMap."""
+"""Direct CDR access to detections and poses (in), and to tracks and the object map (out)."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
+import math
+import struct
 
 import numpy as np
 
+from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.decisions.types import Decision, Level, Status
-from swarm_consensus.core.ros.cdr import CdrWriter
+from swarm_consensus.core.geometry.rigid import matrices
+from swarm_consensus.core.ros.cdr import CdrWriter, open_reader
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.matching import LikelyObjects
-from swarm_consensus.features.objects.node.perception_messages import (
-    LABEL_MIN,
+from swarm_consensus.features.objects.perception.tracking import FrameTracks, Look
+from swarm_consensus.inference.node.detection_messages import (
+    PLACE,
+    POSE,
+    Floats,
     Things,
     things_to_serialized,
 )
 
+# Centre, orientation and size of a box.
+BOX = 7 + 3
+# How far a position may lie outside its box; boxes given in pixels exceed this.
+BESIDE_M = 0.1
+# Labels with a lower probability are omitted.
+LABEL_MIN = 0.01
 # Default confidence that a subject requires of its best label.
 CONFIDENCE = 0.8
 # Returns the swarm's decision for an object, or None.
@@ -105,3 +118,94 @@ def map_to_serialized(
         writer.texts(voters)
         writer.doubles(row)
     return writer.data()
+
+
+def tracks_to_serialized(known: FrameTracks) -> bytes:
+    """Serialize tracks; each score is the existence times the label probability."""
+    tracks = known.tracks
+    shares = np.exp(tracks.log_beliefs)
+    order = np.argsort(-shares, axis=1, kind='stable')
+    ordered = np.take_along_axis(shares, order, axis=1)
+    things, ranks = np.nonzero(ordered >= LABEL_MIN)
+    values = ordered[things, ranks] * tracks.existence[things]
+    scores: list[dict[str, float]] = [{} for _ in range(len(shares))]
+    for thing, label, score in zip(
+        things.tolist(), order[things, ranks].tolist(), values.tolist(), strict=True
+    ):
+        scores[thing][tracks.labels[label]] = score
+    return things_to_serialized(
+        Things(
+            known.frame,
+            known.stamp_ns,
+            [str(number) for number in tracks.numbers.tolist()],
+            tracks.states[:, :3],
+            tracks.covariances[:, :3, :3],
+            scores,
+            tracks.sizes,
+        )
+    )
+
+
+def look_from_serialized(data: bytes) -> Look:
+    """
+    Parse a serialized Detection3DArray.
+
+    Positions come from the best hypothesis. Some drivers fill only the box; others give it in
+    pixels.
+
+    :raises PerceptionError: the data is not a valid Detection3DArray.
+    """
+    reader = open_reader(data)
+    poses, boxes, scores = [], [], []
+    nowhere = np.zeros(POSE)
+    try:
+        stamp_ns, frame = reader.stamp_ns(), reader.text()
+        for _ in range(reader.length()):
+            reader.stamp_ns()
+            reader.text()
+            found: dict[str, float] = {}
+            best, pose = -math.inf, nowhere
+            for _ in range(reader.length()):
+                label = reader.text()
+                numbers = reader.doubles(1 + POSE)
+                score = float(numbers[0])
+                found[label] = max(score, found.get(label, score))
+                if score > best or best == -math.inf:
+                    best, pose = score, numbers[1:]
+            boxes.append(reader.doubles(BOX))
+            poses.append(pose)
+            scores.append(found)
+            reader.text()
+        reader.end()
+    except (struct.error, ValueError):
+        raise PerceptionError('unreadable', 'a message is no Detection3DArray') from None
+    pose_rows = np.array(poses, np.float64).reshape(-1, POSE)
+    box_rows = np.array(boxes, np.float64).reshape(-1, BOX)
+    positions, middles = pose_rows[:, :PLACE].copy(), box_rows[:, :PLACE]
+    covariances = pose_rows[:, 7:].reshape(-1, 6, 6)[:, :3, :3]
+    only_box = ~pose_rows[:, :PLACE].any(axis=1)
+    positions[only_box] = middles[only_box]
+    turns, sizes = matrices(box_rows[:, PLACE:7]), box_rows[:, 7:]
+    beside = np.abs(((positions - middles)[:, None] @ turns)[:, 0])
+    # The comparison also rejects NaN sizes.
+    within = np.all((beside <= sizes / 2.0 + BESIDE_M) & np.isfinite(sizes), axis=1, keepdims=True)
+    sizes = np.where(within, np.maximum(sizes, 0.0), 0.0)
+    return Look(frame, stamp_ns, positions, covariances, scores, sizes, turns)
+
+
+def pose_covariance_from_serialized(data: bytes, *, odometry: bool) -> tuple[str, Floats]:
+    """
+    Return the frame and the (6, 6) covariance of a pose.
+
+    :param odometry: True for nav_msgs/Odometry, False for PoseWithCovarianceStamped.
+    :raises PerceptionError: the data is not a valid pose.
+    """
+    reader = open_reader(data)
+    try:
+        reader.stamp_ns()
+        frame = reader.text()
+        if odometry:
+            reader.text()
+        return frame, reader.doubles(POSE)[7:].astype(np.float64).reshape(6, 6)
+    except (struct.error, ValueError):
+        raise PerceptionError('bad_pose', 'a message with the pose cannot be read') from None

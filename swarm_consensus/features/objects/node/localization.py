@@ -18,7 +18,10 @@ from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.time import Time
 from tf2_msgs.msg import TFMessage
 
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.core.geometry.transforms import BASE_FRAMES, is_named
 from swarm_consensus.core.node.node_part import PartContext
+from swarm_consensus.core.ros.transform_topics import DEPTH, StampedTransform
 from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.objects.landmarks.frames import SavedLandmarks
 from swarm_consensus.features.objects.landmarks.localization import (
@@ -32,12 +35,8 @@ from swarm_consensus.features.objects.map.frames import FrameName, Told
 from swarm_consensus.features.objects.map.identities import Remembered
 from swarm_consensus.features.objects.map.object_map import ObjectMap
 from swarm_consensus.features.objects.node.object_topics import ObjectTopics
-from swarm_consensus.features.objects.node.perception_messages import StampedTransform
-from swarm_consensus.features.objects.node.transform_topics import DEPTH
 from swarm_consensus.features.objects.perception.detections import Detections
-from swarm_consensus.features.objects.perception.errors import PerceptionError
 from swarm_consensus.features.objects.perception.tracking import FrameTracks
-from swarm_consensus.features.objects.perception.transforms import BASE_FRAMES, is_named
 
 MAP = 'map'
 BROADCAST = QoSProfile(depth=DEPTH, reliability=ReliabilityPolicy.RELIABLE)  # same as tf2

@@ -20,8 +20,10 @@ from rclpy.timer import Timer
 from sensor_msgs.msg import CompressedImage, Image
 from vision_msgs.msg import Detection3DArray
 
+from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.decisions.messages import DecisionReadRequest
 from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.geometry.transforms import is_named
 from swarm_consensus.core.node.node_part import PartContext
 from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.core.transport.errors import MalformedError
@@ -47,11 +49,9 @@ from swarm_consensus.features.objects.node.places import ObjectPlaces
 from swarm_consensus.features.objects.node.saved_map import MAP_FRAME, ObjectMemory
 from swarm_consensus.features.objects.node.sightings import sightings_of
 from swarm_consensus.features.objects.node.track_topics import TRACKS, TrackTopics
-from swarm_consensus.features.objects.perception.camera import Camera
-from swarm_consensus.features.objects.perception.errors import PerceptionError
 from swarm_consensus.features.objects.perception.tracking import FrameTracks
-from swarm_consensus.features.objects.perception.transforms import is_named
 from swarm_consensus.features.recall.store.sightings import ObjectSightings
+from swarm_consensus.inference.places.camera import Camera
 from swarm_consensus.msg import ObjectMap as ObjectMapMessage
 
 if TYPE_CHECKING:

@@ -10,14 +10,14 @@ import numpy as np
 from rclpy.serialization import deserialize_message
 from std_msgs.msg import Header
 
+from swarm_consensus.core.base.problems import PerceptionError, Problems
+from swarm_consensus.core.geometry.transforms import TransformBuffer
 from swarm_consensus.core.ros.convert import stamp_to_ns
-from swarm_consensus.features.objects.perception.camera import Camera
-from swarm_consensus.features.objects.perception.errors import PerceptionError, Problems
-from swarm_consensus.features.objects.perception.transforms import TransformBuffer
 from swarm_consensus.features.recall.protocol.messages import PICTURE_BYTES_MAX
 from swarm_consensus.features.recall.store.sightings import ObjectSighting
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.inference.node.image_messages import pixels_from_serialized
+from swarm_consensus.inference.places.camera import Camera
 from swarm_consensus.inference.thumbnails import image_of, thumbnail
 
 # Minimum interval between buffered raw images, and the buffer size.

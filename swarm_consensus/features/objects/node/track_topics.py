@@ -20,20 +20,16 @@ from rclpy.timer import Timer
 from sensor_msgs.msg import CameraInfo
 from vision_msgs.msg import Detection3DArray
 
+from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
+from swarm_consensus.core.ros.transform_topics import StampedTransform, feed_transforms
 from swarm_consensus.core.runtime.driver import Driver
-from swarm_consensus.features.objects.node.camera_topic import camera_taker
-from swarm_consensus.features.objects.node.perception_diagnostics import PerceptionDiagnostics
-from swarm_consensus.features.objects.node.perception_messages import (
-    StampedTransform,
+from swarm_consensus.features.objects.node.convert import (
     look_from_serialized,
     pose_covariance_from_serialized,
     tracks_to_serialized,
 )
-from swarm_consensus.features.objects.node.transform_topics import feed_transforms
-from swarm_consensus.features.objects.perception.camera import Camera
-from swarm_consensus.features.objects.perception.errors import PerceptionError, Problems
 from swarm_consensus.features.objects.perception.tracker import TrackerSettings
 from swarm_consensus.features.objects.perception.tracking import (
     STILL_FRAMES,
@@ -41,6 +37,9 @@ from swarm_consensus.features.objects.perception.tracking import (
     Tracking,
     TrackingSettings,
 )
+from swarm_consensus.inference.node.camera_topic import camera_taker
+from swarm_consensus.inference.node.perception_diagnostics import PerceptionDiagnostics
+from swarm_consensus.inference.places.camera import Camera
 
 # Best effort is compatible with every driver.
 DETECTIONS = QoSProfile(

@@ -9,7 +9,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.features.objects.perception.errors import PerceptionError
+from swarm_consensus.core.base.problems import PerceptionError
 
 Floats = NDArray[np.float64]
 Flags = NDArray[np.bool_]

@@ -22,6 +22,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.features.objects.perception import evidence
 from swarm_consensus.features.objects.perception.assignment import assign
 from swarm_consensus.features.objects.perception.detections import (
@@ -30,7 +31,6 @@ from swarm_consensus.features.objects.perception.detections import (
     Floats,
     usable,
 )
-from swarm_consensus.features.objects.perception.errors import PerceptionError, Problems
 from swarm_consensus.features.objects.perception.gaussians import GATE
 from swarm_consensus.features.objects.perception.labels import LabelTable
 from swarm_consensus.features.objects.perception.motion import (

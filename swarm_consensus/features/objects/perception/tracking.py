@@ -14,23 +14,23 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.rigid import Transform
+from swarm_consensus.core.geometry.transforms import (
+    BASE_FRAMES,
+    NoTransformError,
+    TransformBuffer,
+    is_named,
+)
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView, usable
 from swarm_consensus.features.objects.perception.doubles import without_doubles
-from swarm_consensus.features.objects.perception.errors import PerceptionError
 from swarm_consensus.features.objects.perception.own_pose import OwnPose, spread
-from swarm_consensus.features.objects.perception.rigid import Transform
 from swarm_consensus.features.objects.perception.tracker import (
     SECOND,
     Tracker,
     TrackerSettings,
     Tracks,
-)
-from swarm_consensus.features.objects.perception.transforms import (
-    BASE_FRAMES,
-    NoTransformError,
-    TransformBuffer,
-    is_named,
 )
 
 Floats = NDArray[np.float64]

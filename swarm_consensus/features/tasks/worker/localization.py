@@ -10,10 +10,10 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
 from rclpy.qos import QoSProfile
 
+from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.objects.node.transform_topics import feed_transforms
-from swarm_consensus.features.objects.perception.errors import PerceptionError, Problems
-from swarm_consensus.features.objects.perception.transforms import BASE_FRAMES, TransformBuffer
+from swarm_consensus.core.geometry.transforms import BASE_FRAMES, TransformBuffer
+from swarm_consensus.core.ros.transform_topics import feed_transforms
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
 
 

@@ -43,7 +43,7 @@ from swarm_consensus.features.objects.messages import (
 from swarm_consensus.features.objects.node import localization as object_localization
 from swarm_consensus.features.objects.node import object_topics
 from swarm_consensus.features.objects.node import thumbnails as object_pictures
-from swarm_consensus.features.objects.node.place_topics import PlaceTopics
+from swarm_consensus.inference.node.place_topics import PlaceTopics
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.msg import ObjectMap
 

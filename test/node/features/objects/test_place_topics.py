@@ -25,12 +25,12 @@ from swarm_testing.seen_things import CAMERA, Thing, box_of, camera_at, cloud_of
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3DArray
 
+from swarm_consensus.core.geometry.rigid import quaternion
 from swarm_consensus.core.node.consensus_parts import track_topics
 from swarm_consensus.core.ros.managed import ManagedNode
-from swarm_consensus.features.objects.node.place_topics import PlaceTopics, settings_from
-from swarm_consensus.features.objects.perception.rigid import quaternion
 from swarm_consensus.inference.detection.detector import Detector
 from swarm_consensus.inference.node.inference_node import InferenceNode
+from swarm_consensus.inference.node.place_topics import PlaceTopics, settings_from
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 
 DEFAULTS = {each.name: each.default for each in INFERENCE_PARAMETERS}
@@ -221,7 +221,7 @@ def test_inference_node_publishes_the_places_of_what_its_detector_finds(
 def test_the_depth_of_an_image_is_kept_while_the_model_runs(
     probe: NodeProbe, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr('swarm_consensus.features.objects.perception.locating.KEPT_MAX', 4)
+    monkeypatch.setattr('swarm_consensus.inference.places.locating.KEPT_MAX', 4)
     node, picture = detector(probe, tmp_path), black_image()
     camera, pictures = Camera(probe), probe.publisher(Image, 'camera/image')
 

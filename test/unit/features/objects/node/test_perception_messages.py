@@ -20,19 +20,20 @@ from vision_msgs.msg import (
     ObjectHypothesisWithPose,
 )
 
-from swarm_consensus.features.objects.node.perception_messages import (
-    StampedTransform,
-    Things,
-    boxes_to_serialized,
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.core.ros.transform_topics import StampedTransform, steps_from_serialized
+from swarm_consensus.features.objects.node.convert import (
     look_from_serialized,
     pose_covariance_from_serialized,
-    steps_from_serialized,
-    things_to_serialized,
     tracks_to_serialized,
 )
-from swarm_consensus.features.objects.perception.errors import PerceptionError
 from swarm_consensus.features.objects.perception.tracker import Tracks
 from swarm_consensus.features.objects.perception.tracking import FrameTracks, Look
+from swarm_consensus.inference.node.detection_messages import (
+    Things,
+    boxes_to_serialized,
+    things_to_serialized,
+)
 
 NAMES = ('', 'a', 'bo', 'cat', 'dora', 'robot_1/camera', 'küche', 'x' * 200)
 

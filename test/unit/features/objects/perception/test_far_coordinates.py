@@ -11,6 +11,7 @@ import numpy as np
 import pytest
 from swarm_testing.released import SECOND_RELEASE, sources_of
 
+from swarm_consensus.core.base.problems import Problems
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.objects.map.alignment import Alignment
@@ -20,7 +21,6 @@ from swarm_consensus.features.objects.map.pages import FramePlacement, MapPage, 
 from swarm_consensus.features.objects.node.pages import decode_page, encode_page
 from swarm_consensus.features.objects.node.saved_map import ObjectMemory
 from swarm_consensus.features.objects.perception.detections import Detections
-from swarm_consensus.features.objects.perception.errors import Problems
 from swarm_consensus.features.objects.perception.tracker import SECOND, Tracker, TrackerSettings
 
 ROBOTS = ('a', 'b', 'c')

@@ -10,6 +10,7 @@ import pytest
 from swarm_testing.object_team import PAGES, Member, Team
 from swarm_testing.seeds import seeds
 
+from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.transport.errors import EncodeError, MalformedError
 from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.association import AssociationSettings, associate, fused
@@ -17,7 +18,6 @@ from swarm_consensus.features.objects.map.estimates import IN_MAP, TeamTracks
 from swarm_consensus.features.objects.map.frames import frame_name, placement
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.map.pages import Denial, MapPage, TrackReport
-from swarm_consensus.features.objects.perception.errors import PerceptionError
 
 Thing = tuple[str, NDArray[np.float64]]
 

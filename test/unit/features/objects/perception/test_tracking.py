@@ -8,7 +8,7 @@ import math
 import numpy as np
 import pytest
 
-from swarm_consensus.features.objects.perception.errors import PerceptionError
+from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.features.objects.perception.own_pose import OwnPose, spread
 from swarm_consensus.features.objects.perception.tracking import (
     DETECTIONS_MAX,

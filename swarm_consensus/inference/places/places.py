@@ -15,17 +15,13 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.objects.perception.clouds import thinned
-from swarm_consensus.features.objects.perception.errors import PerceptionError
-from swarm_consensus.features.objects.perception.occlusion import (
-    DepthReading,
-    examine,
-    surroundings,
-)
-from swarm_consensus.features.objects.perception.overlaps import Distances, Flags, Overlaps
-from swarm_consensus.features.objects.perception.sighting import CameraView, Sighting
-from swarm_consensus.features.objects.perception.surfaces import (
+from swarm_consensus.inference.places.clouds import thinned
+from swarm_consensus.inference.places.occlusion import DepthReading, examine, surroundings
+from swarm_consensus.inference.places.overlaps import Distances, Flags, Overlaps
+from swarm_consensus.inference.places.sighting import CameraView, Sighting
+from swarm_consensus.inference.places.surfaces import (
     DepthPicture,
     Samples,
     depth_in,

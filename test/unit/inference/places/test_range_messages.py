@@ -12,11 +12,11 @@ from rclpy.serialization import serialize_message
 from sensor_msgs.msg import CompressedImage, PointCloud2, PointField
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.features.objects.node.range_messages import (
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.inference.node.range_messages import (
     cloud_from_serialized,
     compressed_depth_from_serialized,
 )
-from swarm_consensus.features.objects.perception.errors import PerceptionError
 
 MILLIMETRES = np.array([[0, 0, 2000, 2001], [1990, 0, 65535, 1], [700, 700, 0, 0]], np.uint16)
 # Inverse depth of nan, 2 m and 1 m, with the defaults of compressed_depth_image_transport.

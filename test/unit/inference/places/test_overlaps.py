@@ -6,19 +6,10 @@ import numpy as np
 import pytest
 from swarm_testing.seen_things import camera_at
 
-from swarm_consensus.features.objects.perception.errors import PerceptionError
-from swarm_consensus.features.objects.perception.overlaps import Distances, Overlaps
-from swarm_consensus.features.objects.perception.places import (
-    Noise,
-    from_depth,
-    from_ground,
-    from_size,
-)
-from swarm_consensus.features.objects.perception.surfaces import (
-    DepthPicture,
-    depth_in,
-    distance_in_scan,
-)
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.inference.places.overlaps import Distances, Overlaps
+from swarm_consensus.inference.places.places import Noise, from_depth, from_ground, from_size
+from swarm_consensus.inference.places.surfaces import DepthPicture, depth_in, distance_in_scan
 
 WALL_M = 5.0
 # x_min, y_min, x_max, y_max of a barrel, and of a crate that stands before it and hides most of it.

@@ -11,15 +11,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 import math
 
-from swarm_consensus.features.objects.perception.errors import PerceptionError
-from swarm_consensus.features.objects.perception.frame_history import (
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.core.geometry.frame_history import (
     NOISE_M,
     NOISE_RAD,
     Conflict,
     FrameHistory,
     Sample,
 )
-from swarm_consensus.features.objects.perception.rigid import IDENTITY, Quaternion, Transform
+from swarm_consensus.core.geometry.rigid import IDENTITY, Quaternion, Transform
 
 Vector = tuple[float, float, float]
 

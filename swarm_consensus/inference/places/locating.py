@@ -17,10 +17,17 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.objects.perception.camera import Camera
-from swarm_consensus.features.objects.perception.errors import PerceptionError, Problems
-from swarm_consensus.features.objects.perception.places import (
+from swarm_consensus.core.geometry.rigid import Transform
+from swarm_consensus.core.geometry.transforms import (
+    BASE_FRAMES,
+    NoTransformError,
+    TransformBuffer,
+    is_named,
+)
+from swarm_consensus.inference.places.camera import Camera
+from swarm_consensus.inference.places.places import (
     Answer,
     Noise,
     Place,
@@ -30,15 +37,8 @@ from swarm_consensus.features.objects.perception.places import (
     from_scan,
     from_size,
 )
-from swarm_consensus.features.objects.perception.rigid import Transform
-from swarm_consensus.features.objects.perception.sighting import CameraView
-from swarm_consensus.features.objects.perception.surfaces import DepthPicture
-from swarm_consensus.features.objects.perception.transforms import (
-    BASE_FRAMES,
-    NoTransformError,
-    TransformBuffer,
-    is_named,
-)
+from swarm_consensus.inference.places.sighting import CameraView
+from swarm_consensus.inference.places.surfaces import DepthPicture
 
 Floats = NDArray[np.float64]
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from swarm_consensus.features.objects.perception.errors import PerceptionError
-from swarm_consensus.features.objects.perception.surfaces import (
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.inference.places.surfaces import (
     depth_in,
     nearest_surface,
     points_of_scan,

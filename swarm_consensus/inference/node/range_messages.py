@@ -1,4 +1,4 @@
-"""Decoding of serialized compressed depth images and point clouds."""
+"""Decoding of serialized depth images, point clouds and laser scans."""
 
 from __future__ import annotations
 
@@ -7,18 +7,23 @@ import struct
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.core.ros.cdr import ORDERS, CdrReader
-from swarm_consensus.features.objects.perception.clouds import points_of_cloud
-from swarm_consensus.features.objects.perception.compressed_depth import (
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.core.ros.cdr import ORDERS, CdrReader, open_reader
+from swarm_consensus.inference.compressed import decode
+from swarm_consensus.inference.errors import FrameError
+from swarm_consensus.inference.places.clouds import points_of_cloud
+from swarm_consensus.inference.places.compressed_depth import (
     HEADER,
     PIXELS_MAX,
     decode_rvl,
     dequantize,
 )
-from swarm_consensus.features.objects.perception.errors import PerceptionError
-from swarm_consensus.features.objects.perception.surfaces import DEPTH_ENCODINGS, DepthPicture
-from swarm_consensus.inference.compressed import decode
-from swarm_consensus.inference.errors import FrameError
+from swarm_consensus.inference.places.surfaces import (
+    DEPTH_ENCODINGS,
+    DepthPicture,
+    points_of_scan,
+    view_depth,
+)
 
 PNG_SIGNATURE = b'\x89PNG'
 
@@ -103,3 +108,59 @@ def _decode_png(data: bytes) -> NDArray[np.uint16]:
     if pixels.items.dtype != np.uint16:
         raise PerceptionError('bad_depth', 'the compressed depth image has 8 bits instead of 16')
     return pixels.items.reshape(pixels.geometry.height, pixels.geometry.width)
+
+
+def header_from_serialized(data: bytes) -> tuple[int, str]:
+    """
+    Return the stamp and frame of any message that starts with a std_msgs/Header.
+
+    :raises PerceptionError: the data has no header.
+    """
+    reader = open_reader(data)
+    try:
+        return reader.stamp_ns(), reader.text()
+    except (struct.error, ValueError):
+        raise PerceptionError('unreadable', 'a message without a header') from None
+
+
+def depth_from_serialized(data: bytes) -> DepthPicture:
+    """
+    Return the depth image in a sensor_msgs/Image.
+
+    :raises PerceptionError: the data is not a valid depth image.
+    """
+    reader = open_reader(data)
+    try:
+        reader.stamp_ns()
+        reader.text()
+        height, width = reader.length(), reader.length()
+        encoding = reader.text()
+        ((is_bigendian,), step) = reader.numbers('B', 1), reader.length()
+        size = reader.length()
+    except (struct.error, ValueError):
+        raise PerceptionError('bad_depth', 'the message with the depth is no Image') from None
+    return view_depth(
+        memoryview(data)[reader.at : reader.at + size],
+        encoding=encoding,
+        height=height,
+        width=width,
+        step=step,
+        is_bigendian=bool(is_bigendian),
+    )
+
+
+def scan_from_serialized(data: bytes) -> NDArray[np.float64]:
+    """
+    Return the points of a sensor_msgs/LaserScan in its own frame, shape (n, 3).
+
+    :raises PerceptionError: the data is not a valid LaserScan.
+    """
+    reader = open_reader(data)
+    try:
+        reader.stamp_ns()
+        reader.text()
+        first, _, step, _, _, nearest, farthest = reader.numbers('f', 4, 7)
+        ranges = np.array(reader.floats(), np.float64)
+    except (struct.error, ValueError):
+        raise PerceptionError('bad_scan', 'the message with the scan is no LaserScan') from None
+    return points_of_scan(ranges, first, step, nearest, farthest)

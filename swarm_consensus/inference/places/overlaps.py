@@ -13,8 +13,8 @@ from contextlib import suppress
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.features.objects.perception.errors import PerceptionError
-from swarm_consensus.features.objects.perception.surfaces import Surface
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.inference.places.surfaces import Surface
 
 Floats = NDArray[np.float64]
 Flags = NDArray[np.bool_]

@@ -14,7 +14,7 @@ from typing import Protocol
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.features.objects.perception.errors import PerceptionError
+from swarm_consensus.core.base.problems import PerceptionError
 
 Floats = NDArray[np.float64]
 

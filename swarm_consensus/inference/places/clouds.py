@@ -7,8 +7,8 @@ from collections.abc import Mapping
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.features.objects.perception.errors import PerceptionError
-from swarm_consensus.features.objects.perception.surfaces import Buffer
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.inference.places.surfaces import Buffer
 
 Floats = NDArray[np.float64]
 

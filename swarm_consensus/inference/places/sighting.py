@@ -15,8 +15,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.objects.perception.camera import Camera
-from swarm_consensus.features.objects.perception.rigid import Transform
+from swarm_consensus.core.geometry.rigid import Transform
+from swarm_consensus.inference.places.camera import Camera
 
 Floats = NDArray[np.float64]
 

@@ -24,9 +24,10 @@ from swarm_testing.seen_things import (
     scan_of,
 )
 
-from swarm_consensus.features.objects.perception.errors import PerceptionError
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.core.geometry.rigid import Transform, matrix
 from swarm_consensus.features.objects.perception.own_pose import spread
-from swarm_consensus.features.objects.perception.places import (
+from swarm_consensus.inference.places.places import (
     EDGE_SHARE,
     Answer,
     Noise,
@@ -36,9 +37,8 @@ from swarm_consensus.features.objects.perception.places import (
     from_scan,
     from_size,
 )
-from swarm_consensus.features.objects.perception.rigid import Transform, matrix
-from swarm_consensus.features.objects.perception.sighting import CameraView
-from swarm_consensus.features.objects.perception.surfaces import DepthPicture, points_of_scan
+from swarm_consensus.inference.places.sighting import CameraView
+from swarm_consensus.inference.places.surfaces import DepthPicture, points_of_scan
 
 NOISE = Noise()
 NO_NOISE = Noise(0.1, 0.0, 0.0, 0.0, 0.0, 0.0)

@@ -7,9 +7,9 @@ from collections.abc import Callable
 from rclpy.serialization import deserialize_message
 from sensor_msgs.msg import CameraInfo
 
+from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.ros.same_fields import from_message
-from swarm_consensus.features.objects.perception.camera import Camera, CameraCalibration
-from swarm_consensus.features.objects.perception.errors import PerceptionError, Problems
+from swarm_consensus.inference.places.camera import Camera, CameraCalibration
 
 # Size of the encapsulation and stamp. The message comes with every image, but the rest rarely
 # changes.

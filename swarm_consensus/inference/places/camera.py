@@ -14,9 +14,9 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.objects.perception.errors import PerceptionError
-from swarm_consensus.features.objects.perception.lens import BrownLens, Lens, lens_for
+from swarm_consensus.inference.places.lens import BrownLens, Lens, lens_for
 
 Floats = NDArray[np.float64]
 

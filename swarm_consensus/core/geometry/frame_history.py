@@ -15,7 +15,7 @@ import math
 import numpy as np
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.objects.perception.rigid import Quaternion, Transform, matrix, slerp
+from swarm_consensus.core.geometry.rigid import Quaternion, Transform, matrix, slerp
 
 SECOND = 1_000_000_000
 # This many consecutive outdated stamps mean that a simulation or recording has restarted.

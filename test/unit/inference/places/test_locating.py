@@ -10,8 +10,9 @@ import numpy as np
 import pytest
 from swarm_testing.seen_things import CAMERA, Thing, box_of, camera_at, cloud_of, depth_of, scan_of
 
-from swarm_consensus.features.objects.perception.errors import PerceptionError
-from swarm_consensus.features.objects.perception.locating import (
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.core.geometry.rigid import matrix, quaternion
+from swarm_consensus.inference.places.locating import (
     KEPT_BYTES_MAX,
     ImageBoxes,
     LocatedBoxes,
@@ -20,8 +21,7 @@ from swarm_consensus.features.objects.perception.locating import (
     Measured,
     RangeSource,
 )
-from swarm_consensus.features.objects.perception.rigid import matrix, quaternion
-from swarm_consensus.features.objects.perception.surfaces import DepthPicture, points_of_scan
+from swarm_consensus.inference.places.surfaces import DepthPicture, points_of_scan
 
 S = 1_000_000_000
 NOW = 100 * S

@@ -9,8 +9,8 @@ import pytest
 from scipy.spatial.transform import Rotation, Slerp
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.features.objects.perception.errors import PerceptionError
-from swarm_consensus.features.objects.perception.transforms import (
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.core.geometry.transforms import (
     FRAMES_MAX,
     SAMPLES_MAX,
     NoTransformError,

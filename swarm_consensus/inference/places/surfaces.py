@@ -15,8 +15,8 @@ from typing import Any, Union
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.objects.perception.errors import PerceptionError
 
 Floats = NDArray[np.float64]
 Buffer = Union[bytes, bytearray, memoryview, 'array[int]']

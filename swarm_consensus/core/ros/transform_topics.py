@@ -10,16 +10,16 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
+import struct
 from typing import Any
 
 from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPolicy
 
-from swarm_consensus.features.objects.node.perception_messages import (
-    StampedTransform,
-    steps_from_serialized,
-)
-from swarm_consensus.features.objects.perception.errors import PerceptionError, Problems
-from swarm_consensus.features.objects.perception.transforms import TransformBuffer
+from swarm_consensus.core.base.problems import PerceptionError, Problems
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.rigid import Quaternion
+from swarm_consensus.core.geometry.transforms import TransformBuffer, Vector
+from swarm_consensus.core.ros.cdr import open_reader
 
 TF, TF_STATIC = '/tf', '/tf_static'
 DEPTH = 100  # same as tf2
@@ -36,6 +36,36 @@ STATIC = QoSProfile(
 )
 # Subscribe function: takes the type, topic, callback for serialized messages, and QoS.
 Subscribe = Callable[[type, str, Callable[[bytes], None], QoSProfile], Any]
+
+
+@value
+class StampedTransform:
+    """One transform of a TFMessage."""
+
+    parent: str
+    child: str
+    stamp_ns: int
+    translation: Vector
+    rotation: Quaternion
+
+
+def steps_from_serialized(data: bytes) -> list[StampedTransform]:
+    """
+    Return the transforms of a TFMessage.
+
+    :raises PerceptionError: the data is not a valid TFMessage.
+    """
+    reader = open_reader(data)
+    steps = []
+    try:
+        for _ in range(reader.length()):
+            stamp_ns, parent, child = reader.stamp_ns(), reader.text(), reader.text()
+            x, y, z, *rotation = reader.numbers('d', 8, 7)
+            steps.append(StampedTransform(parent, child, stamp_ns, (x, y, z), tuple(rotation)))  # type: ignore[arg-type]
+        reader.end()
+    except (struct.error, ValueError):
+        raise PerceptionError('bad_transforms', 'a message on /tf is no TFMessage') from None
+    return steps
 
 
 class TransformFeed:

@@ -7,9 +7,9 @@ import pytest
 from rclpy.serialization import serialize_message
 from tf2_msgs.msg import TFMessage
 
-from swarm_consensus.features.objects.node.transform_topics import feed_transforms
-from swarm_consensus.features.objects.perception.errors import Problems
-from swarm_consensus.features.objects.perception.transforms import NoTransformError, TransformBuffer
+from swarm_consensus.core.base.problems import Problems
+from swarm_consensus.core.geometry.transforms import NoTransformError, TransformBuffer
+from swarm_consensus.core.ros.transform_topics import feed_transforms
 
 SECOND = 1_000_000_000
 

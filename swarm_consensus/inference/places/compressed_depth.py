@@ -13,8 +13,8 @@ import struct
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.features.objects.perception.errors import PerceptionError
-from swarm_consensus.features.objects.perception.surfaces import DepthPicture
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.inference.places.surfaces import DepthPicture
 
 # Format and two quantization parameters, which precede the PNG or RVL data.
 HEADER = struct.Struct('<iff')

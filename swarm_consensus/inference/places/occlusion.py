@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.objects.perception.surfaces import GAP_M, GAP_SHARE, Samples
+from swarm_consensus.inference.places.surfaces import GAP_M, GAP_SHARE, Samples
 
 Floats = NDArray[np.float64]
 Flags = NDArray[np.bool_]

@@ -22,6 +22,8 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from sensor_msgs.msg import CameraInfo, CompressedImage, Image, LaserScan, PointCloud2
 from vision_msgs.msg import Detection3DArray
 
+from swarm_consensus.core.base.problems import PerceptionError, Problems
+from swarm_consensus.core.geometry.rigid import quaternion
 from swarm_consensus.core.graph.image_topics import (
     PICTURES,
     camera_info_topic,
@@ -31,22 +33,19 @@ from swarm_consensus.core.graph.image_topics import (
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
 from swarm_consensus.core.ros.ordered_tasks import OrderedTasks
-from swarm_consensus.features.objects.node.camera_topic import camera_taker
-from swarm_consensus.features.objects.node.perception_diagnostics import PerceptionDiagnostics
-from swarm_consensus.features.objects.node.perception_messages import (
-    Things,
+from swarm_consensus.core.ros.transform_topics import feed_transforms
+from swarm_consensus.inference.node.camera_topic import camera_taker
+from swarm_consensus.inference.node.detection_messages import Things, things_to_serialized
+from swarm_consensus.inference.node.perception_diagnostics import PerceptionDiagnostics
+from swarm_consensus.inference.node.range_messages import (
+    cloud_from_serialized,
+    compressed_depth_from_serialized,
     depth_from_serialized,
     header_from_serialized,
     scan_from_serialized,
-    things_to_serialized,
 )
-from swarm_consensus.features.objects.node.range_messages import (
-    cloud_from_serialized,
-    compressed_depth_from_serialized,
-)
-from swarm_consensus.features.objects.node.transform_topics import feed_transforms
-from swarm_consensus.features.objects.perception.errors import PerceptionError, Problems
-from swarm_consensus.features.objects.perception.locating import (
+from swarm_consensus.inference.node.validation import heights_from
+from swarm_consensus.inference.places.locating import (
     ImageBoxes,
     LocatedBoxes,
     Locating,
@@ -54,9 +53,7 @@ from swarm_consensus.features.objects.perception.locating import (
     Measured,
     RangeSource,
 )
-from swarm_consensus.features.objects.perception.places import Noise
-from swarm_consensus.features.objects.perception.rigid import quaternion
-from swarm_consensus.inference.node.validation import heights_from
+from swarm_consensus.inference.places.places import Noise
 
 DETECTIONS = QoSProfile(depth=10, reliability=ReliabilityPolicy.RELIABLE)
 DIAGNOSTICS_DEPTH = 10

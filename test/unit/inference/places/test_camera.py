@@ -7,8 +7,8 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from swarm_consensus.features.objects.perception.camera import Camera, CameraCalibration
-from swarm_consensus.features.objects.perception.errors import PerceptionError
+from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.inference.places.camera import Camera, CameraCalibration
 
 K = (520.0, 0.0, 321.5, 0.0, 515.0, 238.25, 0.0, 0.0, 1.0)
 PLAIN = CameraCalibration(640, 480, 'plumb_bob', (0.0,) * 5, K)

@@ -8,7 +8,7 @@ import time
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 from rclpy.node import Node
 
-from swarm_consensus.features.objects.perception.errors import Problems
+from swarm_consensus.core.base.problems import Problems
 
 REMINDER_S = 300.0
 
