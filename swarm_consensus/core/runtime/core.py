@@ -8,7 +8,6 @@ from random import Random
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.decisions.coordinator import DecisionCoordinator
-from swarm_consensus.core.decisions.types import AnyCommand
 from swarm_consensus.core.fusion.carried_items import CarriedItems
 from swarm_consensus.core.membership.log_members import LogMembers
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
@@ -18,6 +17,7 @@ from swarm_consensus.core.runtime.proposals import Proposals
 from swarm_consensus.core.runtime.request_ids import RequestIds
 from swarm_consensus.core.runtime.requests import Requests
 from swarm_consensus.core.runtime.sender import Sender
+from swarm_consensus.core.state.commands import AnyCommand
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.storage.chunks import Chunks
 from swarm_consensus.core.storage.port import Storage

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from operator import call
 
 from swarm_consensus.core.decisions.messages import DecisionMade
-from swarm_consensus.core.decisions.types import AnyCommand, Decision, Status, TimeCommand
+from swarm_consensus.core.decisions.types import Decision, Status
 from swarm_consensus.core.membership.leadership_transfers import LeadershipTransfers
 from swarm_consensus.core.membership.voter_changes import VoterChanges
 from swarm_consensus.core.raft.effects import (
@@ -29,6 +29,7 @@ from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, Formats
 from swarm_consensus.core.runtime.lease_clock import LeaseClock
 from swarm_consensus.core.runtime.raft_settings import SNAPSHOT_BYTES_MAX
 from swarm_consensus.core.runtime.wire import format_of
+from swarm_consensus.core.state.commands import AnyCommand, TimeCommand
 from swarm_consensus.core.state.replicated import Applied, ReplicatedState
 from swarm_consensus.core.state.snapshots import continues, encode_state, restore_state
 from swarm_consensus.core.storage.errors import StorageFull

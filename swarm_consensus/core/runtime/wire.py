@@ -14,18 +14,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from swarm_consensus.core.decisions.belief_health import NoEvidence
-from swarm_consensus.core.decisions.types import (
-    AnyCommand,
-    Command,
-    KeyValueCommand,
-    MissionCommand,
-    ObjectTaskCommand,
-    RobotEvidence,
-    TaskCommand,
-    TaskWithDataCommand,
-    TimeCommand,
-    TransactionCommand,
-)
+from swarm_consensus.core.decisions.types import Command, RobotEvidence
 from swarm_consensus.core.fusion.protocol import messages as fusion
 from swarm_consensus.core.membership.admission import NotNamed
 from swarm_consensus.core.membership.leadership_messages import HandoverReply, HandoverRequest
@@ -36,6 +25,16 @@ from swarm_consensus.core.raft.messages import BULK_TYPES as RAFT_BULK_TYPES
 from swarm_consensus.core.raft.messages import ELECTION_TYPES as RAFT_ELECTION_TYPES
 from swarm_consensus.core.raft.messages import MESSAGE_TYPES as RAFT_MESSAGE_TYPES
 from swarm_consensus.core.runtime.formats import KnownFormat
+from swarm_consensus.core.state.commands import (
+    AnyCommand,
+    KeyValueCommand,
+    MissionCommand,
+    ObjectTaskCommand,
+    TaskCommand,
+    TaskWithDataCommand,
+    TimeCommand,
+    TransactionCommand,
+)
 from swarm_consensus.core.state.replicated_type import OperationCommand, ReplicatedType
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import DIRECT_FORMAT, TrafficClass

@@ -22,10 +22,9 @@ from typing import TypeVar
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.ledger import Ledger, decision_bytes, decision_row
-from swarm_consensus.core.decisions.types import (
+from swarm_consensus.core.decisions.types import Command, Decision
+from swarm_consensus.core.state.commands import (
     AnyCommand,
-    Command,
-    Decision,
     KeyValueCommand,
     MissionCommand,
     ObjectTaskCommand,

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import get_args
 
-from swarm_consensus.core.decisions.types import Status, TransactionCommand, keyvalue_command
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.features import NEVER, Feature
@@ -16,6 +16,7 @@ from swarm_consensus.core.runtime.proposals import (
     WAITING_MAX,
     OperationKind,
 )
+from swarm_consensus.core.state.commands import TransactionCommand, keyvalue_command
 from swarm_consensus.core.state.replicated import EXPIRED
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueInput,

@@ -6,22 +6,20 @@ import pytest
 
 from swarm_consensus.cli.echo import describe
 from swarm_consensus.core.cli import silence as _silence
-from swarm_consensus.core.decisions.types import (
-    ANY_REVISION,
-    Command,
-    KeyValueCommand,
-    MissionCommand,
-    Status,
-    TaskCommand,
-    TaskWithDataCommand,
-    TimeCommand,
-    TransactionCommand,
-)
+from swarm_consensus.core.decisions.types import ANY_REVISION, Command, Status
 from swarm_consensus.core.raft.changes import encode_membership
 from swarm_consensus.core.raft.entry import Entry, EntryKind, Membership
 from swarm_consensus.core.raft.messages import AppendEntries, Heartbeat
 from swarm_consensus.core.runtime.feature_table import COMMANDS
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.state.commands import (
+    KeyValueCommand,
+    MissionCommand,
+    TaskCommand,
+    TaskWithDataCommand,
+    TimeCommand,
+    TransactionCommand,
+)
 from swarm_consensus.core.transport.frame import FrameHeader, TrafficClass
 from swarm_consensus.core.transport.pieces import BatchPiece, OutgoingLane
 from swarm_consensus.features.keyvalue.protocol.operations import Put, Transaction

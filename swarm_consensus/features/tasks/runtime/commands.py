@@ -2,12 +2,8 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.decisions.types import (
-    ObjectTaskCommand,
-    TaskWithDataCommand,
-    task_command,
-)
 from swarm_consensus.core.runtime.proposals import OperationKind
+from swarm_consensus.core.state.commands import ObjectTaskCommand, TaskWithDataCommand, task_command
 from swarm_consensus.core.state.replicated import EXPIRED
 from swarm_consensus.features.tasks.messages import TaskResponse
 from swarm_consensus.features.tasks.protocol.operations import (

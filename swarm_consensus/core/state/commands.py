@@ -1,0 +1,220 @@
+"""
+The log commands of the first releases: key-value store, time, missions and tasks.
+
+They are persisted, so their numbers and fields never change (docs/wire.md). A feature declares any
+further command in its manifest.
+"""
+
+from __future__ import annotations
+
+from typing import Annotated, final
+
+from swarm_consensus.core.base.bounds import Bounds, Kinds
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Command
+from swarm_consensus.core.state.replicated_type import OperationCommand
+from swarm_consensus.features.keyvalue.protocol.operations import (
+    ELAPSED_MS_MAX,
+    Delete,
+    Grant,
+    KeepAlive,
+    Operation,
+    Put,
+    Revoke,
+    Transaction,
+)
+from swarm_consensus.features.missions.protocol.operations import AnyOperation
+from swarm_consensus.features.tasks.protocol.operations import (
+    AddTask,
+    AddTaskAtObject,
+    AddTaskWithData,
+    Award,
+    CancelTask,
+    MoveTasks,
+    Renew,
+    Report,
+)
+from swarm_consensus.features.tasks.protocol.operations import Operation as TaskOperation
+
+
+@value
+class KeyValueCommand:
+    """
+    Log command for one operation on the key-value store.
+
+    :param request_id: as in Command.
+    :raises ValueError: the command does not have exactly one operation.
+    """
+
+    request_id: str
+    acked: int = 0
+    base_index: int = 0
+    put: Put | None = None
+    delete: Delete | None = None
+    grant: Grant | None = None
+    keep_alive: KeepAlive | None = None
+    revoke: Revoke | None = None
+
+    def __post_init__(self) -> None:
+        if (self.put, self.delete, self.grant, self.keep_alive, self.revoke).count(None) != 4:
+            raise ValueError('a command of the key-value store has exactly one operation')
+
+    @property
+    def operation(self) -> Operation:
+        """Return the operation that is set."""
+        operation = self.put or self.delete or self.grant or self.keep_alive or self.revoke
+        assert operation is not None
+        return operation
+
+
+@value
+class TransactionCommand:
+    """
+    Log command for a transaction on the key-value store.
+
+    :param request_id: as in Command.
+    """
+
+    request_id: str
+    acked: int
+    base_index: int
+    operation: Transaction
+
+
+@final
+@value
+class TimeCommand:
+    """
+    Log command that advances the time of the leases.
+
+    If two commands have the same predecessor, only the first counts, so no session is needed.
+
+    :param previous_index: log index of the preceding TimeCommand; 0 if there is none.
+    :param elapsed_ms: time since the preceding TimeCommand, measured by the leader.
+    """
+
+    request_id: str
+    previous_index: int
+    elapsed_ms: Annotated[int, Bounds(maximum=ELAPSED_MS_MAX)]
+
+
+@value
+class MissionCommand:
+    """
+    Log command for one operation on missions.
+
+    :param request_id: as in Command.
+    """
+
+    request_id: str
+    acked: int
+    base_index: int
+    operation: AnyOperation
+
+
+@value
+class TaskCommand:
+    """
+    Log command for one operation on the task book.
+
+    :param request_id: as in Command.
+    :raises ValueError: the command does not have exactly one operation.
+    """
+
+    request_id: str
+    acked: int = 0
+    base_index: int = 0
+    add: AddTask | None = None
+    cancel: CancelTask | None = None
+    renew: Renew | None = None
+    award: Award | None = None
+    report: Report | None = None
+
+    def __post_init__(self) -> None:
+        if sum(each is not None for each in self._operations) != 1:
+            raise ValueError('a command of the book of tasks has exactly one operation')
+
+    @property
+    def _operations(self) -> tuple[TaskOperation | None, ...]:
+        return self.add, self.cancel, self.renew, self.award, self.report
+
+    @property
+    def operation(self) -> TaskOperation:
+        """Return the operation that is set."""
+        return next(each for each in self._operations if each is not None)
+
+
+@value
+class TaskWithDataCommand:
+    """
+    Log command that adds a task with its data.
+
+    :param request_id: as in Command.
+    """
+
+    request_id: str
+    acked: int
+    base_index: int
+    operation: AddTaskWithData
+
+
+@value
+class ObjectTaskCommand:
+    """
+    Log command for an operation on tasks at map objects.
+
+    :param request_id: as in Command.
+    """
+
+    request_id: str
+    acked: int
+    base_index: int
+    operation: Annotated[AddTaskAtObject | MoveTasks, Kinds(((1, AddTaskAtObject), (2, MoveTasks)))]
+
+
+AnyCommand = (
+    Command
+    | KeyValueCommand
+    | TransactionCommand
+    | TimeCommand
+    | MissionCommand
+    | TaskCommand
+    | TaskWithDataCommand
+    | ObjectTaskCommand
+    | OperationCommand
+)
+
+
+def keyvalue_command(
+    request_id: str, operation: Operation, acked: int, base_index: int
+) -> KeyValueCommand:
+    """Wrap a key-value operation in a command."""
+    # By far the most common case.
+    if isinstance(operation, Put):
+        return KeyValueCommand(request_id, acked, base_index, operation)
+    field = _KEYVALUE_FIELDS[type(operation)]
+    return KeyValueCommand(request_id, acked, base_index, **{field: operation})  # type: ignore[arg-type]
+
+
+def task_command(
+    request_id: str, operation: TaskOperation, acked: int, base_index: int
+) -> TaskCommand:
+    """Wrap a task operation in a command."""
+    field = _TASK_FIELDS[type(operation)]
+    return TaskCommand(request_id, acked, base_index, **{field: operation})  # type: ignore[arg-type]
+
+
+_KEYVALUE_FIELDS: dict[type, str] = {
+    Put: 'put',
+    Delete: 'delete',
+    Grant: 'grant',
+    KeepAlive: 'keep_alive',
+    Revoke: 'revoke',
+}
+_TASK_FIELDS: dict[type, str] = {
+    AddTask: 'add',
+    CancelTask: 'cancel',
+    Renew: 'renew',
+    Award: 'award',
+    Report: 'report',
+}
