@@ -36,7 +36,7 @@ unexport PYTHONDONTWRITEBYTECODE
 SET_UP = python=$$(sh build_support/find_python.sh) && \
 	"$$python" build_support/set_up.py $(VENV)
 
-.PHONY: help demo demo-search demo-gazebo gazebo test bench soak lint set-up clean
+.PHONY: help demo demo-search demo-gazebo gazebo test check bench soak lint docs set-up clean
 
 help:  ## this list
 	@echo 'make <target> [ROS=jazzy] [PYTHON=/path/to/python3]'
@@ -82,11 +82,21 @@ RUNS := '$(TESTS)'
 endif
 
 # Threads of BLAS wait by spinning, on cores that robots need.
-test soak: export OPENBLAS_NUM_THREADS := 1
+test check soak: export OPENBLAS_NUM_THREADS := 1
 
-test: $(if $(filter kilted,$(ROS)),lint)  ## lint, types and tests (TESTS=path or long, PYTEST_ARGS='-k name')
+test: $(if $(filter kilted,$(ROS)),lint docs)  ## lint, types, docs and tests (TESTS=path or long, PYTEST_ARGS='-k name')
 	@$(SET_UP) demo sim view test
 	@$(BIN)/python build_support/run_tests.py $(RUNS) -- $(PYTEST_ARGS)
+
+FEATURE_TESTS = $(wildcard test/*/features/$(FEATURE) test/unit/core/$(FEATURE))
+
+check:  ## lint, types, the tests of one feature and a few seeds (FEATURE=name)
+	@test -n '$(FEATURE)' -a -n '$(FEATURE_TESTS)' || { echo 'FEATURE must be one of:' \
+		$$(ls test/unit/features) $$(ls test/unit/core) >&2; exit 2; }
+	@$(MAKE) --no-print-directory lint
+	@$(BIN)/pytest -q -n $(AT_ONCE) --dist loadfile -m 'not long and not alone' \
+		test/package/test_layers.py $(FEATURE_TESTS)
+	@$(BIN)/swarm simulate --seeds 4
 
 SEEDS ?= 10000
 SEED_BASE ?= 1
@@ -115,12 +125,17 @@ lint:  ## ruff (rules and format), and mypy --strict on the source
 	@$(BIN)/ruff format --check --quiet .
 	@$(if $(filter test,$(MAKECMDGOALS)),$(COMPILE_TESTS) &) $(BIN)/mypy; status=$$?; wait; exit $$status
 
+docs:  ## build the manual as a site in build/docs; a warning is an error
+	@$(SET_UP) docs
+	@$(BIN)/sphinx-build --quiet --fail-on-warning --conf-dir docs . build/docs
+	@echo 'open build/docs/docs/index.html'
+
 bench:  ## figures as a table and in build/bench.json (ONLY=name for one of them)
 	@$(SET_UP) demo sim bench $(if $(DATA),scores)
 	@$(BIN)/python -m bench
 
 set-up:  ## only set up the environment
-	@$(SET_UP) demo sim view test bench
+	@$(SET_UP) demo sim view test bench docs
 
 clean:  ## remove everything that was made, the environments too
 	rm -rf .venv .venv-* build install log *.egg-info

@@ -138,6 +138,8 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
     'agents': ('mcp >= 2.4, < 3',),
     'bench': ('matplotlib >= 3.8', 'pycrdt >= 0.12', 'pysyncobj >= 0.3.17', 'redis >= 5.0'),
     'demo': ('matplotlib >= 3.8', 'scikit-learn >= 1.4', 'threadpoolctl >= 3.2'),
+    # `make docs`.
+    'docs': ('furo >= 2024.8', 'myst-parser >= 4.0', 'sphinx >= 8.0'),
     # `swarm feed`: video files and webcams, recordings.
     'feed': ('av >= 18', 'rosbags >= 0.11'),
     # `swarm log export` to Kafka.
@@ -170,7 +172,7 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
         'ruff >= 0.12',
         'types-PyYAML >= 6.0',
     ),
-    # Training the detector of the simulation anew; set up for no target of make, as it is large.
+    # tools/detector_training. No make target installs it, because it is large.
     'train': ('torch >= 2.4',),
     # Looking at a swarm from a browser, recording robots. Of plotly only the script is served.
     'view': ('aiohttp >= 3.9', 'mcap >= 1.1', 'plotly >= 7.1'),
