@@ -68,8 +68,7 @@ from swarm_consensus.features.shared_state.client.values import (
 from swarm_consensus.features.shared_state.protocol.kinds import SharedKind
 from swarm_consensus.features.shared_state.protocol.operations import SharedItem
 from swarm_consensus.features.stop.client import FleetMotion, ReleasedStops
-from swarm_consensus.features.stop.messages import RobotMotion
-from swarm_consensus.features.stop.protocol.messages import Motion
+from swarm_consensus.features.stop.protocol.messages import Motion, RobotMotion
 from swarm_consensus.features.tasks.client.methods import TaskList, TaskOutcome, TaskState
 from swarm_consensus.features.tasks.client.worker import AssignedTask, TaskEnd
 from swarm_consensus.features.tasks.protocol.operations import ReportKind, TaskResultStatus

@@ -15,7 +15,8 @@ from swarm_consensus.core.raft.errors import InvariantError
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.runtime.robot import RobotRuntime
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
-from swarm_consensus.features.shared_state.protocol.operations import SharedItem, items_at
+from swarm_consensus.features.shared_state.protocol.operations import SharedItem
+from swarm_consensus.features.shared_state.protocol.state import items_at
 from swarm_consensus.features.shared_state.runtime.feature import SharedFeature
 from swarm_consensus.features.stop.protocol.releases import StopReleases
 

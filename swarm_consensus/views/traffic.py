@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 
 from swarm_consensus.core.runtime.events import RadioStatus, RobotStatus
 from swarm_consensus.core.transport.budget import wire_bytes
-from swarm_consensus.core.transport.outbox import ClassTraffic
+from swarm_consensus.core.transport.frame import ClassTraffic
 from swarm_consensus.views.values import ClassUse, SendRate
 
 SECOND = 1_000_000_000

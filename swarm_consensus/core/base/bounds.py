@@ -11,6 +11,11 @@ from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
 
+# Size of a command, excluding its value: names, ids and voters.
+COMMAND_OVERHEAD_BYTES = 8_000
+# Default bound of a str.
+TEXT_CHARACTERS_MAX = 256
+
 
 @value
 class Bounds:

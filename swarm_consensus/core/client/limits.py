@@ -11,12 +11,10 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from swarm_consensus import srv
+from swarm_consensus.core.base.bounds import COMMAND_OVERHEAD_BYTES, TEXT_CHARACTERS_MAX
+from swarm_consensus.core.base.reasons import TOO_LARGE
 from swarm_consensus.core.base.size_limits import APPEND, RECORD, VALUE, SizeLimit
-from swarm_consensus.core.decisions.requests import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.raft.effects import Refusal
-from swarm_consensus.core.runtime.raft_driver import REFUSALS
-from swarm_consensus.core.runtime.raft_settings import COMMAND_OVERHEAD_BYTES
 from swarm_consensus.features.event_log.node.convert import append_bytes
 from swarm_consensus.features.event_log.protocol.records import (
     KEY_BYTES_MAX,
@@ -60,7 +58,7 @@ def refusal(kind: Any, request: Any) -> Any:
 
 def with_size(request: Any, response: Any) -> Any:
     """Add the size and the limit if a robot reports only that a change of keys is too large."""
-    if response.reason == REFUSALS[Refusal.TOO_LARGE]:
+    if response.reason == TOO_LARGE:
         what, size, limit = _change(_operations(request))
         response.reason = limit.exceeded(what, size)
     return response

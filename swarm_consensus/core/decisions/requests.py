@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
+from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.messages import (
@@ -32,7 +33,6 @@ from swarm_consensus.core.runtime.proposals import ID_USED
 from swarm_consensus.core.runtime.requests import REQUESTS_MAX
 from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.core.transport.frame import TrafficClass
-from swarm_consensus.core.transport.schema import Limits
 from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
 from swarm_consensus.features.keyvalue.protocol.watch import Event
 
@@ -45,8 +45,6 @@ NO_QUORUM = 'this robot is not in contact with a quorum of the voters'
 # Enum member lookup is relatively slow, and this code runs for every proposal.
 _LOG = TrafficClass.LOG
 _AGREEMENT = TrafficClass.AGREEMENT
-
-TEXT_CHARACTERS_MAX = Limits().text_characters_max
 
 
 @value

@@ -9,6 +9,7 @@ from typing import ClassVar
 
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
+from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.messages import (
     MemberChanged,
@@ -18,7 +19,7 @@ from swarm_consensus.core.membership.messages import (
     VoterChangeResponse,
 )
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.node.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.ros.same_fields import from_message, to_message
 from swarm_consensus.msg import MemberEvent
 from swarm_consensus.srv import ChangeMembership, TransferLeadership

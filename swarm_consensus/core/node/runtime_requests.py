@@ -18,7 +18,6 @@ from swarm_consensus.core.ros.parking import ImmediateFuture, YieldingFuture
 from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.core.runtime.events import Input
 
-INACTIVE = 'the node is not active'
 TIMEOUT_S_MAX = 86_400.0
 
 

@@ -71,3 +71,8 @@ def message_type(kind: str) -> type:
     if not isinstance(found, type) or not hasattr(found, 'get_fields_and_field_types'):
         raise ValueError(f"the type of messages '{kind}' is not installed here")
     return found
+
+
+def type_name(kind: type) -> str:
+    """Return the name of a message type in the ROS graph."""
+    return f'{kind.__module__.partition(".")[0]}/msg/{kind.__name__}'

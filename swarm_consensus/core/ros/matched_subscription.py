@@ -17,13 +17,9 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, ReliabilityPolicy
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
+from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.ros.matching_qos import matching_qos
 from swarm_consensus.core.ros.sensor_subscription import NO_EVENTS
-
-
-def type_name(kind: type) -> str:
-    """Return the name of a message type in the ROS graph."""
-    return f'{kind.__module__.partition(".")[0]}/msg/{kind.__name__}'
 
 
 class MatchedSubscription:

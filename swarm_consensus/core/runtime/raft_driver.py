@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from operator import call
 
+from swarm_consensus.core.base.reasons import TOO_LARGE
 from swarm_consensus.core.decisions.messages import DecisionMade
 from swarm_consensus.core.decisions.types import Decision, Status
 from swarm_consensus.core.membership.leadership_transfers import LeadershipTransfers
@@ -45,7 +46,7 @@ _LEADER = Role.LEADER
 
 REFUSALS = {
     Refusal.OVERLOADED: 'OVERLOADED: too many proposals are under way; try again later',
-    Refusal.TOO_LARGE: 'the value is too large',
+    Refusal.TOO_LARGE: TOO_LARGE,
     Refusal.TRANSFERRING: 'leadership is being handed over; try again',
     Refusal.NOT_LEADER: 'the robot that was asked does not lead; try again',
     Refusal.NO_QUORUM: 'no leader with a quorum was found in time',

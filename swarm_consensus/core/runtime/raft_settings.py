@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from swarm_consensus.core.base.bounds import COMMAND_OVERHEAD_BYTES
 from swarm_consensus.core.raft.config import RaftConfig
 from swarm_consensus.core.runtime.config import RuntimeConfig
 
 # Bytes of a frame reserved in addition to the entries of an append.
 FRAME_OVERHEAD_BYTES = 1_000
-# Size of a command, excluding its value: names, ids and voters.
-COMMAND_OVERHEAD_BYTES = 8_000
 # Maximum size of a snapshot sent to a lagging robot; it is held entirely in memory.
 SNAPSHOT_BYTES_MAX = 64 << 20
 # Limits under a byte budget: appends and snapshot chunks per second; uncommitted data in ms of

@@ -23,9 +23,9 @@ from swarm_consensus.core.runtime.ports import Transport
 from swarm_consensus.core.runtime.wire import FORMATS, MESSAGES, traffic_class
 from swarm_consensus.core.transport.budget import Budget
 from swarm_consensus.core.transport.compression import Compressor
-from swarm_consensus.core.transport.frame import Frame, FrameCounters, TrafficClass
+from swarm_consensus.core.transport.frame import ClassTraffic, Frame, FrameCounters, TrafficClass
 from swarm_consensus.core.transport.links import Links
-from swarm_consensus.core.transport.outbox import DIRECT, ClassTraffic, EnqueueResult, Outbox
+from swarm_consensus.core.transport.outbox import DIRECT, EnqueueResult, Outbox
 from swarm_consensus.core.transport.radio import Radio
 from swarm_consensus.core.transport.signing import Signer
 

@@ -20,6 +20,7 @@ import struct
 from typing import TypeVar
 
 from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.ledger import Ledger, decision_bytes, decision_row
 from swarm_consensus.core.decisions.types import Command, Decision
@@ -62,11 +63,6 @@ from swarm_consensus.features.tasks.protocol.data import forget_data
 from swarm_consensus.features.tasks.protocol.objects import apply_with_keys
 from swarm_consensus.features.tasks.protocol.operations import TaskResult, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
-
-EXPIRED = (
-    'the session of the request id has expired, or its outcome was given up: whether it was '
-    'applied before is not known; now it was not'
-)
 
 # Key that stores the active format; the format is 1 if the key is missing.
 FORMAT_KEY = 'swarm_consensus/format'

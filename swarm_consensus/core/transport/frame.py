@@ -130,3 +130,25 @@ class FrameCounters:
     def copy(self) -> FrameCounters:
         """Return an independent copy of the counters."""
         return FrameCounters(*(getattr(self, field.name) for field in fields(self)))
+
+
+@value
+class ClassTraffic:
+    """
+    A point-in-time copy of one class's `ClassCounters` (msg/ClassTraffic.msg).
+
+    :param waiting_bytes: size of the queued messages.
+    :param pressure: see `Outbox.pressure`.
+    """
+
+    traffic_class: TrafficClass
+    offered: int
+    sent: int
+    coalesced: int
+    dropped: int
+    waiting: int
+    waiting_bytes: int
+    frames: int
+    plain_bytes: int
+    bytes: int
+    pressure: float

@@ -25,6 +25,7 @@ from swarm_consensus.core.transport.codec import Codec, MessageT, array_header
 from swarm_consensus.core.transport.compression import Compressor
 from swarm_consensus.core.transport.frame import (
     FORMAT_MARK,
+    ClassTraffic,
     Frame,
     FrameCounters,
     TrafficClass,
@@ -85,28 +86,6 @@ class ClassCounters:
     frames: int = 0
     plain_bytes: int = 0
     bytes: int = 0
-
-
-@value
-class ClassTraffic:
-    """
-    A point-in-time copy of one class's `ClassCounters` (msg/ClassTraffic.msg).
-
-    :param waiting_bytes: size of the queued messages.
-    :param pressure: see `Outbox.pressure`.
-    """
-
-    traffic_class: TrafficClass
-    offered: int
-    sent: int
-    coalesced: int
-    dropped: int
-    waiting: int
-    waiting_bytes: int
-    frames: int
-    plain_bytes: int
-    bytes: int
-    pressure: float
 
 
 @value

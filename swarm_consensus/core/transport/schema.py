@@ -18,7 +18,7 @@ from typing import Annotated, Any, Union, get_args, get_origin, get_type_hints
 
 import msgspec
 
-from swarm_consensus.core.base.bounds import Bounds, Kinds
+from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX, Bounds, Kinds
 from swarm_consensus.core.base.values import is_immutable, value
 
 # Converts a field value to or from its wire value; None leaves it unchanged.
@@ -42,7 +42,7 @@ class Limits:
     """
 
     integer_max: int = 2**63 - 1
-    text_characters_max: int = 256
+    text_characters_max: int = TEXT_CHARACTERS_MAX
     bytes_max: int = 1 << 20
     items_max: int = 65_536
     batch_messages_max: int = 1024

@@ -20,7 +20,8 @@ from swarm_consensus.core.client.loops import Loop
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
-from swarm_consensus.core.ros.matched_subscription import MatchedSubscription, type_name
+from swarm_consensus.core.ros.definitions import type_name
+from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
 from swarm_consensus.inference.node.image_messages import pixels_from_serialized
 from swarm_consensus.inference.pixels import Pixels
 

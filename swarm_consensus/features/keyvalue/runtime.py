@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import get_args
 
+from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Output
@@ -17,7 +18,6 @@ from swarm_consensus.core.runtime.proposals import (
     OperationKind,
 )
 from swarm_consensus.core.state.commands import TransactionCommand, keyvalue_command
-from swarm_consensus.core.state.replicated import EXPIRED
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueInput,
     KeyValueRequest,

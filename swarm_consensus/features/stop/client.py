@@ -11,8 +11,7 @@ from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.features.stop.messages import RobotMotion
-from swarm_consensus.features.stop.protocol.messages import Motion
+from swarm_consensus.features.stop.protocol.messages import Motion, RobotMotion
 from swarm_consensus.srv import ReleaseStop, Stop
 
 

@@ -6,7 +6,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.stop.protocol.gate import GateOrder
-from swarm_consensus.features.stop.protocol.messages import Motion, Stop
+from swarm_consensus.features.stop.protocol.messages import Motion, RobotMotion, Stop
 from swarm_consensus.features.stop.protocol.releases import ReleaseOutcome
 
 
@@ -24,21 +24,6 @@ class StopRequest(FeatureInput):
     stop: bool
     timeout_ns: int
     request_id: str = ''
-
-
-@value
-class RobotMotion:
-    """
-    Motion state of one robot in the swarm.
-
-    :param motion: the motion state; None if the robot did not answer.
-    :param reason: why the robot is not known to be at rest. Starts with `held` if something other
-        than a stop holds the robot.
-    """
-
-    robot: str
-    motion: Motion | None
-    reason: str = ''
 
 
 @value

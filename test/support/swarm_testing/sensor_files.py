@@ -13,7 +13,7 @@ from rclpy.serialization import serialize_message
 from rosbags.rosbag2 import StoragePlugin, Writer
 from rosbags.typesys import Stores, get_typestore
 
-from swarm_consensus.core.ros.matched_subscription import type_name
+from swarm_consensus.core.ros.definitions import type_name
 
 SECOND = 1_000_000_000
 

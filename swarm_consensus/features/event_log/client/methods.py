@@ -17,7 +17,7 @@ from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, asked, awaited, unchanged
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.ros.matched_subscription import type_name
+from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.ros.message_fields import utf8
 from swarm_consensus.features.event_log.client.consumers import Consumer
 from swarm_consensus.features.event_log.client.producers import Lanes

@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING, Any, ClassVar, get_args
 from rclpy.clock import Clock, ClockType
 from rclpy.timer import Timer
 
+from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.node.runtime_requests import INACTIVE
 from swarm_consensus.core.ros.offered_qos import qos_text
 from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.core.runtime.driver import Driver

@@ -15,7 +15,7 @@ from rclpy.node import Node
 from rclpy.serialization import serialize_message
 
 from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.ros.matched_subscription import type_name
+from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.features.event_log.messages import (
     StreamLetters,

@@ -10,9 +10,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, ClassVar
 
+from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.node.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,

@@ -18,10 +18,11 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.task import Future
 
 from swarm_consensus.action import RunMission
+from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.node.recording import code_of
-from swarm_consensus.core.node.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.core.ros.request_qos import REQUESTS

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from swarm_consensus.features.shared_state.protocol.context import Dot, Span
-from swarm_consensus.features.shared_state.protocol.kinds import WireWrite, Write
-from swarm_consensus.features.shared_state.protocol.messages import Delta
+from swarm_consensus.features.shared_state.protocol.kinds import Write
+from swarm_consensus.features.shared_state.protocol.messages import Delta, WireWrite
 
 # Maximum wire size of a write, excluding its key, element and value.
 WRITE_WIRE_BYTES = 40

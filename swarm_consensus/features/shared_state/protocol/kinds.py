@@ -25,11 +25,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from enum import IntEnum
 import struct
-from typing import Annotated
-
-from swarm_consensus.core.base.bounds import Bounds
-from swarm_consensus.features.shared_state.protocol.clock import TIME_MAX
-from swarm_consensus.features.shared_state.protocol.context import SEQUENCE_MAX
 
 KEY_CHARACTERS_MAX = 256
 ITEM_BYTES_MAX = 1024
@@ -56,15 +51,6 @@ REQUEST = 6
 # Key, kind, set element (or empty), writer, sequence, register timestamp (or 0), and register value
 # or counter sums (or empty). On the wire, the writer is a table index.
 Write = tuple[str, int, bytes, str, int, int, bytes]
-WireWrite = tuple[
-    Annotated[str, Bounds(length_max=KEY_CHARACTERS_MAX)],
-    Annotated[int, Bounds(minimum=1, maximum=REQUEST)],
-    Annotated[bytes, Bounds(length_max=ITEM_BYTES_MAX)],
-    int,
-    Annotated[int, Bounds(minimum=1, maximum=SEQUENCE_MAX)],
-    Annotated[int, Bounds(maximum=TIME_MAX)],
-    Annotated[bytes, Bounds(length_max=VALUE_BYTES_MAX)],
-]
 
 
 def is_well_formed(key: str, kind: int, item: bytes, time: int, value: bytes) -> bool:

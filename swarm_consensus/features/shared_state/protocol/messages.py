@@ -11,13 +11,26 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import UNSIGNED_64, Bounds
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.shared_state.protocol.context import ALL, Context, Span, context_of
+from swarm_consensus.features.shared_state.protocol.clock import TIME_MAX
+from swarm_consensus.features.shared_state.protocol.context import (
+    ALL,
+    SEQUENCE_MAX,
+    Context,
+    Span,
+    context_of,
+)
 from swarm_consensus.features.shared_state.protocol.ids import (
     ID_CHARACTERS_MAX,
     LEVEL_MAX,
     is_replica_id,
 )
-from swarm_consensus.features.shared_state.protocol.kinds import WireWrite, is_well_formed
+from swarm_consensus.features.shared_state.protocol.kinds import (
+    ITEM_BYTES_MAX,
+    KEY_CHARACTERS_MAX,
+    REQUEST,
+    VALUE_BYTES_MAX,
+    is_well_formed,
+)
 
 WRITERS_MAX = 4096
 BUCKETS = 256
@@ -40,6 +53,15 @@ HashRange = tuple[
     Annotated[int, UNSIGNED_64],
     Annotated[int, UNSIGNED_64],
     bytes,
+]
+WireWrite = tuple[
+    Annotated[str, Bounds(length_max=KEY_CHARACTERS_MAX)],
+    Annotated[int, Bounds(minimum=1, maximum=REQUEST)],
+    Annotated[bytes, Bounds(length_max=ITEM_BYTES_MAX)],
+    int,
+    Annotated[int, Bounds(minimum=1, maximum=SEQUENCE_MAX)],
+    Annotated[int, Bounds(maximum=TIME_MAX)],
+    Annotated[bytes, Bounds(length_max=VALUE_BYTES_MAX)],
 ]
 
 

@@ -5,14 +5,7 @@ from __future__ import annotations
 from enum import IntEnum
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.shared_state.protocol.kinds import (
-    SharedKind,
-    count_of,
-    items_of,
-    values_of,
-    winner,
-)
-from swarm_consensus.features.shared_state.protocol.state import ReplicaState
+from swarm_consensus.features.shared_state.protocol.kinds import SharedKind
 
 
 class Action(IntEnum):
@@ -61,46 +54,3 @@ class SharedItem:
     def size(self) -> int:
         """Return the size of the key and values in bytes."""
         return len(self.key) + sum(map(len, self.values))
-
-
-def items_at(state: ReplicaState, key: str) -> tuple[SharedItem, ...]:
-    """Return a key's content as one item per type, or () if it is empty."""
-    return tuple(_item(state, key, kind) for kind in state.kinds_of(key))
-
-
-def _item(state: ReplicaState, key: str, kind: SharedKind) -> SharedItem:
-    writes = state.writes_of(key, kind)
-    if kind is SharedKind.COUNTER:
-        return SharedItem(key, kind, (), count_of(writes))
-    if kind is SharedKind.REGISTER:
-        return SharedItem(key, kind, (winner(writes)[6],))
-    return SharedItem(
-        key, kind, values_of(writes) if kind is SharedKind.MULTI else items_of(writes)
-    )
-
-
-def page(
-    state: ReplicaState, prefix: str, after: str, count_max: int, bytes_max: int
-) -> tuple[tuple[SharedItem, ...], bool]:
-    """
-    Return a sorted page of items whose keys have a prefix, and whether more follow.
-
-    :param after: return only keys after this one.
-    :param count_max: maximum number of keys.
-    :param bytes_max: maximum bytes of keys and values; the first key is returned regardless of
-        size.
-    """
-    found: list[SharedItem] = []
-    keys = size = 0
-    for key in state.keys_from(max(prefix, after)):
-        if not key.startswith(prefix):
-            break
-        if key <= after and after:
-            continue
-        items = items_at(state, key)
-        size += sum(item.size for item in items)
-        if keys == count_max or (keys and size > bytes_max):
-            return tuple(found), True
-        found += items
-        keys += 1
-    return tuple(found), False

@@ -46,9 +46,9 @@ from swarm_consensus.features.shared_state.protocol.messages import (
     MESSAGE_TYPES as CRDT_MESSAGE_TYPES,
 )
 from swarm_consensus.features.shared_state.protocol.messages import Message, Pull, StateDigest
-from swarm_consensus.features.shared_state.protocol.operations import items_at, page
 from swarm_consensus.features.shared_state.protocol.replica import Replica
 from swarm_consensus.features.shared_state.protocol.settlement import Settlement
+from swarm_consensus.features.shared_state.protocol.state import items_at, page
 from swarm_consensus.features.shared_state.runtime.records import (
     SETTLEMENTS,
     records_of,

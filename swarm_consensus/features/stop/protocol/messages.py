@@ -118,3 +118,18 @@ class HoldNews:
 
     news: StopNews
     holds: Annotated[tuple[HoldReport, ...], Bounds(length_max=STOPS_MAX)]
+
+
+@value
+class RobotMotion:
+    """
+    Motion state of one robot in the swarm.
+
+    :param motion: the motion state; None if the robot did not answer.
+    :param reason: why the robot is not known to be at rest. Starts with `held` if something other
+        than a stop holds the robot.
+    """
+
+    robot: str
+    motion: Motion | None
+    reason: str = ''

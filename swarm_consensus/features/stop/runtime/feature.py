@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 
+from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.protocol.messages import Ping
 from swarm_consensus.core.membership.reach import NUMBER_BASE
@@ -20,7 +21,6 @@ from swarm_consensus.core.runtime.features import NEVER, Feature
 from swarm_consensus.core.runtime.formats import known_format
 from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime.wire import FORMATS
-from swarm_consensus.core.state.replicated import EXPIRED
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.transport.frame import DIRECT_FORMAT
 from swarm_consensus.core.transport.guard import Receipt
@@ -30,14 +30,19 @@ from swarm_consensus.features.stop.messages import (
     GateUpdate,
     ReleaseRequest,
     ReleaseResponse,
-    RobotMotion,
     StopNotification,
     StopRequest,
     StopResponse,
 )
 from swarm_consensus.features.stop.protocol.fleet_stop import FleetStop, StopConfig
 from swarm_consensus.features.stop.protocol.gate import GateOrder
-from swarm_consensus.features.stop.protocol.messages import HELD, HoldNews, Motion, StopNews
+from swarm_consensus.features.stop.protocol.messages import (
+    HELD,
+    HoldNews,
+    Motion,
+    RobotMotion,
+    StopNews,
+)
 from swarm_consensus.features.stop.protocol.releases import (
     ReleaseOutcome,
     ReleaseStatus,

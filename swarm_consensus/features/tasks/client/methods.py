@@ -28,10 +28,12 @@ from swarm_consensus.features.tasks.client.worker import (
     WorkerCalls,
 )
 from swarm_consensus.features.tasks.node.convert import pause_to_message, worker_from_message
-from swarm_consensus.features.tasks.protocol.data import data_key
-from swarm_consensus.features.tasks.protocol.operations import TaskResultStatus
-from swarm_consensus.features.tasks.protocol.record import TaskStatus
-from swarm_consensus.features.tasks.runtime.commands import TASKS, TASKS_WITH_DATA
+from swarm_consensus.features.tasks.protocol.operations import (
+    REASONS,
+    REASONS_WITH_DATA,
+    TaskResultStatus,
+)
+from swarm_consensus.features.tasks.protocol.record import TaskStatus, data_key
 from swarm_consensus.msg import Task as TaskMessage
 from swarm_consensus.msg import TaskOrder, WorkerState
 from swarm_consensus.msg import TaskState as TaskStateMessage
@@ -429,5 +431,5 @@ def _outcome_from(response: AddTask.Response | CancelTask.Response) -> TaskOutco
 
 
 _RESULTS = {
-    reason: status for kind in (TASKS, TASKS_WITH_DATA) for status, reason in kind.reasons.items()
+    reason: status for each in (REASONS, REASONS_WITH_DATA) for status, reason in each.items()
 }

@@ -9,30 +9,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from swarm_consensus.features.keyvalue.protocol.operations import (
-    RESERVED_PREFIX,
-    Delete,
-    Put,
-    ResultStatus,
-)
+from swarm_consensus.features.keyvalue.protocol.operations import Delete, Put, ResultStatus
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.operations import AddTask, TaskResult, TaskResultStatus
-from swarm_consensus.features.tasks.protocol.record import TaskRecord
+from swarm_consensus.features.tasks.protocol.record import TaskRecord, data_key, object_key
 
 # Format that introduced task data. The first release let users write these keys.
 TASK_DATA_FORMAT = 8
-
-
-def data_key(task: str) -> str:
-    """Return the key that holds the data of a task."""
-    return f'{RESERVED_PREFIX}tasks/{task}'
-
-
-def object_key(task: str) -> str:
-    """Return the key that holds the ID of a task's target object."""
-    return f'{RESERVED_PREFIX}task_objects/{task}'
 
 
 def add_with_keys(

@@ -15,14 +15,14 @@ from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX
 from swarm_consensus.features.tasks.protocol.book import TaskBook
-from swarm_consensus.features.tasks.protocol.data import add_with_keys, data_key, object_key
+from swarm_consensus.features.tasks.protocol.data import add_with_keys
 from swarm_consensus.features.tasks.protocol.operations import (
     AddTaskAtObject,
     AddTaskWithData,
     MoveTasks,
     TaskResult,
 )
-from swarm_consensus.features.tasks.protocol.record import TaskRecord
+from swarm_consensus.features.tasks.protocol.record import TaskRecord, data_key, object_key
 
 # Format that introduced tasks at objects.
 TASK_OBJECTS_FORMAT = 10

@@ -6,6 +6,7 @@ from enum import IntEnum
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.values import (
@@ -181,3 +182,21 @@ class TaskResult:
     status: TaskResultStatus
     index: int
     revision: int = 0
+
+
+# Failure reasons shown to users; the client maps them back to their status.
+REASONS = {
+    TaskResultStatus.CONFLICT: 'the task does not stand as expected',
+    TaskResultStatus.NOT_FOUND: 'there is no such task, or it is forgotten',
+    TaskResultStatus.EXISTS: 'there is a task of this name already',
+    TaskResultStatus.FULL: 'there are too many tasks',
+    TaskResultStatus.INVALID: 'the number of robots is not what the task takes',
+    TaskResultStatus.NOT_ON_DUTY: 'a robot is not on duty',
+    TaskResultStatus.BLOCKED: 'tasks of a lower order in its group have not ended',
+    TaskResultStatus.ENDED: 'the task has ended already',
+    TaskResultStatus.SESSION_EXPIRED: EXPIRED,
+}
+REASONS_WITH_DATA = {
+    **REASONS,
+    TaskResultStatus.FULL: 'there are too many tasks, or the key-value store is full',
+}

@@ -7,6 +7,7 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
+from swarm_consensus.features.keyvalue.protocol.operations import RESERVED_PREFIX
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     ID_CHARACTERS_MAX,
     TEAM_MAX,
@@ -75,3 +76,13 @@ class TaskRecord:
     def name(self) -> str:
         """Return the name of the task."""
         return self.task.task
+
+
+def data_key(task: str) -> str:
+    """Return the key that holds the data of a task."""
+    return f'{RESERVED_PREFIX}tasks/{task}'
+
+
+def object_key(task: str) -> str:
+    """Return the key that holds the ID of a task's target object."""
+    return f'{RESERVED_PREFIX}task_objects/{task}'

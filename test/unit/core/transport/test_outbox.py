@@ -16,13 +16,14 @@ from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.core.transport.frame import (
     AGREEMENT_BYTES_MAX,
     VERSION,
+    ClassTraffic,
     FrameCounters,
     FrameHeader,
     TrafficClass,
     batch_bytes_max,
 )
 from swarm_consensus.core.transport.guard import Guard
-from swarm_consensus.core.transport.outbox import ClassTraffic, EnqueueResult, Outbox
+from swarm_consensus.core.transport.outbox import EnqueueResult, Outbox
 from swarm_consensus.core.transport.schema import Limits
 
 

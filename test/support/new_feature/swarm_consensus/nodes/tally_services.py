@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from std_srvs.srv import SetBool
 
+from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.node.runtime_requests import INACTIVE
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.tally_feature import TallyRequest, TallyResponse
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
@@ -9,7 +10,6 @@ from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.state.replicated import EXPIRED
 from swarm_consensus.decision.tally import AddToTally, Tally, TallyOutcome, TallyStatus
 
 

@@ -9,6 +9,7 @@ import pytest
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import Swarm
 
+from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions import ledger as ledger_module
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.log_members import LogMembers
@@ -21,7 +22,7 @@ from swarm_consensus.core.runtime.feature_table import COMMANDS
 from swarm_consensus.core.runtime.proposals import ID_USED, Proposals
 from swarm_consensus.core.runtime.request_ids import RequestIds
 from swarm_consensus.core.state.commands import keyvalue_command
-from swarm_consensus.core.state.replicated import EXPIRED, ReplicatedState
+from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,

@@ -8,8 +8,8 @@ from crdt_net import Net
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.features.shared_state.protocol.kinds import REQUEST
-from swarm_consensus.features.shared_state.protocol.operations import items_at
 from swarm_consensus.features.shared_state.protocol.replica import Replica
+from swarm_consensus.features.shared_state.protocol.state import items_at
 
 KEY = 'parcels'
 

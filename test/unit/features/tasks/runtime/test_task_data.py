@@ -11,8 +11,8 @@ from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.proposals import NOT_ALL_KNOW
 from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
-from swarm_consensus.features.tasks.protocol.data import data_key
 from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskWithData, CancelTask
+from swarm_consensus.features.tasks.protocol.record import data_key
 
 _keys = itertools.count(1)
 

@@ -20,9 +20,8 @@ from swarm_consensus.features.tasks.object_messages import (
     TaskAtObjectRequest,
 )
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.data import object_key
 from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskAtObject, ReportKind
-from swarm_consensus.features.tasks.protocol.record import TaskRecord
+from swarm_consensus.features.tasks.protocol.record import TaskRecord, object_key
 from swarm_consensus.features.tasks.runtime.config import TaskSettings
 
 _keys = itertools.count(1)

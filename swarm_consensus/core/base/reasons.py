@@ -1,0 +1,8 @@
+"""Failure reasons that the client recognizes in responses; their text must not change."""
+
+TOO_LARGE = 'the value is too large'
+INACTIVE = 'the node is not active'
+EXPIRED = (
+    'the session of the request id has expired, or its outcome was given up: whether it was '
+    'applied before is not known; now it was not'
+)
