@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.graph.node_names import INFERENCE_NODE
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.inference.labels import abridged
+from swarm_consensus.inference.manifest import INFERENCE_NODE
 from swarm_consensus.inference.providers import CPU
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 

@@ -9,27 +9,25 @@ import os
 import sys
 from typing import Any
 
-from swarm_consensus.core.graph.node_names import (
-    AGENT_NODE,
-    CONSENSUS_NODE,
-    INFERENCE_NODE,
-    NAV_WORKER,
-    SIM_NODE,
-    VELOCITY_GATE,
-)
+from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.graph.topic_names import resolve_topic
 from swarm_consensus.core.node.consensus_settings import with_defaults
 from swarm_consensus.core.node.consensus_validation import validate_consensus
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS
 from swarm_consensus.features.agents.judge.validation import validate_judge
+from swarm_consensus.features.agents.manifest import AGENT_NODE
 from swarm_consensus.features.missions.engine.registry import Registry, RegistryError, named_entry
 from swarm_consensus.features.missions.node.action_types import action_of
+from swarm_consensus.features.stop.manifest import VELOCITY_GATE
 from swarm_consensus.features.stop.settings import VELOCITY_GATE_PARAMETERS, validate_gate
+from swarm_consensus.features.tasks.manifest import NAV_WORKER
 from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS
 from swarm_consensus.features.tasks.worker.validation import validate_worker
+from swarm_consensus.inference.manifest import INFERENCE_NODE
 from swarm_consensus.inference.node.validation import validate_inference
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
+from swarm_consensus.simulation.manifest import SIM_NODE
 from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
 from swarm_consensus.simulation.node.settings import starts_from
 

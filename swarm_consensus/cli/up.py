@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 from swarm_consensus.cli._console import Console, wants_color
 from swarm_consensus.cli._running import already_running
 from swarm_consensus.core.cli.arguments import file_name, seconds
-from swarm_consensus.core.graph.node_names import CONSENSUS_NODE, INFERENCE_NODE
+from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.graph.renaming import resolved
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.child_process import ProcessCommand
@@ -38,6 +38,7 @@ from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.rule_warnings import rule_warnings
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.inference.manifest import INFERENCE_NODE
 
 if TYPE_CHECKING:
     from swarm_consensus.cli._readiness import ReadinessState

@@ -14,8 +14,9 @@ from importlib import import_module
 from typing import Any
 
 from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.graph.name import Name
 from swarm_consensus.core.transport.frame import TrafficClass
-from swarm_consensus.features import FEATURES
+from swarm_consensus.features import FEATURES, PACKAGES
 
 
 @dataclass(frozen=True)
@@ -132,6 +133,27 @@ class RecordKind:
         return key.startswith(self.key) if self.key.endswith('/') else key == self.key
 
 
+@dataclass(frozen=True)
+class Executable:
+    """
+    A node that runs in its own process.
+
+    :param validator: takes the node's parameter values and raises ValueError if the node would
+        refuse them. It must not need ROS.
+    :param publishes: the `Name.key` of each topic that it publishes; likewise `subscribes`.
+    :param services: the keys of the services and actions that it serves or calls.
+    :param shared_memory: whether it receives messages large enough to use shared memory.
+    """
+
+    name: str
+    module: str
+    validator: str = ''
+    publishes: tuple[str, ...] = ()
+    subscribes: tuple[str, ...] = ()
+    services: tuple[str, ...] = ()
+    shared_memory: bool = False
+
+
 @dataclass(frozen=True, kw_only=True)
 class Manifest:
     """
@@ -139,6 +161,8 @@ class Manifest:
 
     :param name: name of its directory in `features/`.
     :param requires: features whose modules it may import.
+    :param schema: its `Schema`: sections and checks of swarm.yaml.
+    :param preload: modules that the fork server imports once for all nodes.
     """
 
     name: str
@@ -150,6 +174,10 @@ class Manifest:
     diagnostics: tuple[Diagnostic, ...] = ()
     verbs: tuple[Verb, ...] = ()
     client: ClientAttribute | None = None
+    schema: str = ''
+    executables: tuple[Executable, ...] = ()
+    names: tuple[Name, ...] = ()
+    preload: tuple[str, ...] = ()
 
     def own_records(self, records: Iterable[Record]) -> list[Record]:
         """Return the records that belong to this feature."""
@@ -157,7 +185,8 @@ class Manifest:
 
     def module_name(self, module: str) -> str:
         """Return the full name of one of the feature's modules."""
-        return f'swarm_consensus.features.{self.name}.{module}'
+        parent = 'swarm_consensus' if self.name in PACKAGES else 'swarm_consensus.features'
+        return f'{parent}.{self.name}.{module}'
 
     def load(self, reference: str) -> Any:
         """Import `module` or `module:attribute`, where the module is relative to the feature."""
@@ -172,3 +201,16 @@ def manifests() -> tuple[Manifest, ...]:
     return tuple(
         import_module(f'swarm_consensus.features.{name}.manifest').MANIFEST for name in FEATURES
     )
+
+
+@cache
+def all_manifests() -> tuple[Manifest, ...]:
+    """Return the manifests of `features.PACKAGES`, followed by those of the features."""
+    packages = (import_module(f'swarm_consensus.{name}.manifest').MANIFEST for name in PACKAGES)
+    return (*packages, *manifests())
+
+
+@cache
+def executables() -> dict[str, tuple[Manifest, Executable]]:
+    """Return all executables except consensus_node by name, each with its manifest."""
+    return {each.name: (owner, each) for owner in all_manifests() for each in owner.executables}

@@ -14,3 +14,7 @@ FEATURES = (
     'event_log',
     'agents',
 )
+
+# Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of
+# swarm.yaml, but nothing to the runtime.
+PACKAGES = ('inference', 'simulation', 'views')

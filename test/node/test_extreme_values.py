@@ -34,7 +34,6 @@ from swarm_testing.swarm_probe import DECIDED
 from swarm_testing.topic_fuzzer import TopicFuzzer
 import yaml
 
-from swarm_consensus.core.graph.node_names import GAZEBO_NODE
 from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.settings.compose import compose, compose_view
@@ -42,6 +41,7 @@ from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.msg import Frame, ObjectMap, Task
 from swarm_consensus.simulation.gazebo import arena_sdf, bridge_config, robot_model, sdf
+from swarm_consensus.simulation.manifest import GAZEBO_NODE
 from swarm_consensus.simulation.node import settings
 from swarm_consensus.simulation.node.simulated import simulated
 from swarm_consensus.srv import AddTask

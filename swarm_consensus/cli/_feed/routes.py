@@ -7,7 +7,7 @@ from os.path import commonprefix
 
 from swarm_consensus.cli._feed.source import FeedError, SensorRole, SourceTopic
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.graph.image_topics import beside
+from swarm_consensus.inference.image_topics import beside
 
 
 @value

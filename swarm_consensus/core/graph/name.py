@@ -1,13 +1,23 @@
-"""Types that describe ROS graph names; `topics.py` and `services.py` declare the names."""
+"""Declaration of a topic, service or action that swarm.yaml can rename."""
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from enum import Enum
+from functools import partial
 
-from swarm_consensus.core.base.values import value
+CONSENSUS_NODE = 'consensus_node'
+
+# A node's endpoints at a name. Those of topics are the terms of `qos_overrides`.
+OUT = ('publisher',)
+IN = ('subscription',)
+BOTH = OUT + IN
+SERVICE = ('service',)
+# The rank of everything that needs no particular place in generated files.
+LAST = 1000
 
 
-class NameKind(Enum):
+class InterfaceKind(Enum):
     """Kind of interface that a name refers to."""
 
     TOPIC = 'topic'
@@ -15,33 +25,54 @@ class NameKind(Enum):
     ACTION = 'action'
 
 
-class End(Enum):
-    """A node's endpoint type at a name; the value is its `qos_overrides` term, if any."""
-
-    PUBLISHER = 'publisher'
-    SUBSCRIPTION = 'subscription'
-    SERVER = ''
-    CLIENT = 'client'
-
-
-@value
+@dataclass(frozen=True)
 class Name:
     """
-    A name in the ROS graph.
+    A name in the ROS graph; create it with `topic`, `service` or `action`.
 
     :param key: key under `topics` in swarm.yaml.
+    :param ends: the endpoints of consensus_node. Each other `Executable` lists its own.
     :param name: the name in the node: relative to the robot's namespace, absolute, or `~/` and
         relative to the node.
-    :param ends: the endpoint type that each executable has at this name.
     :param overridable: whether its QoS can be set.
     :param shared: whether all robots use the same name to communicate.
+    :param rank: position among the names of its kind in the default swarm.yaml.
     """
 
+    kind: InterfaceKind
     key: str
-    name: str
-    kind: NameKind
     type: str
-    ends: tuple[tuple[str, End], ...]
     description: str
-    overridable: bool = False
-    shared: bool = False
+    ends: tuple[str, ...]
+    name: str
+    overridable: bool
+    shared: bool
+    rank: int
+
+
+def _name(
+    kind: InterfaceKind,
+    directory: str,
+    key: str,
+    type_name: str,
+    description: str,
+    ends: tuple[str, ...] | None = None,
+    *,
+    name: str = '',
+    overridable: bool = True,
+    shared: bool = False,
+    rank: int = LAST,
+) -> Name:
+    """By default the type is one of this package, and consensus_node serves what is no topic."""
+    is_topic = kind is InterfaceKind.TOPIC
+    if '/' not in type_name:
+        type_name = f'swarm_consensus/{directory}/{type_name}'
+    if ends is None:
+        ends = () if is_topic else SERVICE
+    overridable &= is_topic
+    return Name(kind, key, type_name, description, ends, name or key, overridable, shared, rank)
+
+
+topic = partial(_name, InterfaceKind.TOPIC, 'msg')
+service = partial(_name, InterfaceKind.SERVICE, 'srv')
+action = partial(_name, InterfaceKind.ACTION, 'action')

@@ -9,8 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 
-from swarm_consensus.core.graph.name import Name, NameKind
+from swarm_consensus.core.graph.name import CONSENSUS_NODE, IN, OUT, SERVICE, InterfaceKind, Name
 from swarm_consensus.core.graph.topics import NAMES
+from swarm_consensus.core.manifest import executables
 from swarm_consensus.core.settings.parameter import Parameter, Value
 
 TOPIC_PARAMETERS: tuple[Parameter, ...] = (
@@ -38,9 +39,18 @@ _ACTION_PARTS = (
 TopicSettings = Mapping[str, Mapping[str, Value]]
 
 
+def _ends(executable: str, name: Name) -> tuple[str, ...]:
+    """Return the endpoints that an executable has at a name."""
+    if executable == CONSENSUS_NODE:
+        return name.ends
+    _, node = executables()[executable]
+    used = ((OUT, node.publishes), (IN, node.subscribes), (SERVICE, node.services))
+    return tuple(end for (end,), keys in used if name.key in keys)
+
+
 def _used(executable: str, settings: TopicSettings) -> Iterator[tuple[Name, Mapping[str, Value]]]:
     for name in NAMES:
-        if name.key in settings and any(node == executable for node, _ in name.ends):
+        if name.key in settings and _ends(executable, name):
             yield name, settings[name.key]
 
 
@@ -55,7 +65,7 @@ def remappings(executable: str, settings: TopicSettings) -> tuple[tuple[str, str
         new = str(values.get('name', ''))
         if new and name.name.startswith('~/') and not new.startswith('/'):
             new = f'~/{new}'
-        parts = _ACTION_PARTS if name.kind is NameKind.ACTION else ('',)
+        parts = _ACTION_PARTS if name.kind is InterfaceKind.ACTION else ('',)
         rules += [(name.name + part, new + part) for part in parts if new]
     return tuple(rules)
 
@@ -73,7 +83,7 @@ def remappings_of_all(
     rules: list[tuple[str, str]] = []
     for name, values in _used(executable, settings):
         if values.get('name'):
-            parts = _ACTION_PARTS if name.kind is NameKind.ACTION else ('',)
+            parts = _ACTION_PARTS if name.kind is InterfaceKind.ACTION else ('',)
             for space in ('',) if name.name.startswith('/') else spaces:
                 old, new = (resolved(name.key, space, each) for each in ({}, settings))
                 rules += [(old + part, new + part) for part in parts]
@@ -104,11 +114,10 @@ def qos_parameters(executable: str, namespace: str, settings: TopicSettings) -> 
     parameters: dict[str, Value] = {}
     for name, values in _used(executable, settings):
         full = resolved(name.key, namespace, settings)
-        ends = [end for node, end in name.ends if node == executable]
         for key in ('depth', 'reliability'):
             if name.overridable and values.get(key, _DEFAULTS[key]) != _DEFAULTS[key]:
-                for end in ends:
-                    parameters[f'qos_overrides.{full}.{end.value}.{key}'] = values[key]
+                for end in _ends(executable, name):
+                    parameters[f'qos_overrides.{full}.{end}.{key}'] = values[key]
     return parameters
 
 

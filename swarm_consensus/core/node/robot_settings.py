@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.graph.node_names import CONSENSUS_NODE
+from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.node.consensus_settings import robot_from, with_defaults
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.settings.compose import compose

@@ -21,6 +21,7 @@ import socket
 import sys
 from typing import Any, TextIO
 
+from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.processes import middleware
 
 _PR_SET_PDEATHSIG = 1
@@ -35,9 +36,9 @@ PRELOADED = (
     'swarm_consensus.core.settings.given_parameters',
     'swarm_consensus.core.processes.middleware',
     'swarm_consensus.core.decisions.settings',
-    'swarm_consensus.features.recall.store.worker',
     'swarm_consensus.core.node.consensus_settings',
     'swarm_consensus.core.ros.convert',
+    *(each.module_name(module) for each in manifests() for module in each.preload),
     'swarm_consensus.msg',
     'swarm_consensus.srv',
     'swarm_consensus.action',

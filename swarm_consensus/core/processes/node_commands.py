@@ -6,7 +6,8 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 import sys
 
-from swarm_consensus.core.graph.node_names import MODULES
+from swarm_consensus.core.graph.name import CONSENSUS_NODE
+from swarm_consensus.core.manifest import executables
 from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.processes.parameter_file import prepare
@@ -32,7 +33,7 @@ def node_commands(
     commands = []
     for spec in specs:
         prepared = prepare(spec, folder)
-        module = MODULES[spec.executable]
+        module = _module(spec.executable)
         commands.append(
             ProcessCommand(
                 label=spec.label,
@@ -44,3 +45,10 @@ def node_commands(
             )
         )
     return commands
+
+
+def _module(executable: str) -> str:
+    if executable == CONSENSUS_NODE:
+        return 'swarm_consensus.core.node.consensus_node'
+    manifest, declared = executables()[executable]
+    return manifest.module_name(declared.module)

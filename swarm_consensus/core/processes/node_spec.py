@@ -15,7 +15,7 @@ class NodeSpec:
     Specification of one node.
 
     :param robot: the robot that the node belongs to, or ''.
-    :param executable: program of the package; a key of `node_names.MODULES`.
+    :param executable: consensus_node, or the name of an `Executable` in a manifest.
     :param name: node name.
     :param namespace: absolute namespace.
     :param parameters: ROS parameters by flat name; omitted ones keep their defaults.

@@ -6,22 +6,20 @@ import shlex
 from typing import cast
 
 from swarm_consensus.core.decisions.settings import serving, subject_parameter_name
-from swarm_consensus.core.graph.image_topics import camera_info_topic
-from swarm_consensus.core.graph.node_names import (
-    AGENT_NODE,
-    CONSENSUS_NODE,
-    INFERENCE_NODE,
-    NAV_WORKER,
-    VELOCITY_GATE,
-    VIEW_NODE,
-)
+from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.graph.renaming import qos_parameters, remappings, remappings_of_all
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.core.settings.swarm import Inference, Robot, Swarm
+from swarm_consensus.features.agents.manifest import AGENT_NODE
 from swarm_consensus.features.event_log.settings import stream_parameter_name
 from swarm_consensus.features.recall.settings import memory_parameter_name
+from swarm_consensus.features.stop.manifest import VELOCITY_GATE
+from swarm_consensus.features.tasks.manifest import NAV_WORKER
+from swarm_consensus.inference.image_topics import camera_info_topic
+from swarm_consensus.inference.manifest import INFERENCE_NODE
+from swarm_consensus.views.manifest import VIEW_NODE
 
 PACKAGE = 'swarm_consensus'
 MEMBERS = 'swarm members --robot'

@@ -11,7 +11,6 @@ from collections.abc import Iterable, Iterator
 import re
 import textwrap
 
-from swarm_consensus.core.graph.node_names import AGENT_NODE, INFERENCE_NODE
 from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.processes.parameter_file import yaml_value
 from swarm_consensus.core.settings.parameter import Parameter, Value
@@ -33,6 +32,8 @@ from swarm_consensus.core.settings.schema import (
     Section,
 )
 from swarm_consensus.core.settings.value_check import describe_range
+from swarm_consensus.features.agents.manifest import AGENT_NODE
+from swarm_consensus.inference.manifest import INFERENCE_NODE
 
 _WIDTH = 100
 

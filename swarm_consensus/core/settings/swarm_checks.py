@@ -12,7 +12,7 @@ from pathlib import Path
 from swarm_consensus.core.decisions.policy import quorum_of
 from swarm_consensus.core.decisions.settings import serving
 from swarm_consensus.core.fusion.checks import FUSED_CHECKS
-from swarm_consensus.core.graph.node_names import CONSENSUS_NODE
+from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.settings.draft import (
     InferenceDraft,
     RobotDraft,

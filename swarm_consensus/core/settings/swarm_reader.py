@@ -7,7 +7,6 @@ from dataclasses import replace
 
 from swarm_consensus.core.decisions.policy import labels_max
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
-from swarm_consensus.core.graph.node_names import AGENT_NODE, INFERENCE_NODE
 from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.settings.draft import (
     InferenceDraft,
@@ -41,7 +40,9 @@ from swarm_consensus.core.settings.schema import (
 )
 from swarm_consensus.core.settings.section_reader import SectionReader
 from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlField, YamlList
+from swarm_consensus.features.agents.manifest import AGENT_NODE
 from swarm_consensus.features.tasks.worker.settings import WORKER_TYPE
+from swarm_consensus.inference.manifest import INFERENCE_NODE
 
 # The nodes that provide evidence, by the section that configures them.
 _NODES = {INFERENCE.where: INFERENCE_NODE, JUDGE.where: AGENT_NODE}

@@ -9,6 +9,7 @@ from swarm_consensus.core.transport.frame import TrafficClass
 _vote = partial(MessageKind, traffic_class=TrafficClass.AGREEMENT, named_only=True)
 _bulk = partial(MessageKind, traffic_class=TrafficClass.BULK, named_only=True)
 
+
 MANIFEST = Manifest(
     name='agreed',
     messages=(
@@ -32,4 +33,5 @@ MANIFEST = Manifest(
         Diagnostic('agreed epochs under way', 'agreed_open'),
         Diagnostic('robots that lied', 'accused'),
     ),
+    schema='checks:SCHEMA',
 )

@@ -2,10 +2,12 @@
 
 from functools import partial
 
+from swarm_consensus.core.graph.name import service
 from swarm_consensus.core.manifest import ClientAttribute, Manifest, MessageKind, Part, Verb
 from swarm_consensus.core.transport.frame import TrafficClass
 
 _message = partial(MessageKind, traffic_class=TrafficClass.BULK, format=12)
+
 
 MANIFEST = Manifest(
     name='event_log',
@@ -17,4 +19,11 @@ MANIFEST = Manifest(
     verbs=(Verb('log', 'cli.log'),),
     client=ClientAttribute('log', 'client.methods:EventLog', 'client.methods:AsyncioEventLog'),
     part=Part('node.services:StreamServices', validator='node.validation:validate', taps=True),
+    schema='checks:SCHEMA',
+    names=(
+        service(
+            'append_records', 'AppendRecords', 'Write records into a stream of this robot.', rank=10
+        ),
+        service('read_records', 'ReadRecords', 'Read records of a stream of this robot.', rank=11),
+    ),
 )

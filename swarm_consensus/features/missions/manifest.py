@@ -1,9 +1,26 @@
 """Manifest of missions."""
 
+from swarm_consensus.core.graph.name import OUT, action, service, topic
 from swarm_consensus.core.manifest import Manifest, Part, Verb
 
 MANIFEST = Manifest(
     name='missions',
     verbs=(Verb('missions', 'cli.missions'),),
     part=Part('node.services:MissionServices', replay='node.recording:replay_arguments'),
+    schema='checks:SCHEMA',
+    names=(
+        topic(
+            'mission_events',
+            'MissionState',
+            'Changes of missions, as this robot applies them.',
+            OUT,
+            rank=23,
+        ),
+        service(
+            'change_mission', 'ChangeMission', 'Begin, signal, cancel and forget missions.', rank=21
+        ),
+        service('query_mission', 'QueryMission', 'Ask the code of a mission a question.', rank=22),
+        service('list_missions', 'ListMissions', 'List missions.', rank=23),
+        action('run_mission', 'RunMission', 'Begin a mission and wait for its end.', rank=3),
+    ),
 )

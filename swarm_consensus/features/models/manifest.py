@@ -2,10 +2,12 @@
 
 from functools import partial
 
+from swarm_consensus.core.graph.name import IN, OUT, service, topic
 from swarm_consensus.core.manifest import Manifest, MessageKind, Part
 from swarm_consensus.core.transport.frame import TrafficClass
 
 _message = partial(MessageKind, traffic_class=TrafficClass.BULK, named_only=True, log_guests=True)
+
 
 MANIFEST = Manifest(
     name='models',
@@ -19,5 +21,34 @@ MANIFEST = Manifest(
         'node.services:model_services',
         enabled_by=('models', 'model_trials'),
         validator='node.validation:validate',
+    ),
+    schema='checks:SCHEMA',
+    names=(
+        topic(
+            'model_version',
+            'ModelVersion',
+            'Parameters of shared models that the swarm has decided.',
+            OUT,
+            rank=24,
+        ),
+        topic(
+            'model_candidate', 'ModelVersion', 'Parameters of shared models to try.', OUT, rank=25
+        ),
+        topic('model_trial', 'ModelTrial', 'Results of these trials.', IN, rank=26),
+        service(
+            'contribute_model',
+            'ContributeModel',
+            'Hand in what this robot learnt of a shared model.',
+            rank=24,
+        ),
+        service(
+            'read_model', 'ReadModel', 'Read the parameters in force of a shared model.', rank=25
+        ),
+        service(
+            'merge_model',
+            'MergeModel',
+            'Merge contributions, try the result and decide on it.',
+            rank=26,
+        ),
     ),
 )

@@ -1,5 +1,6 @@
 """Manifest of the object map."""
 
+from swarm_consensus.core.graph.name import BOTH, IN, OUT, topic
 from swarm_consensus.core.manifest import ClientAttribute, Manifest, Part, Verb
 
 MANIFEST = Manifest(
@@ -10,5 +11,63 @@ MANIFEST = Manifest(
         'node.parts:track_topics',
         enabled_by=('tracks', 'objects', 'map_from_objects'),
         validator='node.parts:validate',
+    ),
+    schema='checks:SCHEMA',
+    names=(
+        topic(
+            'detections_3d',
+            'vision_msgs/msg/Detection3DArray',
+            'Detections of this robot, with their places.',
+            IN,
+            rank=27,
+        ),
+        topic(
+            'tracks',
+            'vision_msgs/msg/Detection3DArray',
+            'The tracks of this robot, with lasting ids.',
+            OUT,
+            rank=28,
+        ),
+        topic(
+            'objects',
+            'vision_msgs/msg/Detection3DArray',
+            'The map of objects of all robots, with the same ids at each.',
+            OUT,
+            rank=29,
+        ),
+        topic(
+            'object_map',
+            'ObjectMap',
+            'The same map, with the velocity, earlier ids and voters of each object.',
+            OUT,
+            rank=30,
+        ),
+        topic(
+            'localization_pose',
+            'geometry_msgs/msg/PoseWithCovarianceStamped',
+            'With `map_from_objects`: where this robot is in `map`, with the covariance.',
+            OUT,
+            rank=31,
+        ),
+        topic(
+            'tf',
+            'tf2_msgs/msg/TFMessage',
+            'Transforms, for places, tracks and nav_worker. With `map_from_objects`, '
+            'consensus_node publishes `map` -> `odom`. Unless it is renamed, `tf` of the robot '
+            'takes precedence.',
+            BOTH,
+            name='/tf',
+            overridable=False,
+            rank=32,
+        ),
+        topic(
+            'tf_static',
+            'tf2_msgs/msg/TFMessage',
+            'Transforms that do not change, for places, tracks and nav_worker.',
+            IN,
+            name='/tf_static',
+            overridable=False,
+            rank=33,
+        ),
     ),
 )

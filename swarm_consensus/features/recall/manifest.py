@@ -2,10 +2,12 @@
 
 from functools import partial
 
+from swarm_consensus.core.graph.name import service
 from swarm_consensus.core.manifest import ClientAttribute, Manifest, MessageKind, Part, Verb
 from swarm_consensus.core.transport.frame import TrafficClass
 
 _message = partial(MessageKind, traffic_class=TrafficClass.BULK, format=11, named_only=True)
+
 
 MANIFEST = Manifest(
     name='recall',
@@ -26,4 +28,12 @@ MANIFEST = Manifest(
         validator='node.validation:validate',
         taps=True,
     ),
+    schema='checks:SCHEMA',
+    names=(
+        service(
+            'remember', 'Remember', 'Have this robot remember something; with `memory`.', rank=12
+        ),
+        service('recall', 'Recall', 'Ask what the robots remember; with `memory`.', rank=13),
+    ),
+    preload=('store.worker',),
 )

@@ -1,5 +1,6 @@
 """Manifest of the shared state."""
 
+from swarm_consensus.core.graph.name import OUT, service, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Manifest,
@@ -29,4 +30,15 @@ MANIFEST = Manifest(
         'shared', 'client.methods:SharedState', 'client.methods:AsyncioSharedState'
     ),
     part=Part('node.services:SharedServices'),
+    names=(
+        topic(
+            'shared_events',
+            'SharedEvent',
+            'Changes of the shared state, as this robot learns of them.',
+            OUT,
+            rank=10,
+        ),
+        service('shared_change', 'SharedChange', 'Change the shared state.', rank=14),
+        service('shared_read', 'SharedRead', 'Read the shared state.', rank=15),
+    ),
 )

@@ -1,8 +1,10 @@
 """Manifest of the fleet stop."""
 
+from swarm_consensus.core.graph.name import IN, OUT, service, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     CommandKind,
+    Executable,
     Manifest,
     MessageKind,
     Part,
@@ -10,6 +12,8 @@ from swarm_consensus.core.manifest import (
     Verb,
 )
 from swarm_consensus.core.transport.frame import TrafficClass
+
+VELOCITY_GATE = 'velocity_gate'
 
 MANIFEST = Manifest(
     name='stop',
@@ -22,4 +26,41 @@ MANIFEST = Manifest(
     verbs=(Verb('stop', 'cli'),),
     client=ClientAttribute('fleet', 'client:Fleet', 'client:AsyncioFleet'),
     part=Part('node.services:StopServices'),
+    schema='checks:SCHEMA',
+    executables=(
+        Executable(
+            VELOCITY_GATE,
+            'node.velocity_gate',
+            validator='settings:validate_gate',
+            publishes=('gate_state', 'gate_hold', 'cmd_vel'),
+            subscribes=('stop_state', 'cmd_vel_in'),
+        ),
+    ),
+    names=(
+        topic('stop_button', 'std_msgs/msg/Bool', 'True stops all robots.', IN, rank=13),
+        topic('stop_state', 'StopState', 'Whether this robot may move.', OUT, rank=14),
+        topic('gate_state', 'GateState', 'Whether this robot is at rest.', IN, rank=15),
+        topic(
+            'gate_hold',
+            'std_msgs/msg/String',
+            'Why velocity_gate holds this robot by its own decision.',
+            IN,
+            rank=16,
+        ),
+        topic(
+            'cmd_vel',
+            'geometry_msgs/msg/TwistStamped',
+            'Velocities for the base, from velocity_gate.',
+            rank=17,
+        ),
+        topic(
+            'cmd_vel_in',
+            'geometry_msgs/msg/TwistStamped',
+            'Velocities of the controller, to velocity_gate.',
+            overridable=False,
+            rank=18,
+        ),
+        service('stop', 'Stop', 'Stop all robots.', rank=5),
+        service('release_stop', 'ReleaseStop', 'End a stop.', rank=6),
+    ),
 )

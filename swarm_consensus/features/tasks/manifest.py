@@ -2,9 +2,11 @@
 
 from functools import partial
 
+from swarm_consensus.core.graph.name import IN, OUT, action, service, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Diagnostic,
+    Executable,
     Manifest,
     MessageKind,
     Part,
@@ -13,6 +15,8 @@ from swarm_consensus.core.manifest import (
 from swarm_consensus.core.transport.frame import TrafficClass
 
 _message = partial(MessageKind, traffic_class=TrafficClass.BELIEF, named_only=True, log_guests=True)
+
+NAV_WORKER = 'nav_worker'
 
 MANIFEST = Manifest(
     name='tasks',
@@ -28,5 +32,57 @@ MANIFEST = Manifest(
     diagnostics=(
         Diagnostic('tasks', 'task_problems', separator='; ', warns=True),
         Diagnostic('bids bent back', 'bids_bent'),
+    ),
+    schema='checks:SCHEMA',
+    executables=(
+        Executable(
+            NAV_WORKER,
+            'worker.nav_worker',
+            validator='worker.validation:validate_worker',
+            publishes=('worker', 'diagnostics'),
+            subscribes=('stop_state', 'task_order', 'battery_state', 'tf', 'tf_static'),
+            services=('range', 'report_task', 'navigate_to_pose'),
+        ),
+    ),
+    names=(
+        topic(
+            'worker',
+            'WorkerState',
+            'Says that this robot takes tasks, and where it is.',
+            IN,
+            rank=19,
+        ),
+        topic('task_order', 'TaskOrder', 'Tasks that this robot has to do.', OUT, rank=20),
+        topic(
+            'battery_state',
+            'sensor_msgs/msg/BatteryState',
+            'The battery of this robot, for nav_worker.',
+            overridable=False,
+            rank=21,
+        ),
+        topic(
+            'task_events',
+            'TaskState',
+            'Changes of tasks, as this robot applies them.',
+            OUT,
+            rank=22,
+        ),
+        service('add_task', 'AddTask', 'Add a task at a place.', rank=16),
+        service(
+            'add_task_with_data',
+            'AddTaskWithData',
+            'Add a task that has data, or is at an object of the map.',
+            rank=17,
+        ),
+        service('cancel_task', 'CancelTask', 'Cancel a task.', rank=18),
+        service('list_tasks', 'ListTasks', 'List tasks.', rank=19),
+        service('report_task', 'ReportTask', 'Report the result of a task of this robot.', rank=20),
+        action(
+            'navigate_to_pose',
+            'nav2_msgs/action/NavigateToPose',
+            'Drive this robot to a place; Nav2 offers it.',
+            ends=(),
+            rank=2,
+        ),
     ),
 )

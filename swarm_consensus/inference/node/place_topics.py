@@ -24,16 +24,16 @@ from vision_msgs.msg import Detection3DArray
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.geometry.rigid import quaternion
-from swarm_consensus.core.graph.image_topics import (
+from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
+from swarm_consensus.core.ros.ordered_tasks import OrderedTasks
+from swarm_consensus.core.ros.transform_topics import feed_transforms
+from swarm_consensus.inference.image_topics import (
     PICTURES,
     camera_info_topic,
     is_rectified,
     places_topic,
 )
-from swarm_consensus.core.ros.managed import ManagedNode
-from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
-from swarm_consensus.core.ros.ordered_tasks import OrderedTasks
-from swarm_consensus.core.ros.transform_topics import feed_transforms
 from swarm_consensus.inference.node.camera_topic import camera_taker
 from swarm_consensus.inference.node.detection_messages import Things, things_to_serialized
 from swarm_consensus.inference.node.perception_diagnostics import PerceptionDiagnostics

@@ -11,10 +11,10 @@ import math
 from pathlib import Path
 from typing import Any
 
-from swarm_consensus.core.graph.image_topics import camera_info_topic, places_topic
 from swarm_consensus.core.graph.topic_names import validate_topic
 from swarm_consensus.core.settings.label_files import read_labels
 from swarm_consensus.inference.errors import ModelError, with_model
+from swarm_consensus.inference.image_topics import camera_info_topic, places_topic
 from swarm_consensus.inference.spec import Spec, spec_from
 
 # Every robot refuses a longer label or subject.

@@ -16,7 +16,6 @@ from typing import Any
 from rclpy.qos import QoSProfile, ReliabilityPolicy, qos_profile_sensor_data
 import yaml
 
-from swarm_consensus.core.graph.node_names import GAZEBO_BRIDGE
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
@@ -24,6 +23,7 @@ from swarm_consensus.core.settings.parameter import Parameter
 from swarm_consensus.simulation.gazebo.bindings import Bindings
 from swarm_consensus.simulation.gazebo.bridge_config import GZ_TO_ROS, Entry
 from swarm_consensus.simulation.gazebo.conversions import CONVERSIONS
+from swarm_consensus.simulation.manifest import GAZEBO_BRIDGE
 
 PARAMETERS = (Parameter('config_file', '', 'The topics to carry, as YAML.', required=True),)
 DEPTH = 10

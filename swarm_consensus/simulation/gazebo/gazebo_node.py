@@ -25,7 +25,6 @@ from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.geometry.rigid import Transform, quaternion
-from swarm_consensus.core.graph.node_names import GAZEBO_NODE
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
@@ -38,6 +37,7 @@ from swarm_consensus.inference.node.range_messages import (
 from swarm_consensus.simulation.gazebo import robot_model, sdf
 from swarm_consensus.simulation.gazebo.bodies import GazeboBodies
 from swarm_consensus.simulation.gazebo.bridge_config import RAW_CLOCK
+from swarm_consensus.simulation.manifest import GAZEBO_NODE
 from swarm_consensus.simulation.node import messages
 from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
 from swarm_consensus.simulation.node.settings import ARENA_FILE, namespaces_from, read_arena

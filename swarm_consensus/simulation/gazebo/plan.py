@@ -11,7 +11,6 @@ from xml.etree.ElementTree import Element, SubElement
 import yaml
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.graph.node_names import GAZEBO_BRIDGE, GAZEBO_NODE
 from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.settings.compose import PACKAGE
@@ -22,6 +21,7 @@ from swarm_consensus.simulation.embedded.arena import Arena
 from swarm_consensus.simulation.gazebo import arena_sdf, bridge_config, floor_plan, robot_model, sdf
 from swarm_consensus.simulation.gazebo.bodies import AGE_MAX_S
 from swarm_consensus.simulation.gazebo.installation import Gazebo, has_display, network_environment
+from swarm_consensus.simulation.manifest import GAZEBO_BRIDGE, GAZEBO_NODE
 from swarm_consensus.simulation.node import settings
 from swarm_consensus.simulation.node.simulated import simulated
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 
-from swarm_consensus.core.graph.node_names import CONSENSUS_NODE, SIM_NODE, VELOCITY_GATE
+from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.graph.renaming import remappings_of_all
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.node_spec import NodeSpec
@@ -13,6 +13,8 @@ from swarm_consensus.core.settings.compose import PACKAGE, compose
 from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.core.settings.swarm import Inference, Robot, Swarm
 from swarm_consensus.core.settings.swarm_paths import resolve
+from swarm_consensus.features.stop.manifest import VELOCITY_GATE
+from swarm_consensus.simulation.manifest import SIM_NODE
 
 RADIO_TOPIC = '/radio_links'
 # Settings for robots that find objects in this world and drive to them. With a lower score, the

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from rclpy.node import Node, NodeNameNonExistentError
 
-from swarm_consensus.core.graph.node_names import VIEW_NODE
+from swarm_consensus.views.manifest import VIEW_NODE
 from swarm_consensus.views.settings import MARKERS_TOPIC
 
 MESSAGES = 'swarm_consensus/msg/'

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from swarm_consensus.core.graph.node_names import NAV_WORKER
 from swarm_consensus.core.settings.draft import SwarmDraft, text
 from swarm_consensus.core.settings.problems import Problem
+from swarm_consensus.features.tasks.manifest import NAV_WORKER
 
 
 def _settings_have_a_worker(draft: SwarmDraft) -> Iterator[Problem]:

@@ -7,7 +7,6 @@ import re
 
 import pytest
 
-from swarm_consensus.core.graph.node_names import INFERENCE_NODE
 from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.settings.default_yaml import default_yaml
 from swarm_consensus.core.settings.parameter_tables import (
@@ -26,6 +25,7 @@ from swarm_consensus.core.settings.schema import (
 )
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
 from swarm_consensus.core.settings.value_check import check_value
+from swarm_consensus.inference.manifest import INFERENCE_NODE
 
 
 def test_default_file_in_the_repository_is_the_one_that_is_written(repository: Path) -> None:

@@ -12,7 +12,7 @@ from visualization_msgs.msg import MarkerArray
 
 from swarm_consensus import msg
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.graph.name import NameKind
+from swarm_consensus.core.graph.name import InterfaceKind
 from swarm_consensus.core.graph.renaming import resolved
 from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.settings.swarm import Swarm
@@ -37,7 +37,7 @@ def types_of(swarm: Swarm) -> dict[str, Any]:
     """Return the class of each topic that a swarm and its view_node have."""
     found: dict[str, Any] = {'/swarm_markers': MarkerArray}
     for name in NAMES:
-        if name.kind is NameKind.TOPIC and name.type.startswith(MESSAGES):
+        if name.kind is InterfaceKind.TOPIC and name.type.startswith(MESSAGES):
             for robot in swarm.robots:
                 topic = resolved(name.key, robot.namespace, swarm.topics)
                 found[topic] = getattr(msg, name.type.removeprefix(MESSAGES))

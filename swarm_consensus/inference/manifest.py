@@ -1,0 +1,53 @@
+"""Manifest of inference_node."""
+
+from swarm_consensus.core.graph.name import service, topic
+from swarm_consensus.core.manifest import Executable, Manifest
+
+INFERENCE_NODE = 'inference_node'
+
+MANIFEST = Manifest(
+    name='inference',
+    schema='checks:SCHEMA',
+    executables=(
+        Executable(
+            INFERENCE_NODE,
+            'node.inference_node',
+            validator='node.validation:validate_inference',
+            publishes=(
+                'belief',
+                'detections',
+                'detections_image',
+                'inference_status',
+                'model_trial',
+                'detections_3d',
+                'diagnostics',
+            ),
+            subscribes=('flow', 'model_version', 'model_candidate', 'tf', 'tf_static'),
+            services=('adopt_model',),
+            shared_memory=True,
+        ),
+    ),
+    names=(
+        topic(
+            'detections',
+            'vision_msgs/msg/Detection2DArray',
+            'Detections in the pictures of this robot.',
+            rank=2,
+        ),
+        topic(
+            'detections_image',
+            'sensor_msgs/msg/Image',
+            'The pictures with the boxes of the detections, while somebody subscribes.',
+            rank=3,
+        ),
+        service(
+            'adopt_model',
+            'AdoptModel',
+            'Try other parameters in the model of an inference_node. A new name is relative to '
+            'the node.',
+            ends=(),
+            name='~/adopt_model',
+            rank=27,
+        ),
+    ),
+)

@@ -1,0 +1,33 @@
+"""Manifest of the simulated worlds."""
+
+from swarm_consensus.core.graph.name import topic
+from swarm_consensus.core.manifest import Executable, Manifest
+
+SIM_NODE = 'sim_node'
+GAZEBO_NODE = 'gazebo_node'
+GAZEBO_BRIDGE = 'gazebo_bridge'
+
+MANIFEST = Manifest(
+    name='simulation',
+    schema='node.simulated:SCHEMA',
+    executables=(
+        Executable(
+            SIM_NODE,
+            'node.sim_node',
+            validator='node.settings:starts_from',
+            publishes=('odom', 'radio_links'),
+            services=('navigate_to_pose',),
+        ),
+        Executable(GAZEBO_NODE, 'gazebo.gazebo_node'),
+        Executable(GAZEBO_BRIDGE, 'gazebo.gazebo_bridge'),
+    ),
+    names=(
+        topic(
+            'odom',
+            'nav_msgs/msg/Odometry',
+            'Position of robots that take no tasks, for the markers.',
+            overridable=False,
+            rank=39,
+        ),
+    ),
+)

@@ -1,0 +1,23 @@
+"""Manifest of view_node."""
+
+from swarm_consensus.core.graph.name import topic
+from swarm_consensus.core.manifest import Executable, Manifest
+
+VIEW_NODE = 'view_node'
+
+MANIFEST = Manifest(
+    name='views',
+    schema='view_spec:SCHEMA',
+    executables=(
+        Executable(VIEW_NODE, 'live.view_node', publishes=('swarm_markers',), subscribes=('odom',)),
+    ),
+    names=(
+        topic(
+            'swarm_markers',
+            'visualization_msgs/msg/MarkerArray',
+            'Markers of the swarm for RViz and Foxglove.',
+            name='/swarm_markers',
+            rank=38,
+        ),
+    ),
+)
