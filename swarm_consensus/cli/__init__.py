@@ -5,5 +5,5 @@ A verb is a module in this package whose name does not start with `_`, or a modu
 manifest declares. It defines `add_arguments(parser)` and `run(arguments) -> int`, which returns the
 exit code: 0 success, 1 failure, 2 invalid request. The first line of its docstring is its help.
 That line is read without importing the module, so a verb can import ROS without slowing down the
-others.
+others. `main.py` and `asking.py`, which the features' verbs share, are not verbs.
 """

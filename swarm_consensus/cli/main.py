@@ -14,10 +14,12 @@ from swarm_consensus.core.cli.printing import escape_unencodable, escaped_output
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
 
+_NO_VERBS = {'asking', 'main'}
+
 
 def verb_modules() -> dict[str, str]:
     """Return the module of each verb, in alphabetical order: this package's and the features'."""
-    own = {path.stem for path in Path(__file__).parent.glob('[!_]*.py')} - {'main'}
+    own = {path.stem for path in Path(__file__).parent.glob('[!_]*.py')} - _NO_VERBS
     found = {name.replace('_', '-'): f'swarm_consensus.cli.{name}' for name in own}
     for manifest in manifests():
         found |= {verb.name: manifest.module_name(verb.module) for verb in manifest.verbs}

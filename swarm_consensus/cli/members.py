@@ -12,7 +12,7 @@ import time
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
+from swarm_consensus.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.views.text import plain, sight
 

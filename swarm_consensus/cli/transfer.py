@@ -6,7 +6,7 @@ import argparse
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
+from swarm_consensus.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:

@@ -8,9 +8,9 @@ Every answer from the swarm is a value with a status, even NO_QUORUM. An excepti
 robot answered or that the request was invalid. Every request terminates. An unanswered request is
 retried with the same id, so the swarm applies it once.
 
-Each method is written once, for rclpy, in its feature's module. `twins.py` derives the asyncio
-version, and `features.py` lists the features that both clients have as attributes. Operations with
-several requests are coroutines that run in either client (`loops.py`).
+Each method is written once, for rclpy, in its feature's module. `core/client/twins.py` derives the
+asyncio version, and the manifests declare the attributes of both clients, such as `tasks`.
+Operations with several requests are coroutines that run in either client (`core/client/loops.py`).
 """
 
 from swarm_consensus.client.asyncio_client import AsyncioSwarmClient
@@ -21,7 +21,6 @@ from swarm_consensus.core.client.errors import (
     LockLostError,
     NoAnswerError,
     OverrunError,
-    RecordsGoneError,
     RobotNotFoundError,
     SwarmClientError,
 )
@@ -33,6 +32,7 @@ from swarm_consensus.features.event_log.client.values import (
     AppendedRecords,
     LogPage,
     LogRecord,
+    RecordsGoneError,
     StreamList,
 )
 from swarm_consensus.features.keyvalue.client.values import (

@@ -5,24 +5,30 @@ from __future__ import annotations
 from collections.abc import Sequence
 import uuid
 
-from swarm_consensus.client.features import Features
 from swarm_consensus.client.robot_client import RobotClient
 from swarm_consensus.core.client.administration import AsyncioAdministrationMethods
 from swarm_consensus.core.client.asyncio_bridge import Bridge
+from swarm_consensus.core.client.attributes import with_feature_attributes
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.decisions import AsyncioDecisionMethods
+from swarm_consensus.features.event_log.client.methods import AsyncioEventLog
 from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods
 from swarm_consensus.features.missions.client.methods import AsyncioMissionMethods
 from swarm_consensus.features.models.client import AsyncioModelMethods
+from swarm_consensus.features.objects.client import AsyncioObjects
+from swarm_consensus.features.recall.client import AsyncioMemories
+from swarm_consensus.features.shared_state.client.methods import AsyncioSharedState
+from swarm_consensus.features.stop.client import AsyncioFleet
+from swarm_consensus.features.tasks.client.methods import AsyncioTasks
 
 
+@with_feature_attributes
 class AsyncioSwarmClient(
     AsyncioDecisionMethods,
     AsyncioAdministrationMethods,
     AsyncioKeyValueMethods,
     AsyncioMissionMethods,
     AsyncioModelMethods,
-    Features,
 ):
     """
     Asyncio client that accesses the swarm through one robot's consensus_node.
@@ -37,6 +43,14 @@ class AsyncioSwarmClient(
     :param ros_arguments: ROS arguments of the node, such as `['-r', 'decision:=verdicts']`.
     :raises ValueError: neither or both of robot and namespace are given.
     """
+
+    # For editors and type checkers only; the manifests create these attributes.
+    fleet: AsyncioFleet
+    shared: AsyncioSharedState
+    tasks: AsyncioTasks
+    objects: AsyncioObjects
+    log: AsyncioEventLog
+    memory: AsyncioMemories
 
     def __init__(
         self,

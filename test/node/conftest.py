@@ -7,6 +7,7 @@ import inspect
 import math
 
 import pytest
+from swarm_testing.client_attributes import attribute_classes
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
@@ -14,7 +15,6 @@ from swarm_testing.swarm_probe import SwarmProbe
 from swarm_testing.swarm_processes import SHARED
 
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
-from swarm_consensus.client.features import ClientAttribute, Features
 
 # To find a robot, and for its answer.
 LIMITS = ('timeout', 'begin_timeout', 'discovery_timeout')
@@ -23,9 +23,7 @@ LIMITS = ('timeout', 'begin_timeout', 'discovery_timeout')
 @pytest.fixture(scope='module', autouse=True)
 def patient_clients() -> Iterator[None]:
     """Calls of the Python client that name no timeout wait as long as tests do for all else."""
-    features = [
-        each._methods for each in vars(Features).values() if isinstance(each, ClientAttribute)
-    ]
+    features = [methods for methods, _ in attribute_classes().values()]
     with pytest.MonkeyPatch.context() as patch:
         for kind in (SwarmClient, AsyncioSwarmClient, *features):
             for _, method in inspect.getmembers(kind, inspect.isfunction):

@@ -18,6 +18,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from swarm_testing.client_attributes import attribute_classes
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.seeds import BASE, TIMES
@@ -25,7 +26,6 @@ from swarm_testing.unicode_robot import ARRAYS, MODEL, ROBOT, STREAM, unicode_ro
 from swarm_testing.unicode_texts import invalid_texts, is_invalid, mixed_text, texts
 
 from swarm_consensus.client import NoAnswerError, Status, SwarmClient
-from swarm_consensus.client.features import ClientAttribute, Features
 from swarm_consensus.client.reference import GROUPS
 from swarm_consensus.features.recall.store.sharing import stored_kind
 
@@ -242,9 +242,7 @@ CASES = {
 
 def test_no_method_with_a_text_argument_is_left_out():
     assert CASES.keys() == METHODS.keys()
-    features = [
-        each._methods for each in vars(Features).values() if isinstance(each, ClientAttribute)
-    ]
+    features = [methods for methods, _ in attribute_classes().values()]
     offered = {
         method
         for kind in (SwarmClient, *features)

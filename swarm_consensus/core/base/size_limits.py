@@ -7,7 +7,6 @@ from typing import NamedTuple
 
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.core.settings.parameter import Parameter
-from swarm_consensus.features.event_log.settings import STREAM_PARAMETERS
 
 
 class SizeLimit(NamedTuple):
@@ -35,7 +34,7 @@ class SizeLimit(NamedTuple):
         return f'{what} has {amount} {self.unit}, and the limit is {limit}{advice}'
 
 
-def _setting(parameters: Iterable[Parameter], name: str) -> SizeLimit:
+def setting_limit(parameters: Iterable[Parameter], name: str) -> SizeLimit:
     """Return the largest value that a setting can have as a limit."""
     parameter = next(each for each in parameters if each.name == name)
     assert isinstance(parameter.maximum, int)
@@ -43,7 +42,4 @@ def _setting(parameters: Iterable[Parameter], name: str) -> SizeLimit:
     return SizeLimit(parameter.maximum, described=described)
 
 
-VALUE = _setting(CONSENSUS_PARAMETERS, 'value_bytes_max')
-RECORD = _setting(STREAM_PARAMETERS, 'record_bytes_max')
-# As much as a stream keeps by default, and four times the largest record.
-APPEND = SizeLimit(64 << 20, 'bytes of data and keys', 'write the records in several appends')
+VALUE = setting_limit(CONSENSUS_PARAMETERS, 'value_bytes_max')

@@ -11,8 +11,6 @@ import re
 import sys
 from typing import Any, TextIO, cast
 
-from swarm_consensus.features.agents.texts import visible
-
 # Control characters except bell, tab and newline, and overrides of the writing direction.
 _CONTROLS = re.compile('[\x00-\x06\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]')
 
@@ -27,14 +25,21 @@ def escape_unencodable() -> None:
         sys.stdout.reconfigure(errors='backslashreplace')
 
 
-def escaped(text: str) -> str:
-    """Return a text on one line, with cursor and colour control characters escaped."""
-    return visible(text)
+def escaped(text: str, kept: str = '') -> str:
+    """
+    Escape characters that move the cursor, set colours, change the text direction or are invisible.
+
+    :param kept: characters to leave unescaped.
+    """
+    return ''.join(
+        char if char.isprintable() or char in kept else char.encode('unicode_escape').decode()
+        for char in text
+    )
 
 
 def without_controls(text: str) -> str:
     """Escape terminal control characters, but keep line breaks and spaces."""
-    return _CONTROLS.sub(lambda found: visible(found[0]), text)
+    return _CONTROLS.sub(lambda found: escaped(found[0]), text)
 
 
 class _EscapingStream:

@@ -8,6 +8,7 @@ from functools import partial
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited, iterated
@@ -106,6 +107,7 @@ class AdministrationMethods(ClientMethods):
             TransferLeadership,
             'transfer_leadership',
             TransferLeadership.Request(target=target),
+            measure=lambda request: _measure_robots(request.target),
             convert=partial(from_message, Leadership),
             otherwise=lambda why: Leadership(Status.UNKNOWN, why, ''),
             timeout=timeout,
@@ -125,6 +127,7 @@ class AdministrationMethods(ClientMethods):
             ChangeMembership,
             'change_membership',
             ChangeMembership.Request(voters=list(voters), learners=list(learners)),
+            measure=lambda request: _measure_robots(*request.voters, *request.learners),
             convert=partial(from_message, Members),
             otherwise=lambda why: Members(Status.UNKNOWN, why, (), ()),
             timeout=timeout,
@@ -137,3 +140,7 @@ class AsyncioAdministrationMethods(Twin):
     transfer_leadership = awaited(AdministrationMethods.transfer_leadership)
     change_membership = awaited(AdministrationMethods.change_membership)
     member_changes = iterated(AdministrationMethods.member_changes)
+
+
+def _measure_robots(*names: str) -> list[Measure]:
+    return [measure_text('the name of a robot', name, NAME_CHARACTERS_MAX) for name in names]

@@ -8,7 +8,7 @@ pending calls.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 import itertools
 from typing import Any, ParamSpec, TypeVar
 import uuid
@@ -25,7 +25,7 @@ from swarm_consensus.core.client.discovery import robots_there
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import Robots, watch_robots
 from swarm_consensus.core.client.given import maker, namespace_of
-from swarm_consensus.core.client.limits import refusal
+from swarm_consensus.core.client.limits import Measure, refusal
 from swarm_consensus.core.client.loops import NodeLoop
 from swarm_consensus.core.client.open_calls import OpenCalls
 from swarm_consensus.core.client.polling_future import PollingFuture
@@ -109,6 +109,7 @@ class RobotConnection:
         convert: Callable[[Any], T],
         otherwise: Callable[[str], T],
         timeout: float,
+        measure: Callable[[Any], Iterable[Measure]] | None = None,
         anywhere: bool = True,
     ) -> PollingFuture[T]:
         """
@@ -120,15 +121,18 @@ class RobotConnection:
         :param convert: converts the response to the result.
         :param otherwise: builds the result from the reason if no response arrives.
         :param timeout: time to wait for the response once the robot is found, s.
+        :param measure: returns the sizes and limits of the parts of the request.
         :param anywhere: whether to retry on another robot if the first does not respond.
         :raises ValueError: a field of the request has an invalid value.
         :raises ClientClosedError: the client was closed.
         """
         self.check_open()
         make = maker(request, timeout)
-        refused = refusal(kind, make(timeout) if callable(request) else request)
-        if refused is not None:
-            return self._completed(convert(refused))
+        if measure is not None:
+            message = make(timeout) if callable(request) else request
+            refused = refusal(kind, message, measure(message))
+            if refused is not None:
+                return self._completed(convert(refused))
         return self._calls.start(
             ServiceCall(
                 self._chooser(kind, name, anywhere),

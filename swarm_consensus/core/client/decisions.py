@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.action import Decide
+from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
+from swarm_consensus.core.base.size_limits import VALUE
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.from_now import FromNow
 from swarm_consensus.core.client.given import carried, octets
 from swarm_consensus.core.client.in_force import InForce, watch_chosen
+from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited, iterated
@@ -77,6 +80,7 @@ class DecisionMethods(ClientMethods):
                 expected_revision=expected_revision,
                 request_id=self._connection.request_id(request_id),
             ),
+            measure=_measure_proposal,
             convert=lambda response: decision_from(response.decision),
             otherwise=lambda why: _unknown(subject, f'{why}; it may yet be decided'),
             timeout=timeout,
@@ -278,3 +282,10 @@ def _unknown(subject: str, reason: str) -> Decision:
 
 def _no_answer(subject: str, status: Status, reason: str) -> Decision:
     return with_stamp(no_answer(subject, Level.COMMITTED, status, reason))
+
+
+def _measure_proposal(request: Propose.Request) -> Iterator[Measure]:
+    yield measure_text('the subject', request.subject, TEXT_CHARACTERS_MAX)
+    yield measure_text('the choice', request.choice, TEXT_CHARACTERS_MAX)
+    yield 'the value', len(request.value), VALUE
+    yield measure_request_id(request)

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from swarm_consensus.core.decisions.types import Status
-    from swarm_consensus.features.event_log.protocol.records import Missing
 
 
 class SwarmClientError(Exception):
@@ -51,20 +50,3 @@ class NoAnswerError(SwarmClientError):
         self.subject = subject
         self.status = status
         self.reason = reason
-
-
-class RecordsGoneError(SwarmClientError):
-    """
-    Raised during iteration when the next records of a stream no longer exist.
-
-    Continuing the iteration yields the records after the gap.
-
-    :param missing: the missing range and the reason.
-    """
-
-    def __init__(self, stream: str, missing: Missing) -> None:
-        super().__init__(
-            f'stream {stream}: records {missing.first} to {missing.end - 1} are gone: '
-            f'{missing.reason.text}'
-        )
-        self.missing = missing

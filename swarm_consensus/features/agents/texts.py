@@ -8,18 +8,6 @@ from swarm_consensus.core.base.json_text import json_text
 KEPT = '\n\t\u200c\u200d'
 
 
-def visible(text: str, kept: str = '') -> str:
-    """
-    Escape characters that move the cursor, set colours, change the text direction or are invisible.
-
-    :param kept: characters to leave unescaped.
-    """
-    return ''.join(
-        char if char.isprintable() or char in kept else char.encode('unicode_escape').decode()
-        for char in text
-    )
-
-
 def quoted(text: str) -> str:
     """Quote untrusted text on one line for use in a message."""
     return json_text(text)

@@ -8,8 +8,8 @@ from pathlib import Path
 import sys
 from typing import TYPE_CHECKING, Any
 
+from swarm_consensus.cli.asking import ask, robot_actions
 from swarm_consensus.core.base.size_limits import VALUE
-from swarm_consensus.core.cli.asking import ask, robot_actions
 from swarm_consensus.core.cli.input import read_file, read_stream
 from swarm_consensus.core.cli.printing import escaped, print_bytes
 

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from array import array
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import field
 from typing import Any
 
 from numpy.typing import ArrayLike, NDArray
 
+from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
@@ -18,6 +20,9 @@ from swarm_consensus.core.client.values import Decision, decision_from, with_sta
 from swarm_consensus.core.decisions.types import Level, Status, no_answer
 from swarm_consensus.inference.parameter_file import arrays_from_bytes, arrays_to_bytes
 from swarm_consensus.srv import ContributeModel, MergeModel, ReadModel
+
+# The largest model as float64, with room for the headers of a .npz file.
+_ARRAYS = SizeLimit(144 << 20)
 
 
 @value
@@ -135,6 +140,7 @@ class ModelMethods(ClientMethods):
             ContributeModel,
             'contribute_model',
             request,
+            measure=_measure_contribution,
             convert=lambda response: Contribution(
                 response.accepted, response.reason, response.version, response.base
             ),
@@ -179,3 +185,8 @@ class AsyncioModelMethods(Twin):
     read_model = awaited(ModelMethods.read_model)
     contribute = awaited(ModelMethods.contribute)
     merge = awaited(ModelMethods.merge)
+
+
+def _measure_contribution(request: ContributeModel.Request) -> Iterator[Measure]:
+    yield measure_text('the name of the model', request.model, NAME_CHARACTERS_MAX)
+    yield 'the contribution', len(request.arrays), _ARRAYS

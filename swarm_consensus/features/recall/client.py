@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from builtin_interfaces.msg import Time
 
+from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.client.given import carried, octets
+from swarm_consensus.core.client.limits import Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.core.ros.same_fields import from_message
+from swarm_consensus.features.recall.protocol import messages as recall
 from swarm_consensus.msg import MemoryRelation
 from swarm_consensus.srv import Recall, Remember
 
@@ -161,6 +164,7 @@ class Memories(ClientMethods):
             Remember,
             'remember',
             request,
+            measure=_measure_memory,
             convert=lambda response: RememberOutcome(Status(response.status), response.reason),
             otherwise=lambda why: RememberOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
@@ -230,6 +234,7 @@ class Memories(ClientMethods):
             Recall,
             'recall',
             request,
+            measure=_measure_question,
             convert=_memories_from,
             otherwise=lambda why: MemoryList(Status.UNKNOWN, why),
             timeout=timeout,
@@ -268,3 +273,23 @@ def _memories_from(response: Recall.Response) -> MemoryList:
         for each in response.memories
     )
     return from_message(MemoryList, response, memories=memories)
+
+
+def _measure_memory(request: Remember.Request) -> Iterator[Measure]:
+    yield measure_text('the text', request.text, recall.TEXT_MAX)
+    for name in ('kind', 'about', 'event'):
+        yield measure_text(f"'{name}'", getattr(request, name), recall.NAME_MAX)
+    for relation in request.relations:
+        yield measure_text('the name of a relation', relation.name, recall.NAME_MAX)
+        yield measure_text('the target of a relation', relation.target, recall.NAME_MAX)
+    yield 'the image', len(request.picture), SizeLimit(recall.PICTURE_BYTES_MAX)
+
+
+def _measure_question(request: Recall.Request) -> Iterator[Measure]:
+    yield measure_text('the text', request.text, recall.TEXT_MAX)
+    for name in ('about', 'near'):
+        yield measure_text(f"'{name}'", getattr(request, name), recall.NAME_MAX)
+    for kind in request.kinds:
+        yield measure_text('a kind', kind, recall.NAME_MAX)
+    for step in request.steps:
+        yield measure_text('a step', step, recall.NAME_MAX)

@@ -8,7 +8,7 @@ from pathlib import Path
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.cli.asking import ask, robot_actions
+from swarm_consensus.cli.asking import ask, robot_actions
 from swarm_consensus.core.cli.printing import escaped, print_bytes
 from swarm_consensus.features.keyvalue.cli import shown, value_of
 

@@ -7,8 +7,8 @@ from collections.abc import Awaitable, Callable
 import sys
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli.asking import ask, robot_actions
 from swarm_consensus.core.cli.arguments import metres, quantity, seconds
-from swarm_consensus.core.cli.asking import ask, robot_actions
 from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:

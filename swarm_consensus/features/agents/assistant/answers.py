@@ -18,7 +18,8 @@ from typing import Any
 from mcp.server.mcpserver.exceptions import ToolError
 
 from swarm_consensus.client import LogRecord, Status, SwarmClientError
-from swarm_consensus.features.agents.texts import KEPT, quoted, visible
+from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.features.agents.texts import KEPT, quoted
 
 MEANINGS = {
     Status.DECIDED: 'decided',
@@ -52,7 +53,7 @@ def plain(value: Any, *, digits: int | None = 4, depth: int = 0) -> Any:
     :param depth: current nesting depth.
     """
     if isinstance(value, str):
-        return visible(value, KEPT)
+        return escaped(value, KEPT)
     if isinstance(value, Status):
         return MEANINGS[value]
     if isinstance(value, Enum):

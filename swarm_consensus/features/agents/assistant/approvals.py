@@ -19,7 +19,7 @@ import uuid
 
 from swarm_consensus.client import AsyncioSwarmClient, KeyChange, KeyRange, Status, SwarmClientError
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.agents.texts import visible
+from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.features.keyvalue.protocol.operations import Item, ResultStatus
 
 PREFIX = 'swarm_approvals/'
@@ -81,7 +81,7 @@ class Approvals:
         except SwarmClientError as error:
             return (
                 'NOT ASKED, and nothing has changed: a person has to confirm this, and the swarm '
-                f'does not take the question ({visible(str(error))})'
+                f'does not take the question ({escaped(str(error))})'
             )
         if answer == YES + asked:
             return ''
@@ -196,15 +196,15 @@ def _question(item: Item) -> PendingApproval | None:
     try:
         asked = json.loads(item.value)
         tool, arguments, asker = asked['tool'], asked['arguments'], asked['asker']
-        shown = tuple((visible(name), _shown(each)) for name, each in arguments.items())
+        shown = tuple((escaped(name), _shown(each)) for name, each in arguments.items())
         return PendingApproval(
             item.key,
             item.value,
             item.modified_index,
             item.lease,
-            visible(tool),
+            escaped(tool),
             shown,
-            visible(asker),
+            escaped(asker),
         )
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
         return None
@@ -212,4 +212,4 @@ def _question(item: Item) -> PendingApproval | None:
 
 def _shown(given: Any) -> str:
     # Quote the value on one line, so that it cannot pose as another field.
-    return visible(json.dumps(given, ensure_ascii=False))
+    return escaped(json.dumps(given, ensure_ascii=False))

@@ -18,6 +18,7 @@ from mcp.server.mcpserver.exceptions import ToolError
 
 from swarm_consensus.client import AsyncioSwarmClient, Decision, LogRecord
 from swarm_consensus.core.base.json_text import json_text
+from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.features.agents.assistant.answers import (
     Result,
     answered,
@@ -35,7 +36,7 @@ from swarm_consensus.features.agents.assistant.pages import (
 )
 from swarm_consensus.features.agents.cameras import CameraError, cameras_of
 from swarm_consensus.features.agents.images import jpeg
-from swarm_consensus.features.agents.texts import quoted, visible
+from swarm_consensus.features.agents.texts import quoted
 from swarm_consensus.features.missions.client.pages import MissionPages
 from swarm_consensus.inference.errors import FrameError
 
@@ -249,7 +250,7 @@ class SwarmTools:
             shot = await answered(self._cameras.look(robot, camera, PICTURE_S))
             picture, (width, height) = await asyncio.to_thread(lambda: jpeg(shot.pixels()))
         except CameraError as error:
-            raise ToolError(visible(str(error))) from None
+            raise ToolError(escaped(str(error))) from None
         except FrameError as error:
             raise ToolError(
                 f'NO PICTURE: what the camera sends cannot be read: {quoted(str(error))}'

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from rich.cells import chop_cells
 
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
+from swarm_consensus.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:

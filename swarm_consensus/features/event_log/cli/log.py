@@ -14,10 +14,10 @@ import sys
 import time
 from typing import TYPE_CHECKING, Any
 
+from swarm_consensus.cli.asking import ask, robot_actions
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.base.quantities import read_time
 from swarm_consensus.core.cli.arguments import file_name
-from swarm_consensus.core.cli.asking import ask, robot_actions
 from swarm_consensus.core.cli.printing import escaped, print_json
 from swarm_consensus.features.event_log.cli.kafka import kafka_target
 from swarm_consensus.features.keyvalue.cli import shown

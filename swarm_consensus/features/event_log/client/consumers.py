@@ -17,10 +17,10 @@ from typing import Any, Protocol, Self
 import uuid
 
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.client.errors import LockLostError, RecordsGoneError, RobotNotFoundError
+from swarm_consensus.core.client.errors import LockLostError, RobotNotFoundError
 from swarm_consensus.core.client.loops import Job, Loop, ended
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.features.event_log.client.values import LogPage, LogRecord
+from swarm_consensus.features.event_log.client.values import LogPage, LogRecord, RecordsGoneError
 from swarm_consensus.features.event_log.protocol.records import Reason
 from swarm_consensus.features.keyvalue.client.locks import HANG_TIMEOUT_S, Lock
 from swarm_consensus.features.keyvalue.client.values import KeyChange, KeyRange

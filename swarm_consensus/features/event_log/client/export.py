@@ -12,7 +12,6 @@ from rclpy.node import Node
 
 from swarm_consensus.core.base.json_text import valid_json
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.client.errors import RecordsGoneError
 from swarm_consensus.core.ros.dds_writes import retrying
 from swarm_consensus.core.ros.definitions import message_type
 from swarm_consensus.core.ros.executor import make_context
@@ -20,7 +19,7 @@ from swarm_consensus.core.ros.offered_qos import playback_qos
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.features.event_log.client.methods import AsyncioEventLog
 from swarm_consensus.features.event_log.client.shared_log import SharedLog
-from swarm_consensus.features.event_log.client.values import LogRecord
+from swarm_consensus.features.event_log.client.values import LogRecord, RecordsGoneError
 from swarm_consensus.features.event_log.protocol.records import Reason, StreamRecord
 from swarm_consensus.features.event_log.store.mcap_file import McapFile
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Sequence
 
-from swarm_consensus.core.client.errors import RecordsGoneError, RobotNotFoundError
+from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.event_log.client.consumers import PAUSE_S, WAIT_S, is_away
 from swarm_consensus.features.event_log.client.kafka_topic import (
@@ -16,7 +16,7 @@ from swarm_consensus.features.event_log.client.kafka_topic import (
 )
 from swarm_consensus.features.event_log.client.methods import AsyncioEventLog
 from swarm_consensus.features.event_log.client.shared_log import SharedLog
-from swarm_consensus.features.event_log.client.values import LogPage, LogRecord
+from swarm_consensus.features.event_log.client.values import LogPage, LogRecord, RecordsGoneError
 from swarm_consensus.features.event_log.protocol.records import Reason
 
 # Exceeds the rounding error of a Unix time stored as a float.

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 from array import array
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 import json
 from typing import Any, TypeVar
 
 from rclpy.serialization import serialize_message
 
+from swarm_consensus.core.base.size_limits import SizeLimit, setting_limit
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.errors import NoAnswerError
 from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, asked, awaited, unchanged
@@ -32,11 +34,18 @@ from swarm_consensus.features.event_log.client.values import (
     keys_of,
     record_from,
 )
-from swarm_consensus.features.event_log.node.convert import page_from_response
-from swarm_consensus.features.event_log.protocol.records import StreamPage
+from swarm_consensus.features.event_log.node.convert import APPEND, append_bytes, page_from_response
+from swarm_consensus.features.event_log.protocol.records import (
+    KEY_BYTES_MAX,
+    PRODUCER_CHARACTERS_MAX,
+    StreamPage,
+)
+from swarm_consensus.features.event_log.settings import STREAM_PARAMETERS
 from swarm_consensus.features.keyvalue.client.locks import HANG_TIMEOUT_S
 from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods, KeyValueMethods
 from swarm_consensus.srv import AppendRecords, ReadRecords
+
+_RECORD = setting_limit(STREAM_PARAMETERS, 'record_bytes_max')
 
 RAW_COUNT, RAW_TIMEOUT_S = 10_000, 10.0
 
@@ -196,6 +205,7 @@ class EventLog(ClientMethods):
             AppendRecords,
             'append_records',
             request,
+            measure=_measure_append,
             convert=appended_from,
             otherwise=lambda why: AppendedRecords(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
@@ -268,6 +278,7 @@ class EventLog(ClientMethods):
             ReadRecords,
             'read_records',
             request,
+            measure=_measure_stream,
             convert=convert,
             otherwise=otherwise,
             timeout=timeout,
@@ -352,3 +363,16 @@ def _page_from(response: ReadRecords.Response) -> LogPage:
 def _list_from(response: ReadRecords.Response) -> StreamList:
     streams = [StreamInfo(x.name, x.start, x.end, x.size, x.topic) for x in response.streams]
     return StreamList(Status(response.status), response.reason, tuple(streams))
+
+
+def _measure_stream(request: Any) -> Iterator[Measure]:
+    yield measure_text('the name of the stream', request.stream, NAME_CHARACTERS_MAX)
+
+
+def _measure_append(request: AppendRecords.Request) -> Iterator[Measure]:
+    yield from _measure_stream(request)
+    yield measure_text('the name of the producer', request.producer, PRODUCER_CHARACTERS_MAX)
+    yield 'a record', max(request.sizes, default=0), _RECORD
+    key_bytes = max([len(key.encode()) for key in request.keys], default=0)
+    yield 'the key of a record', key_bytes, SizeLimit(KEY_BYTES_MAX)
+    yield 'the append', append_bytes(request), APPEND

@@ -10,6 +10,7 @@ from rclpy.serialization import deserialize_message
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.definitions import message_type
 from swarm_consensus.features.event_log.protocol.records import Missing, StreamRecord
@@ -152,3 +153,20 @@ def appended_from(response: AppendRecords.Response) -> AppendedRecords:
     return AppendedRecords(
         Status(response.status), response.reason, response.offset, response.repeated
     )
+
+
+class RecordsGoneError(SwarmClientError):
+    """
+    Raised during iteration when the next records of a stream no longer exist.
+
+    Continuing the iteration yields the records after the gap.
+
+    :param missing: the missing range and the reason.
+    """
+
+    def __init__(self, stream: str, missing: Missing) -> None:
+        super().__init__(
+            f'stream {stream}: records {missing.first} to {missing.end - 1} are gone: '
+            f'{missing.reason.text}'
+        )
+        self.missing = missing

@@ -6,7 +6,7 @@ from array import array
 from collections.abc import Sequence
 from itertools import accumulate
 
-from swarm_consensus.core.base.size_limits import APPEND
+from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.ros.definitions import definition
 from swarm_consensus.features.event_log.protocol.mcap import join_qos, split_qos
 from swarm_consensus.features.event_log.protocol.records import (
@@ -20,6 +20,9 @@ from swarm_consensus.features.event_log.protocol.records import (
 )
 from swarm_consensus.msg import MissingRecords, StreamChannel
 from swarm_consensus.srv import AppendRecords, ReadRecords
+
+# As much as a stream keeps by default, and four times the largest record.
+APPEND = SizeLimit(64 << 20, 'bytes of data and keys', 'write the records in several appends')
 
 
 def parts_of(data: bytes, sizes: Sequence[int]) -> list[bytes]:

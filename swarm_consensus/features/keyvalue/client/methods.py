@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Any
 
 from rclpy.callback_groups import CallbackGroup
 
+from swarm_consensus.core.base.bounds import COMMAND_OVERHEAD_BYTES
+from swarm_consensus.core.base.reasons import TOO_LARGE
+from swarm_consensus.core.base.size_limits import VALUE, SizeLimit
 from swarm_consensus.core.client.given import carried, octets
-from swarm_consensus.core.client.limits import with_size
+from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
 from swarm_consensus.core.client.loops import Job
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
@@ -23,10 +27,16 @@ from swarm_consensus.features.keyvalue.client.values import (
     key_change_from,
     key_range_from,
 )
-from swarm_consensus.features.keyvalue.protocol.operations import ANY
+from swarm_consensus.features.keyvalue.protocol.operations import ANY, KEY_CHARACTERS_MAX
 from swarm_consensus.msg import KeyEvent as KeyEventMessage
 from swarm_consensus.msg import KeyOperation
 from swarm_consensus.srv import KeyValue, Range, Transaction
+
+_CHANGE = SizeLimit(
+    VALUE.maximum + COMMAND_OVERHEAD_BYTES,
+    'bytes of keys and values',
+    described=f'about {COMMAND_OVERHEAD_BYTES:,} more than {VALUE.described}',
+)
 
 # Matches the number of changes that consensus_node keeps for late subscribers by default.
 KEY_EVENTS_DEPTH = 1000
@@ -157,7 +167,8 @@ class KeyValueMethods(ClientMethods):
             Transaction,
             'transaction',
             request,
-            convert=lambda response: key_change_from(with_size(request, response)),
+            measure=_measure_operations,
+            convert=lambda response: key_change_from(_with_size(request, response)),
             otherwise=lambda why: KeyChange(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
         )
@@ -170,7 +181,8 @@ class KeyValueMethods(ClientMethods):
             KeyValue,
             'key_value',
             request,
-            convert=lambda response: key_change_from(with_size(request, response)),
+            measure=_measure_operations,
+            convert=lambda response: key_change_from(_with_size(request, response)),
             otherwise=lambda why: KeyChange(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
         )
@@ -358,3 +370,30 @@ def _expecting(key: str, version: int, index: int, value: bytes | str | None) ->
         request.expect_value = True
         request.expected_value = octets(value)
     return request
+
+
+def _with_size(request: Any, response: Any) -> Any:
+    """Add the size and the limit if a robot reports only that a change of keys is too large."""
+    if response.reason == TOO_LARGE:
+        what, size, limit = _measure_total(_operations(request))
+        response.reason = limit.exceeded(what, size)
+    return response
+
+
+def _operations(request: Any) -> Sequence[Any]:
+    """Return the operations of a transaction; a `KeyValue` request is a single one."""
+    return getattr(request, 'operations', [request])
+
+
+def _measure_operations(request: Any) -> Iterator[Measure]:
+    operations = _operations(request)
+    for each in operations:
+        yield measure_text('the key', each.key, KEY_CHARACTERS_MAX)
+        yield 'the value', len(each.value), VALUE
+    yield _measure_total(operations)
+    yield measure_request_id(request)
+
+
+def _measure_total(operations: Sequence[Any]) -> Measure:
+    sizes = [len(x.key.encode()) + len(x.value) + len(x.expected_value) for x in operations]
+    return 'the change', sum(sizes), _CHANGE

@@ -9,8 +9,8 @@ import json
 import sys
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli.asking import ask, robot_actions
 from swarm_consensus.core.base.json_text import json_text
-from swarm_consensus.core.cli.asking import ask, robot_actions
 from swarm_consensus.core.cli.printing import escaped, print_json
 
 if TYPE_CHECKING:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import aclosing, suppress
 from dataclasses import replace
 import json
@@ -12,10 +12,12 @@ from typing import Any
 import uuid
 
 from swarm_consensus.action import RunMission
+from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.client.calls import LastingGoalCall
 from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.core.client.follow import followed
 from swarm_consensus.core.client.given import carried, json_of
+from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
 from swarm_consensus.core.client.loops import Loop, race
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
@@ -35,9 +37,14 @@ from swarm_consensus.features.missions.client.values import (
     report_from,
     run_from,
 )
+from swarm_consensus.features.missions.protocol import bounds
 from swarm_consensus.features.missions.protocol.operations import MissionResultStatus
 from swarm_consensus.msg import MissionState
 from swarm_consensus.srv import ChangeMission, ListMissions, QueryMission
+
+_PAYLOAD = SizeLimit(
+    bounds.PAYLOAD_BYTES_MAX, 'bytes as JSON', 'keep large data elsewhere, and pass its name'
+)
 
 
 class MissionMethods(ClientMethods):
@@ -179,6 +186,7 @@ class MissionMethods(ClientMethods):
                 payload=payload,
                 request_id=self._connection.request_id(request_id),
             ),
+            measure=_measure_mission_change,
             convert=change_from,
             otherwise=lambda why: MissionChange(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
@@ -340,3 +348,15 @@ async def _wait(calls: Any, loop: Loop, mission: str, timeout: float) -> Mission
 
 async def _pass(loop: Loop, seconds: float) -> None:
     await loop.sleep(seconds)
+
+
+def _measure_mission_change(request: ChangeMission.Request) -> Iterator[Measure]:
+    yield measure_text('the name of the mission', request.mission, bounds.ID_CHARACTERS_MAX)
+    if request.operation == request.CANCEL:
+        yield measure_text('the reason', request.payload, bounds.MESSAGE_CHARACTERS_MAX)
+    else:
+        begins = request.operation == request.BEGIN
+        named, carried = ('code', 'input') if begins else ('signal', 'payload')
+        yield measure_text(f'the name of the {named}', request.name, bounds.NAME_CHARACTERS_MAX)
+        yield f'the {carried}', len(request.payload.encode()), _PAYLOAD
+    yield measure_request_id(request)

@@ -11,9 +11,9 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.base.quantities import read_time
 from swarm_consensus.core.cli.arguments import metres, place_or_name
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:

@@ -7,8 +7,8 @@ from pathlib import Path
 import sys
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.arguments import place_or_name
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.input import PICTURE_FILE, read_file
 from swarm_consensus.core.cli.printing import escaped
 

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from rclpy.callback_groups import CallbackGroup
 
+from swarm_consensus.core.base.size_limits import VALUE, SizeLimit
 from swarm_consensus.core.client.given import carried, octets
+from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited, iterated
@@ -20,6 +22,7 @@ from swarm_consensus.features.shared_state.client.values import (
     outcome_from,
     reading_from,
 )
+from swarm_consensus.features.shared_state.protocol import kinds
 from swarm_consensus.msg import SharedEvent as SharedEventMessage
 from swarm_consensus.srv import SharedChange, SharedRead
 
@@ -119,6 +122,7 @@ class SharedState(ClientMethods):
                 amount=amount,
                 request_id=self._connection.request_id(request_id),
             ),
+            measure=_measure_change,
             convert=outcome_from,
             otherwise=lambda why: SharedOutcome(
                 Status.UNKNOWN, f'{why}; it may yet be done', False
@@ -221,3 +225,12 @@ class AsyncioSharedState(Twin):
     get = awaited(SharedState.get)
     list = awaited(SharedState.list)
     changes = iterated(SharedState.changes)
+
+
+def _measure_change(request: SharedChange.Request) -> Iterator[Measure]:
+    if request.operation in (request.PUT, request.ASSIGN):
+        yield 'the value', len(request.value), VALUE
+    else:
+        yield 'the element', len(request.value), SizeLimit(kinds.ITEM_BYTES_MAX)
+    yield measure_text('the key', request.key, kinds.KEY_CHARACTERS_MAX)
+    yield measure_request_id(request)

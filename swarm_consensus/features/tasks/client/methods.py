@@ -2,15 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from typing import Any
 
 from rcl_interfaces.srv import GetParameters
 
+from swarm_consensus.core.base.size_limits import VALUE
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.client.follow import followed
 from swarm_consensus.core.client.given import carried, octets
+from swarm_consensus.core.client.limits import (
+    NAME_CHARACTERS_MAX,
+    Measure,
+    measure_request_id,
+    measure_text,
+)
 from swarm_consensus.core.client.loops import Loop
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
@@ -28,7 +36,9 @@ from swarm_consensus.features.tasks.client.worker import (
     WorkerCalls,
 )
 from swarm_consensus.features.tasks.node.convert import pause_to_message, worker_from_message
+from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX
 from swarm_consensus.features.tasks.protocol.operations import (
+    REASON_CHARACTERS_MAX,
     REASONS,
     REASONS_WITH_DATA,
     TaskResultStatus,
@@ -224,6 +234,7 @@ class Tasks(ClientMethods):
             kind,
             name,
             request,
+            measure=_MEASURES[kind],
             convert=_outcome_from,
             otherwise=lambda why: TaskOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
@@ -432,4 +443,31 @@ def _outcome_from(response: AddTask.Response | CancelTask.Response) -> TaskOutco
 
 _RESULTS = {
     reason: status for each in (REASONS, REASONS_WITH_DATA) for status, reason in each.items()
+}
+
+
+def _measure_task(request: Any) -> Iterator[Measure]:
+    yield measure_text('the name of the task', request.task.task, ID_CHARACTERS_MAX)
+    yield measure_text('the group', request.task.group, ID_CHARACTERS_MAX)
+    for capability in request.task.capabilities:
+        yield measure_text('a capability', capability, ID_CHARACTERS_MAX)
+    yield measure_request_id(request)
+
+
+def _measure_task_with_data(request: AddTaskWithData.Request) -> Iterator[Measure]:
+    yield from _measure_task(request)
+    yield 'the data', len(request.data), VALUE
+    yield measure_text('the id of the object', request.object, NAME_CHARACTERS_MAX)
+
+
+def _measure_cancellation(request: CancelTask.Request) -> Iterator[Measure]:
+    yield measure_text('the name of the task', request.task, ID_CHARACTERS_MAX)
+    yield measure_text('the reason', request.why, REASON_CHARACTERS_MAX)
+    yield measure_request_id(request)
+
+
+_MEASURES: dict[type, Callable[[Any], Iterator[Measure]]] = {
+    AddTask: _measure_task,
+    AddTaskWithData: _measure_task_with_data,
+    CancelTask: _measure_cancellation,
 }

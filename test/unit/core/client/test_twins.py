@@ -11,21 +11,14 @@ import sys
 from typing import Any, get_args, get_origin, get_type_hints
 
 import pytest
+from swarm_testing.client_attributes import attribute_classes
 
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
-from swarm_consensus.client.features import ClientAttribute, Features
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.watches import WatchIterator
 
 ROOT = Path(__file__).resolve().parents[4]
-PAIRS = [
-    (SwarmClient, AsyncioSwarmClient),
-    *(
-        (each._methods, each._twin)
-        for each in vars(Features).values()
-        if isinstance(each, ClientAttribute)
-    ),
-]
+PAIRS = [(SwarmClient, AsyncioSwarmClient), *attribute_classes().values()]
 
 
 def with_twins() -> list[Any]:

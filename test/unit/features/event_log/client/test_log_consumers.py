@@ -10,12 +10,12 @@ from typing import Any
 import pytest
 from swarm_testing.local_keys import LocalKeys
 
-from swarm_consensus.core.client.errors import LockLostError, RecordsGoneError, RobotNotFoundError
+from swarm_consensus.core.client.errors import LockLostError, RobotNotFoundError
 from swarm_consensus.core.client.loops import AsyncioLoop
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.event_log.client import consumers as log_consumers
 from swarm_consensus.features.event_log.client.consumers import Consumer
-from swarm_consensus.features.event_log.client.values import LogPage, LogRecord
+from swarm_consensus.features.event_log.client.values import LogPage, LogRecord, RecordsGoneError
 from swarm_consensus.features.event_log.protocol.records import Missing, Reason
 
 ROBOTS = ('robot_1', 'robot_2', 'robot_3', 'robot_4')

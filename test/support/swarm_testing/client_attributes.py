@@ -1,0 +1,14 @@
+"""The attributes that the manifests add to the clients."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.manifest import manifests
+
+
+def attribute_classes() -> dict[str, tuple[type, type]]:
+    """Return the class of each attribute's methods, and that of their asyncio twin."""
+    return {
+        each.client.name: (each.load(each.client.methods), each.load(each.client.twin))
+        for each in manifests()
+        if each.client is not None
+    }
