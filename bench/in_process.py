@@ -12,9 +12,9 @@ from typing import Any
 
 from bench.rows import row
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
-from swarm_consensus.core.node.robot_settings import resized, settings_of
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.simulation.in_process import InProcessSwarm
+from swarm_consensus.simulation.robot_settings import resized, settings_of
 from swarm_consensus.simulation.synthetic_beliefs import SyntheticBeliefs
 
 # Robots, and virtual seconds that are measured.

@@ -123,10 +123,10 @@ def _refuse(arguments: argparse.Namespace, names: str, reason: str) -> None:
 
 def _swarm(arguments: argparse.Namespace, file: str | Path) -> Swarm:
     """Load a swarm file and apply the command-line overrides."""
-    from swarm_consensus.core.node.robot_settings import resized
     from swarm_consensus.core.settings.swarm_file import load_swarm
     from swarm_consensus.core.settings.value_check import check_value
     from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
+    from swarm_consensus.simulation.robot_settings import resized
 
     swarm = load_swarm(file)
     if arguments.robots is not None:
@@ -225,9 +225,9 @@ def _search(arguments: argparse.Namespace) -> int:
 
 def _file(arguments: argparse.Namespace) -> int:
     from swarm_consensus.core.base.garbage import tamed_garbage_collector
-    from swarm_consensus.core.node.robot_settings import resized, settings_of
     from swarm_consensus.core.settings.swarm_file import load_swarm
     from swarm_consensus.simulation.in_process import InProcessSwarm
+    from swarm_consensus.simulation.robot_settings import resized, settings_of
     from swarm_consensus.simulation.synthetic_beliefs import watch
 
     swarm = load_swarm(arguments.file)

@@ -2,6 +2,6 @@
 
 import sys
 
-from swarm_consensus.core.node import robot_settings
+from swarm_consensus.simulation import robot_settings
 
 sys.modules[__name__] = robot_settings

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from swarm_consensus.core.node.robot_settings import settings_of
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
@@ -18,6 +17,7 @@ from swarm_consensus.features.recall.store.sketcher import Sketcher
 from swarm_consensus.features.recall.store.stems import word_stems
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.observer import Observer
+from swarm_consensus.simulation.robot_settings import settings_of
 
 STEP_S = 0.01
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from diagnostic_msgs.msg import DiagnosticStatus, KeyValue
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.manifest import Diagnostic, manifests
 from swarm_consensus.core.membership.protocol.messages import MemberState
 from swarm_consensus.core.runtime.events import PeerLink, RadioStatus, RobotStatus
 
@@ -14,6 +15,7 @@ EVIDENCE = 'evidence'
 # Key for advice when the robots' swarm files differ or the log lists other robots.
 ADMISSION = 'swarm.yaml'
 _OF_SWARM = ': swarm '
+_OF_FEATURES = tuple(each for manifest in manifests() for each in manifest.diagnostics)
 
 
 def _traffic(status: RobotStatus) -> dict[str, str]:
@@ -71,6 +73,11 @@ def _in_state(status: RobotStatus, state: MemberState) -> str:
     return ' '.join(peer.robot for peer in status.peers if peer.state is state)
 
 
+def _feature_value(status: RobotStatus, diagnostic: Diagnostic) -> object:
+    found = getattr(status, diagnostic.field)
+    return diagnostic.separator.join(found) if isinstance(found, tuple) else found
+
+
 def diagnosis(status: RobotStatus, node: str, conflict: str = '') -> DiagnosticStatus:
     """
     Return the swarm's state as one diagnostic status, with level WARN without quorum.
@@ -113,12 +120,10 @@ def diagnosis(status: RobotStatus, node: str, conflict: str = '') -> DiagnosticS
     if status.radio is not None and (problem := _radio_problem(status.radio)):
         text = f'{problem}; {text}' if level == DiagnosticStatus.OK else f'{text}; {problem}'
         level = DiagnosticStatus.WARN
-    if level == DiagnosticStatus.OK and status.task_problems:
-        level = DiagnosticStatus.WARN
-        text = f'{status.task_problems[0]}; {text}'
-    if level == DiagnosticStatus.OK and status.sight_problems:
-        level = DiagnosticStatus.WARN
-        text = f'{status.sight_problems[0]}; {text}'
+    problems = [x for each in _OF_FEATURES if each.warns for x in getattr(status, each.field)]
+    problems += status.sight_problems
+    if level == DiagnosticStatus.OK and problems:
+        level, text = DiagnosticStatus.WARN, f'{problems[0]}; {text}'
     if conflict:
         level, text = DiagnosticStatus.ERROR, conflict
     values = {
@@ -141,14 +146,10 @@ def diagnosis(status: RobotStatus, node: str, conflict: str = '') -> DiagnosticS
         ),
         'health': status.health,
         'format': status.format,
-        'agreed quorum': status.agreed_quorum_size,
-        'agreed epochs under way': status.agreed_open,
-        'robots that lied': ' '.join(status.accused),
         SEES: status.sees,
         EVIDENCE: '\n'.join(status.sight_problems),
         ADMISSION: status.admission,
-        'tasks': '; '.join(status.task_problems),
-        'bids bent back': status.bids_bent,
+        **{each.key: _feature_value(status, each) for each in _OF_FEATURES},
         'frames received': frames.received,
         'frames accepted': frames.accepted,
         'frames malformed': frames.malformed,

@@ -2,7 +2,7 @@
 consensus_node: reaches consensus with the other robots over DDS topics (docs/interfaces.md).
 
 The node opens the storage and starts the runtime in its own thread. Each of its parts provides the
-ROS interface of one feature (consensus_parts.py). Their callbacks convert and enqueue; the runtime
+ROS interface of one feature (node_part.py). Their callbacks convert and enqueue; the runtime
 thread runs the logic, publishes, and passes responses back to the executor.
 """
 
@@ -20,24 +20,27 @@ from rclpy.callback_groups import ReentrantCallbackGroup
 from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.subscription import Subscription
 
-from swarm_consensus.core.node.consensus_parts import PARTS
+from swarm_consensus.core.node.belief_topics import BeliefTopics
 from swarm_consensus.core.node.consensus_settings import (
     folder_from,
     named_parameters,
     on_damage_from,
     tuned_from,
 )
-from swarm_consensus.core.node.consensus_validation import validate_consensus
+from swarm_consensus.core.node.consensus_validation import enabled_parts, validate_consensus
 from swarm_consensus.core.node.frame_topics import FrameTopics
 from swarm_consensus.core.node.inbox_topics import expected_receivers
+from swarm_consensus.core.node.membership_services import MembershipServices
 from swarm_consensus.core.node.name_conflicts import NameConflicts, is_own
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.node.recording import record_folder_from, recorded, settings_of
 from swarm_consensus.core.node.runtime_requests import RuntimeRequests
 from swarm_consensus.core.node.simulation_link import SimulationLink
+from swarm_consensus.core.node.status_topics import StatusTopics
+from swarm_consensus.core.node.subject_services import SubjectServices
 from swarm_consensus.core.node.topic_taps import TopicTaps
 from swarm_consensus.core.ros.executor import program
-from swarm_consensus.core.ros.managed import SUCCESS, ManagedNode, StartError
+from swarm_consensus.core.ros.managed import SUCCESS, ManagedNode, Polled, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.core.runtime.driver import Driver, Steppable
@@ -59,12 +62,12 @@ from swarm_consensus.core.storage.recovery import (
     open_recovering,
 )
 from swarm_consensus.core.transport.keys import Keys
-from swarm_consensus.features.event_log.node.capture import Polled
 
 # Permanent storage errors. A lock conflict or a full disk may be temporary.
 LASTING = (StorageDamaged, StorageForeign, StorageVersionError)
 # Polling period while the parts finish their pending work for other robots.
 LEAVE_PERIOD_S = 0.005
+CORE_PARTS = (SubjectServices, StatusTopics, BeliefTopics, MembershipServices)
 
 
 class ConsensusNode(ManagedNode):
@@ -90,8 +93,8 @@ class ConsensusNode(ManagedNode):
         self._taps = TopicTaps()
         self._frames: FrameTopics | None = None
         self._parts: list[NodePart] = []
-        # The part that handles each type of runtime output.
-        self._part_of: dict[type, NodePart] = {}
+        # Cache of the part that handles each type of runtime output.
+        self._part_of: dict[type, NodePart | None] = {}
         values = self._settings.declare(p for p in CONSENSUS_PARAMETERS if p.name == 'autostart')
         self.autostart = bool(values['autostart'])
 
@@ -140,11 +143,14 @@ class ConsensusNode(ManagedNode):
             taps=self._taps,
             format_in_force=self._format_in_force,
         )
-        for make in PARTS:
-            part = make(context)
-            if part is not None:
-                self._parts.append(part)
-                self._part_of.update(dict.fromkeys(part.outputs, part))
+        enabled = list(enabled_parts(values))
+        for make in (
+            *[manifest.load(part.factory) for manifest, part in enabled if part.taps],
+            *CORE_PARTS,
+            *[manifest.load(part.factory) for manifest, part in enabled if not part.taps],
+        ):
+            if (created := make(context)) is not None:
+                self._parts.append(created)
 
     # -- entities, muted while a robot of another swarm uses the same names ------------------------
 
@@ -202,6 +208,7 @@ class ConsensusNode(ManagedNode):
             heartbeat_s,
         )
         try:
+            self._taps.begin()
             # Start the parts first: the runtime may produce outputs immediately.
             for part in self._parts:
                 part.begin(driver)
@@ -310,6 +317,7 @@ class ConsensusNode(ManagedNode):
         while self._parts:
             self._parts.pop().destroy()
         self._part_of.clear()
+        self._taps.clear()
         if self._name_conflicts is not None:
             self._name_conflicts.destroy()
             self._name_conflicts = None
@@ -323,7 +331,7 @@ class ConsensusNode(ManagedNode):
 
     @property
     def subscriptions(self) -> Iterator[Subscription]:
-        """Return the executor's subscriptions: all except frames and stream captures."""
+        """Return the executor's subscriptions: all except frames and polled ones."""
         own = () if self._frames is None else self._frames.subscriptions
         return (
             each
@@ -340,7 +348,10 @@ class ConsensusNode(ManagedNode):
     def _deliver(self, outputs: list[Output]) -> None:
         notices = []
         for output in outputs:
-            part = self._part_of.get(type(output))
+            kind = type(output)
+            if kind not in self._part_of:
+                self._part_of[kind] = next((x for x in self._parts if x.handles(kind)), None)
+            part = self._part_of[kind]
             if part is not None:
                 part.deliver(output)
             elif isinstance(output, Notice):

@@ -1,17 +1,17 @@
 """
 A part of consensus_node: the services, topics and actions of one feature.
 
-The node creates its parts from the table in consensus_parts.py and knows none of them by name. A
-part exists from configure to cleanup. It converts ROS input, passes it to the runtime and publishes
-the runtime's outputs.
+The node creates the parts that the manifests declare. A part exists from configure to cleanup. It
+converts ROS input, passes it to the runtime and publishes the runtime's outputs.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, ClassVar
+import threading
+from typing import Any, ClassVar, Generic, TypeVar
 
 from rclpy.callback_groups import CallbackGroup
 from rclpy.qos import QoSProfile
@@ -23,7 +23,6 @@ from swarm_consensus.core.node.topic_taps import TopicTaps
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.driver import Driver
-from swarm_consensus.features.recall.protocol.messages import Memory
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +50,7 @@ class PartContext:
     group: CallbackGroup
     failed: Callable[[Exception], None]
     taps: TopicTaps = field(default_factory=TopicTaps)
-    remember: list[Callable[[Memory], None]] = field(default_factory=list)
+    remember: list[Callable[[Any], None]] = field(default_factory=list)
     format_in_force: Callable[[], int] = lambda: 1
 
 
@@ -114,6 +113,10 @@ class NodePart:
 
     # -- from the runtime, in its thread ----------------------------------------------------------
 
+    def handles(self, kind: type) -> bool:
+        """Return whether outputs of this type go to `deliver`; asked once per type."""
+        return kind in self.outputs
+
     def deliver(self, output: Any) -> None:
         """Handle a runtime output of a type listed in `outputs`."""
 
@@ -142,6 +145,102 @@ class NodePart:
             kind, topic, callback, qos, **_overridable(topic), **options
         )
         self._destroyers.append(lambda: self._node.destroy_subscription(subscription))
+
+
+P = TypeVar('P', bound=NodePart)
+
+
+class LazyPart(NodePart, Generic[P]):
+    """
+    Offers a feature's entities, and imports the part that serves them when it is first needed.
+
+    That is on the first request, or on the first runtime output whose type the feature defines. A
+    subclass calls `load` itself if the parameters need the feature, or if the inner part has
+    runtime arguments.
+    """
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        self._context = context
+        self._part: P | None = None
+        self._boot: tuple[Path, int] | None = None
+        # Both the executor thread and the runtime thread may be the first to need the part.
+        self._lock = threading.Lock()
+
+    def create(self) -> P:
+        """Import and create the inner part."""
+        raise NotImplementedError
+
+    def load(self) -> P:
+        """Return the inner part; a new one first catches up with the node's lifecycle."""
+        with self._lock:
+            if self._part is None:
+                part = self.create()
+                if self._driver is not None:
+                    part.begin(self._driver)
+                if self._boot is not None:
+                    part.runtime_arguments(*self._boot)
+                self._part = part
+            return self._part
+
+    def begin(self, driver: Driver) -> None:
+        """Start the inner part, if it is loaded."""
+        with self._lock:
+            super().begin(driver)
+            if self._part is not None:
+                self._part.begin(driver)
+
+    def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
+        """Return the arguments of the inner part, if it is loaded."""
+        with self._lock:
+            self._boot = folder, incarnation
+            return {} if self._part is None else self._part.runtime_arguments(*self._boot)
+
+    def recorded_settings(self) -> dict[str, Any]:
+        """Return the settings of the inner part."""
+        return self.load().recorded_settings()
+
+    def leave(self, *, heard: bool) -> Callable[[], bool]:
+        """Let the inner part finish its work, if it is loaded."""
+        return super().leave(heard=heard) if self._part is None else self._part.leave(heard=heard)
+
+    def end(self) -> None:
+        """Stop the inner part, if it is loaded."""
+        super().end()
+        self._boot = None
+        if self._part is not None:
+            self._part.end()
+
+    def destroy(self) -> None:
+        """Destroy the entities of both parts."""
+        super().destroy()
+        if self._part is not None:
+            self._part.destroy()
+
+    def handles(self, kind: type) -> bool:
+        """Ask the inner part, loading it only for a type of its own feature."""
+        if self._part is None and _feature_of(kind) != _feature_of(type(self)):
+            return False
+        return self.load().handles(kind)
+
+    def deliver(self, output: Any) -> None:
+        """Pass an output to the inner part."""
+        self.load().deliver(output)
+
+    def _forward(
+        self, callback_of: Callable[[P], Callable[..., Awaitable[Any]]]
+    ) -> Callable[..., Awaitable[Any]]:
+        """Return a service or action callback that awaits a callback of the inner part."""
+
+        async def forward(*arguments: Any) -> Any:
+            return await callback_of(self.load())(*arguments)
+
+        return forward
+
+
+def _feature_of(kind: type) -> list[str]:
+    """Return the words of `swarm_consensus.features.<name>` for a class of a feature."""
+    return kind.__module__.split('.')[:3]
 
 
 def _overridable(topic: str) -> dict[str, Any]:

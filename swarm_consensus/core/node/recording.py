@@ -7,6 +7,7 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Any
 
+from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.node.consensus_settings import robot_from
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.core.runtime.ports import Clock, Transport
@@ -15,17 +16,12 @@ from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.core.settings.swarm_paths import expanded
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.storage.recovery import Opened
-from swarm_consensus.features.missions.engine.registry import Registry, named_entry
 
 if TYPE_CHECKING:
     from swarm_consensus.core.recording.recorder import Make
     from swarm_consensus.core.recording.replay import Begun
     from swarm_consensus.core.runtime.driver import Steppable
 
-# Recorded in addition to the parameters: a code fingerprint per mission, which a replay reruns, and
-# the activity names. Activities are not rerun; their results are recorded.
-CODES = 'mission_codes'
-ACTIVITIES = 'activity_names'
 # The newest format that the recorded robot supported. A replay must announce the same one.
 KNOWN_FORMAT = 'known_format'
 # The settings that recordings of release 0.2 lack.
@@ -45,9 +41,6 @@ def record_folder_from(values: Mapping[str, Value]) -> Path | None:
     folder = str(values['record'])
     if not folder:
         return None
-    if values['models']:
-        # The recording would not contain the model files.
-        raise ValueError('record: a robot with models cannot be recorded; leave out one of them')
     try:
         import mcap  # noqa: F401
     except ImportError:
@@ -61,47 +54,6 @@ def settings_of(values: Mapping[str, Value]) -> dict[str, Any]:
         name: list(value) if isinstance(value, (list, tuple)) else value
         for name, value in values.items()
     }
-
-
-def code_of(registry: Registry | None) -> dict[str, Any]:
-    """Return the mission fingerprints and activity names to record, as plain data."""
-    if registry is None:
-        return {}
-    return {
-        CODES: {
-            name: code.fingerprint
-            for name in registry.missions
-            if (code := registry.mission(name)) is not None
-        },
-        ACTIVITIES: list(registry.activities),
-    }
-
-
-def registry_from(settings: Mapping[str, Any]) -> Registry:
-    """
-    Rebuild a recorded robot's registry, with stubs for its activities.
-
-    :raises ValueError: a mission's code is missing or differs from the recorded code.
-    """
-    registry = Registry()
-    for entry in settings['missions']:
-        name, found = named_entry(entry)
-        registry.add_mission(found, name)
-    codes = settings.get(CODES, {})
-    for name in registry.missions:
-        code = registry.mission(name)
-        if code is not None and code.fingerprint != codes.get(name):
-            raise ValueError(
-                f"mission '{name}' is other code than was recorded, or this is another version of "
-                'Python; put the code that ran then on PYTHONPATH'
-            )
-    for name in settings.get(ACTIVITIES, ()):
-        registry.add_activity(_not_run, name)
-    return registry
-
-
-def _not_run(context: object, given: object) -> object:
-    raise AssertionError('a replay runs no activities')
 
 
 def recorded(
@@ -150,7 +102,10 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
         known = values[KNOWN_FORMAT]
         values['format_max'] = min(values['format_max'] or known, known)
         config, keys = robot_from(values)
-        missions = registry_from(values)
+        arguments: dict[str, Any] = {}
+        for manifest in manifests():
+            if manifest.part is not None and manifest.part.replay:
+                arguments |= manifest.load(manifest.part.replay)(values)
     except KeyError as error:
         raise OtherRelease(f'it had no parameter {error}') from None
 
@@ -167,7 +122,7 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
             records_lost=begun.records_lost,
             before=begun.before,
             keys=keys,
-            missions=missions,
+            **arguments,
         )
 
     return make

@@ -14,6 +14,7 @@ import inspect
 import traceback
 from typing import Any, ClassVar
 
+from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.lifecycle import LifecycleNode, LifecycleState, TransitionCallbackReturn
 from rosgraph_msgs.msg import Clock
@@ -33,6 +34,10 @@ EXIT_CONFIGURATION = 2
 _SWARM_STATUS = 'swarm_consensus/msg/SwarmStatus'
 # Stamp seconds have 32 bits. One day is reserved for stamps in the future.
 CLOCK_S_MAX = 2**31 - 86_400
+
+
+class Polled(MutuallyExclusiveCallbackGroup):
+    """Marks subscriptions that their owner polls, and that the node hides from its executor."""
 
 
 class StartError(Exception):

@@ -18,7 +18,7 @@ MANIFEST = Manifest(
     ),
     verbs=(Verb('log', 'cli.log'),),
     client=ClientAttribute('log', 'client.methods:EventLog', 'client.methods:AsyncioEventLog'),
-    part=Part('node.services:StreamServices', validator='node.validation:validate', taps=True),
+    part=Part('node.interface:StreamInterface', validator='node.validation:validate', taps=True),
     schema='checks:SCHEMA',
     names=(
         service(

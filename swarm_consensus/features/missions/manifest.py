@@ -6,7 +6,7 @@ from swarm_consensus.core.manifest import Manifest, Part, Verb
 MANIFEST = Manifest(
     name='missions',
     verbs=(Verb('missions', 'cli.missions'),),
-    part=Part('node.services:MissionServices', replay='node.recording:replay_arguments'),
+    part=Part('node.interface:MissionInterface', replay='node.recording:replay_arguments'),
     schema='checks:SCHEMA',
     names=(
         topic(

@@ -29,7 +29,7 @@ MANIFEST = Manifest(
     client=ClientAttribute(
         'shared', 'client.methods:SharedState', 'client.methods:AsyncioSharedState'
     ),
-    part=Part('node.services:SharedServices'),
+    part=Part('node.interface:SharedInterface'),
     names=(
         topic(
             'shared_events',

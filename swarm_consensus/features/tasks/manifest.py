@@ -28,7 +28,7 @@ MANIFEST = Manifest(
     ),
     verbs=(Verb('tasks', 'cli'),),
     client=ClientAttribute('tasks', 'client.methods:Tasks', 'client.methods:AsyncioTasks'),
-    part=Part('node.services:TaskServices'),
+    part=Part('node.interface:TaskInterface'),
     diagnostics=(
         Diagnostic('tasks', 'task_problems', separator='; ', warns=True),
         Diagnostic('bids bent back', 'bids_bent'),

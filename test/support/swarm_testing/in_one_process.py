@@ -17,7 +17,7 @@ class PartHost(ManagedNode):
     """
     A node with one part of consensus_node, active, and no runtime behind it.
 
-    :param make: as in the table of parts.
+    :param make: the factory of the part.
     :param values: parameters that differ from their defaults.
     """
 

@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 
-from swarm_consensus.core.node.robot_settings import RobotSettings, settings_of
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
@@ -24,6 +23,7 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task, Work
 from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.missions import Delivery, Mission, Registry
 from swarm_consensus.simulation.in_process import InProcessSwarm
+from swarm_consensus.simulation.robot_settings import RobotSettings, settings_of
 from swarm_consensus.simulation.synthetic_beliefs import watch
 
 FILE = """

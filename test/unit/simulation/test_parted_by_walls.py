@@ -6,7 +6,6 @@ import pytest
 from swarm_testing.sim_geometry import AROUND_A_WALL, BEHIND_M, RANGE_M, WALL_M
 
 from swarm_consensus.core.decisions.messages import ProposeRequest, ProposeResponse
-from swarm_consensus.core.node.robot_settings import settings_of
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.events import Output, RobotStatus
 from swarm_consensus.core.settings.swarm_file import parse_swarm
@@ -14,6 +13,7 @@ from swarm_consensus.simulation.embedded.arena import draw
 from swarm_consensus.simulation.embedded.physics import Physics, missing
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 from swarm_consensus.simulation.in_process import Decisions, InProcessSwarm
+from swarm_consensus.simulation.robot_settings import settings_of
 
 FILE = """
 swarm: team

@@ -18,7 +18,6 @@ from numpy.typing import NDArray
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.messages import DecisionMade
 from swarm_consensus.core.decisions.policy import Policies
-from swarm_consensus.core.node.robot_settings import settings_of
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
@@ -34,6 +33,7 @@ from swarm_consensus.simulation.embedded.physics import Physics
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.node.pilot import Map
+from swarm_consensus.simulation.robot_settings import settings_of
 
 STEP_S = 0.1
 VIEWPOINTS_APART_M = 2.6

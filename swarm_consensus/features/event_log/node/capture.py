@@ -16,13 +16,13 @@ from collections.abc import Callable
 import time
 from typing import Any
 
-from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
 from rclpy.event_handler import SubscriptionEventCallbacks
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, ReliabilityPolicy
 
 from swarm_consensus.core.ros.definitions import message_type
+from swarm_consensus.core.ros.managed import Polled
 from swarm_consensus.core.ros.matching_qos import matching_qos
 from swarm_consensus.core.ros.offered_qos import qos_text
 
@@ -31,10 +31,6 @@ DEPTH, POLL_S = 4_000, 0.1
 
 Take = Callable[[str, type, str, list[tuple[bytes, int]]], object]
 _Terms = tuple[ReliabilityPolicy, DurabilityPolicy]
-
-
-class Polled(MutuallyExclusiveCallbackGroup):
-    """Marks subscriptions that the node must hide from its executor."""
 
 
 class Capture:

@@ -87,8 +87,6 @@ class StreamServices(NodePart):
             )
         for topic in self._topics:
             self._taps.add(topic, self._taker(topic))
-        self._serve(ReadRecords, 'read_records', self._on_read)
-        self._serve(AppendRecords, 'append_records', self._on_append)
 
     def _resolved(self, key: str) -> dict[str, str]:
         """Return the full names of the topics that a setting names, by stream."""
@@ -110,7 +108,6 @@ class StreamServices(NodePart):
         super().begin(driver)
         if self._audits:
             driver.put(AuditRequest())
-        self._taps.begin()
         others = self._taps.left
         if others:
             self._capture = Capture(self._node, others, self._keep_captured)
@@ -147,11 +144,6 @@ class StreamServices(NodePart):
             store, self._store = self._store, None
         if store is not None:
             store.close()
-
-    def destroy(self) -> None:
-        """Destroy the entities."""
-        super().destroy()
-        self._taps.clear()
 
     # -- capture -----------------------------------------------------------------------------------
 
@@ -238,14 +230,16 @@ class StreamServices(NodePart):
 
     # -- services ---------------------------------------------------------------------------------
 
-    async def _on_append(
+    async def on_append(
         self, request: AppendRecords.Request, response: AppendRecords.Response
     ) -> AppendRecords.Response:
+        """Serve `append_records`."""
         return await self._answer(response, lambda store, done: store.append(request, done))
 
-    async def _on_read(
+    async def on_read(
         self, request: ReadRecords.Request, response: ReadRecords.Response
     ) -> ReadRecords.Response:
+        """Serve `read_records`."""
         return await self._answer(response, lambda store, done: store.read(request, done))
 
     async def _answer(

@@ -11,21 +11,18 @@ from pathlib import Path
 import time
 from typing import Any, ClassVar, get_args
 
-from rclpy.action import ActionServer, CancelResponse, GoalResponse
+from rclpy.action import CancelResponse
 from rclpy.action.server import ServerGoalHandle
-from rclpy.event_handler import PublisherEventCallbacks, QoSPublisherMatchedInfo
-from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
+from rclpy.event_handler import QoSPublisherMatchedInfo
 from rclpy.task import Future
 
 from swarm_consensus.action import RunMission
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.node.recording import code_of
 from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parking import YieldingFuture
-from swarm_consensus.core.ros.request_qos import REQUESTS
 from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.missions.engine.registry import Registry, RegistryError, named_entry
 from swarm_consensus.features.missions.messages import (
@@ -45,6 +42,8 @@ from swarm_consensus.features.missions.messages import (
 from swarm_consensus.features.missions.node import convert
 from swarm_consensus.features.missions.node.actions import RosActions
 from swarm_consensus.features.missions.node.activities import ActivityThreads
+from swarm_consensus.features.missions.node.interface import GOALS_DIRECTORY
+from swarm_consensus.features.missions.node.recording import code_of
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.missions.protocol.operations import BeginMission, CancelMission
 from swarm_consensus.features.missions.protocol.operations import (
@@ -56,22 +55,20 @@ from swarm_consensus.srv import ChangeMission, ListMissions, QueryMission
 
 # Key of the watch on all missions, which feeds the topic; goal keys start at 1.
 EVENTS_KEY = 0
-EVENTS_DEPTH = 1000
 # Timeout of each cancel request; the request is retried until it is committed.
 CANCEL_S = 5.0
 # How long a shutdown waits for action servers to confirm that their goals have ended.
 LEAVE_S = 2.0
-GOALS_DIRECTORY = 'goals'
 
 _Output = ActivityJob | ActivityStop | StoppedNotification | MissionNotification
 
 
 class MissionServices(NodePart):
-    """Node part for missions."""
+    """Node part for missions; `events` is the publisher of `mission_events`."""
 
     outputs: ClassVar[tuple[type, ...]] = get_args(_Output)
 
-    def __init__(self, context: PartContext) -> None:
+    def __init__(self, context: PartContext, events: Any) -> None:
         super().__init__(context)
         self._actions = RosActions(self._node, self._group)
         self._registry = Registry()
@@ -89,32 +86,9 @@ class MissionServices(NodePart):
         self._threads: ActivityThreads | None = None
         self._keys = itertools.count(1)
         self._goals: dict[int, tuple[ServerGoalHandle, Future]] = {}
-        self._serve(ChangeMission, 'change_mission', self._on_change)
-        self._serve(QueryMission, 'query_mission', self._on_query)
-        self._serve(ListMissions, 'list_missions', self._on_list)
         # Publish only while there are subscribers, since every mission step is an event.
         self._listeners = 0
-        self._events = self._advertise(
-            MissionState,
-            'mission_events',
-            QoSProfile(
-                depth=EVENTS_DEPTH,
-                reliability=ReliabilityPolicy.RELIABLE,
-                durability=DurabilityPolicy.VOLATILE,
-            ),
-            event_callbacks=PublisherEventCallbacks(matched=self._on_listeners),
-        )
-        self._action = ActionServer(
-            self._node,
-            RunMission,
-            'run_mission',
-            self._on_run,
-            callback_group=self._group,
-            goal_service_qos_profile=REQUESTS,
-            result_service_qos_profile=REQUESTS,
-            goal_callback=self._on_goal,
-            cancel_callback=self._on_cancel,
-        )
+        self._events = events
 
     def _register(self, missions: Sequence[str], activities: Sequence[str]) -> None:
         for entry in missions:
@@ -128,7 +102,6 @@ class MissionServices(NodePart):
     def destroy(self) -> None:
         """Destroy the entities."""
         super().destroy()
-        self._action.destroy()
         self._actions.destroy()
 
     def begin(self, driver: Driver) -> None:
@@ -182,7 +155,8 @@ class MissionServices(NodePart):
         elif output.view is not None:
             self._events.publish(convert.state_to_message(output.view))
 
-    def _on_listeners(self, info: QoSPublisherMatchedInfo) -> None:
+    def on_matched(self, info: QoSPublisherMatchedInfo) -> None:
+        """Watch the missions only while the topic has a subscriber."""
         before, self._listeners = self._listeners, info.current_count
         driver = self._driver
         if driver is not None and bool(before) != bool(self._listeners):
@@ -207,9 +181,10 @@ class MissionServices(NodePart):
 
     # -- services ---------------------------------------------------------------------------------
 
-    async def _on_change(
+    async def on_change(
         self, request: ChangeMission.Request, response: ChangeMission.Response
     ) -> ChangeMission.Response:
+        """Serve `change_mission`."""
         try:
             operation = convert.operation_from_request(request)
         except ValueError as error:
@@ -223,9 +198,10 @@ class MissionServices(NodePart):
         response.request_id = request.request_id
         return response
 
-    async def _on_query(
+    async def on_query(
         self, request: QueryMission.Request, response: QueryMission.Response
     ) -> QueryMission.Response:
+        """Serve `query_mission`."""
         try:
             argument = convert.payload(request.argument, 'the argument')
         except ValueError as error:
@@ -239,9 +215,10 @@ class MissionServices(NodePart):
         response.reason = answer.reason
         return response
 
-    async def _on_list(
+    async def on_list(
         self, request: ListMissions.Request, response: ListMissions.Response
     ) -> ListMissions.Response:
+        """Serve `list_missions`."""
         first = max(1, request.history_from)
         found: MissionsResponse | None = await self._ask(
             lambda key: MissionsRequest(
@@ -262,10 +239,8 @@ class MissionServices(NodePart):
 
     # -- action -----------------------------------------------------------------------------------
 
-    def _on_goal(self, _request: RunMission.Goal) -> GoalResponse:
-        return GoalResponse.REJECT if self._driver is None else GoalResponse.ACCEPT
-
-    def _on_cancel(self, goal: ServerGoalHandle) -> CancelResponse:
+    def on_cancel(self, goal: ServerGoalHandle) -> CancelResponse:
+        """Cancel the mission of a goal."""
         if self._driver is not None and self._node.executor is not None:
             self._node.executor.create_task(self._cancel, goal)
         return CancelResponse.ACCEPT
@@ -294,7 +269,8 @@ class MissionServices(NodePart):
         )
         return found is not None and any(not each.status.closed for each in found.missions)
 
-    async def _on_run(self, goal: ServerGoalHandle) -> RunMission.Result:
+    async def on_run(self, goal: ServerGoalHandle) -> RunMission.Result:
+        """Begin the mission of a goal, and watch it until it ends."""
         request = goal.request
         if reason := await self._node.refusal():
             return _not_begun(goal, Status.REFUSED, reason)

@@ -173,8 +173,3 @@ def _rules(kind: str, values: Any) -> KindRules:
         shared_after_ns=int(rule('shared_after') * 1e9),
         keep_ns=int(rule('keep') * 1e9),
     )
-
-
-def memory_services(context: PartContext) -> NodePart | None:
-    """Return the node part for recall, or None if it is disabled."""
-    return MemoryServices(context) if context.values['memory'] else None

@@ -8,10 +8,9 @@ Otherwise changes cause no publishing overhead.
 from __future__ import annotations
 
 import threading
-from typing import ClassVar
+from typing import Any, ClassVar
 
-from rclpy.event_handler import PublisherEventCallbacks, QoSPublisherMatchedInfo
-from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
+from rclpy.event_handler import QoSPublisherMatchedInfo
 
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
@@ -29,7 +28,6 @@ from swarm_consensus.features.shared_state.messages import (
     SharedWatchRequest,
 )
 from swarm_consensus.features.shared_state.node import convert as shared_convert
-from swarm_consensus.msg import SharedEvent
 from swarm_consensus.srv import SharedChange, SharedRead
 
 # ID of the node's only watch, which feeds the topic; request IDs start at 1.
@@ -37,36 +35,28 @@ WATCH = 0
 
 
 class SharedServices(NodePart):
-    """Node part for the shared state."""
+    """
+    Node part for the shared state.
+
+    :param publisher: publisher of `shared_events`; None if the topic is disabled.
+    """
 
     outputs: ClassVar[tuple[type, ...]] = (SharedNotification,)
 
-    def __init__(self, context: PartContext) -> None:
+    def __init__(self, context: PartContext, publisher: Any) -> None:
         super().__init__(context)
         # Subscriber changes arrive in the executor thread, state changes in the runtime thread.
         self._lock = threading.Lock()
         self._has_subscriber = False
         self._sequence = 0
-        self._serve(SharedChange, 'shared_change', self._on_change)
-        self._serve(SharedRead, 'shared_read', self._on_read)
-        self._publisher = None
-        if depth := context.values['shared_events_depth']:
-            self._publisher = self._advertise(
-                SharedEvent,
-                'shared_events',
-                QoSProfile(
-                    depth=depth,
-                    reliability=ReliabilityPolicy.RELIABLE,
-                    durability=DurabilityPolicy.VOLATILE,
-                ),
-                event_callbacks=PublisherEventCallbacks(matched=self._matched),
-            )
+        self._publisher = publisher
 
     # -- services ---------------------------------------------------------------------------------
 
-    async def _on_change(
+    async def on_change(
         self, request: SharedChange.Request, response: SharedChange.Response
     ) -> SharedChange.Response:
+        """Serve `shared_change`."""
         try:
             operation = shared_convert.operation_from_request(request)
         except ValueError as error:
@@ -78,9 +68,10 @@ class SharedServices(NodePart):
             ) or SharedResponse(0, Status.REFUSED, INACTIVE, found=False)
         return to_message(response, answer)
 
-    async def _on_read(
+    async def on_read(
         self, request: SharedRead.Request, response: SharedRead.Response
     ) -> SharedRead.Response:
+        """Serve `shared_read`."""
         answer = await self._ask(
             lambda key: SharedReadRequest(
                 key, request.key, request.prefix, request.after, request.count_max
@@ -108,7 +99,8 @@ class SharedServices(NodePart):
         with self._lock:
             super().end()
 
-    def _matched(self, info: QoSPublisherMatchedInfo) -> None:
+    def on_matched(self, info: QoSPublisherMatchedInfo) -> None:
+        """Watch the keys only while the topic has a subscriber."""
         with self._lock:
             before, self._has_subscriber = self._has_subscriber, info.current_count > 0
             if self._driver is None or before == self._has_subscriber:

@@ -11,13 +11,10 @@ from collections.abc import Callable
 import threading
 from typing import Any, ClassVar
 
-from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
-
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.node.runtime_requests import duration_ns
-from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
 from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.tasks.messages import (
     DrainRequest,
@@ -42,12 +39,9 @@ from swarm_consensus.features.tasks.protocol.operations import (
 )
 from swarm_consensus.features.tasks.protocol.operations import AddTaskWithData as AddWithData
 from swarm_consensus.features.tasks.protocol.operations import CancelTask as CancelOperation
-from swarm_consensus.msg import TaskOrder, TaskState, WorkerState
+from swarm_consensus.msg import WorkerState
 from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, ReportTask
 
-# Number of task events queued for slow subscribers.
-EVENTS_DEPTH = 1000
-ORDERS_DEPTH = 20
 # Margin added to the runtime's timeout for handing back tasks, which it meets unless its disk
 # hangs.
 LEAVE_MARGIN_S = 1.0
@@ -59,7 +53,7 @@ TaskOutput = TaskChanged | TaskGo | TaskRenewal | TaskStop | DrainResponse
 
 
 class TaskServices(NodePart):
-    """Node part for tasks."""
+    """Node part for tasks; `events` and `orders` publish `task_events` and `task_order`."""
 
     outputs: ClassVar[tuple[type, ...]] = (
         TaskChanged,
@@ -69,7 +63,7 @@ class TaskServices(NodePart):
         DrainResponse,
     )
 
-    def __init__(self, context: PartContext) -> None:
+    def __init__(self, context: PartContext, events: Any, orders: Any) -> None:
         super().__init__(context)
         self._robot = context.config.robot
         self._has_objects = context.config.objects
@@ -78,28 +72,7 @@ class TaskServices(NodePart):
         self._handed_back = threading.Event()
         self._deadline: DepartureDeadline | None = None
         self._worker_refused = ''
-        self._serve(AddTask, 'add_task', self._on_add)
-        self._serve(AddTaskWithData, 'add_task_with_data', self._on_add)
-        self._serve(CancelTask, 'cancel_task', self._on_cancel)
-        self._serve(ListTasks, 'list_tasks', self._on_list)
-        self._serve(ReportTask, 'report_task', self._on_report)
-
-        def reliable(depth: int) -> QoSProfile:
-            return QoSProfile(
-                depth=depth,
-                reliability=ReliabilityPolicy.RELIABLE,
-                durability=DurabilityPolicy.VOLATILE,
-            )
-
-        self._events = self._advertise(TaskState, 'task_events', reliable(EVENTS_DEPTH))
-        self._orders = self._advertise(TaskOrder, 'task_order', reliable(ORDERS_DEPTH))
-        self._subscribe(WorkerState, 'worker', self._on_worker, reliable(1))
-        # During a name conflict, the state may be that of the other robot's worker.
-        on_worker = context.name_conflicts.guard_subscription(self._on_worker)
-        workers = StateSubscriptions(
-            self._node, WorkerState, 'worker', on_worker, reliable(1), self._group
-        )
-        self._destroyers.append(workers.destroy)
+        self._events, self._orders = events, orders
 
     def begin(self, driver: Driver) -> None:
         """Start accepting task reports and worker states."""
@@ -130,7 +103,8 @@ class TaskServices(NodePart):
 
     # -- input -------------------------------------------------------------------------------------
 
-    def _on_worker(self, message: WorkerState) -> None:
+    def on_worker(self, message: WorkerState) -> None:
+        """Pass the worker's state to the runtime."""
         driver = self._driver
         if driver is None:
             return
@@ -144,9 +118,10 @@ class TaskServices(NodePart):
         self._worker_refused = ''
         driver.put(WorkerPause() if task_convert.is_pause(message) else WorkerUpdate(worker))
 
-    async def _on_add(
+    async def on_add(
         self, request: AddTask.Request | AddTaskWithData.Request, response: Any
     ) -> Any:
+        """Serve `add_task` and `add_task_with_data`."""
         operation: Operation | AddWithData | AddTaskAtObject
         try:
             operation = task_convert.add_from_request(request)
@@ -161,9 +136,10 @@ class TaskServices(NodePart):
                 operation = AddTaskAtObject(operation, request.object, bytes(request.data))
         return _fill(response, await self._do(operation, request.timeout, request.request_id))
 
-    async def _on_cancel(
+    async def on_cancel(
         self, request: CancelTask.Request, response: CancelTask.Response
     ) -> CancelTask.Response:
+        """Serve `cancel_task`."""
         if len(request.why) > REASON_CHARACTERS_MAX:
             reason = f'why has {len(request.why)} characters, at most {REASON_CHARACTERS_MAX}'
             return _fill(response, TaskResponse(0, Status.REFUSED, reason))
@@ -179,9 +155,10 @@ class TaskServices(NodePart):
         answer = await self._ask(lambda key: request(key, operation, request_id, timeout_ns))
         return answer or TaskResponse(0, Status.REFUSED, INACTIVE)
 
-    async def _on_list(
+    async def on_list(
         self, request: ListTasks.Request, response: ListTasks.Response
     ) -> ListTasks.Response:
+        """Serve `list_tasks`."""
         answer = await self._ask(
             lambda key: TasksRequest(
                 key, request.task, request.ended, request.prefix, request.after, request.count_max
@@ -196,9 +173,10 @@ class TaskServices(NodePart):
         response.more = answer.more
         return response
 
-    async def _on_report(
+    async def on_report(
         self, request: ReportTask.Request, response: ReportTask.Response
     ) -> ReportTask.Response:
+        """Serve `report_task`."""
         driver = self._driver
         if driver is None:
             response.reason = INACTIVE

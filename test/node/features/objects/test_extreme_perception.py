@@ -31,7 +31,6 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.seeds import seeds
 from vision_msgs.msg import Detection3DArray
 
-from swarm_consensus.core.node.consensus_parts import track_topics
 from swarm_consensus.core.node.node_part import PartContext
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
@@ -43,6 +42,7 @@ from swarm_consensus.features.objects.messages import (
 from swarm_consensus.features.objects.node import localization as object_localization
 from swarm_consensus.features.objects.node import object_topics
 from swarm_consensus.features.objects.node import thumbnails as object_pictures
+from swarm_consensus.features.objects.node.parts import track_topics
 from swarm_consensus.inference.node.place_topics import PlaceTopics
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.msg import ObjectMap

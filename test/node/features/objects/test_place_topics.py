@@ -26,8 +26,8 @@ from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3DArray
 
 from swarm_consensus.core.geometry.rigid import quaternion
-from swarm_consensus.core.node.consensus_parts import track_topics
 from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.features.objects.node.parts import track_topics
 from swarm_consensus.inference.detection.detector import Detector
 from swarm_consensus.inference.node.inference_node import InferenceNode
 from swarm_consensus.inference.node.place_topics import PlaceTopics, settings_from

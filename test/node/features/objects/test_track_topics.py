@@ -18,7 +18,7 @@ from swarm_testing.robot_processes import RobotProcesses
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithPose
 
-from swarm_consensus.core.node.consensus_parts import track_topics
+from swarm_consensus.features.objects.node.parts import track_topics
 
 LATCHED = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 CAMERA = 'robot_1/camera_optical'

@@ -12,11 +12,11 @@ from typing import get_args
 
 from msgspec import Struct
 
-from swarm_consensus.core.node import consensus_parts
+from swarm_consensus.core.manifest import manifests
+from swarm_consensus.core.node.consensus_node import CORE_PARTS
 from swarm_consensus.core.node.node_part import NodePart
 from swarm_consensus.core.runtime.events import BeginAgain, NameTaken, Notice, Outdated, Output
 from swarm_consensus.core.runtime.feature_values import FeatureOutput
-from swarm_consensus.features.objects.node import object_topics
 
 OF_THE_NODE = {BeginAgain, NameTaken, Notice, Outdated}
 
@@ -28,8 +28,10 @@ def parts(kind: type[NodePart] = NodePart) -> Iterator[type[NodePart]]:
 
 
 def test_every_output_has_one_place():
-    # One that is imported only where it is used.
-    assert consensus_parts.PARTS and object_topics.ObjectTopics
+    assert CORE_PARTS
+    for manifest in manifests():
+        if manifest.part is not None and manifest.name != 'objects':
+            assert manifest.load(manifest.part.factory) and manifest.load('node.services')
     # Only a robot with the map of objects imports it.
     importlib.import_module('swarm_consensus.features.objects.node.object_topics')
     taken = Counter(output for part in parts() for output in vars(part).get('outputs', ()))

@@ -21,7 +21,7 @@ from swarm_testing.virtual_swarm import Swarm, names, policy
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.decisions.messages import DecisionMade
 from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.node.recording import CODES, code_of, registry_from, runtime_maker
+from swarm_consensus.core.node.recording import runtime_maker
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.recording.former_names import FORMER_NAMES, FORMER_QUALIFIED_NAMES
@@ -48,6 +48,7 @@ from swarm_consensus.core.storage.recovery import Opened
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.keyvalue.protocol.operations import Put
+from swarm_consensus.features.missions.node.recording import CODES, code_of, registry_from
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.models.protocol.blobs import HASH_BYTES, Blob
 from swarm_consensus.features.shared_state.messages import SharedRequest

@@ -15,11 +15,9 @@ def test_the_wait_ends_early_when_the_clock_stops(
 ) -> None:
     now_s = 0.0
     monkeypatch.setattr(task_departure, 'time', Mock(monotonic=lambda: now_s))
-    for name in ('_serve', '_advertise', '_subscribe'):
-        monkeypatch.setattr(TaskServices, name, Mock())
     context = Mock(config=Mock(tasks=TaskSettings()))
     context.node.get_clock().now = lambda: min(now_s, clock_stops_s)
-    services = TaskServices(context)
+    services = TaskServices(context, Mock(), Mock())
     services.begin(Mock())
     while not services.leave(heard=True)():
         now_s += 0.25

@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from swarm_consensus.core.node.robot_settings import resized, settings_of
 from swarm_consensus.core.runtime.config import MILLISECOND
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.key_files import KeysError, write_keys
 from swarm_consensus.missions import RegistryError
+from swarm_consensus.simulation.robot_settings import resized, settings_of
 
 FILE = """
 swarm: team

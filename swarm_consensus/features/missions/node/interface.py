@@ -1,0 +1,79 @@
+"""Services, action and topic of missions in consensus_node."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from rclpy.action import ActionServer, GoalResponse
+from rclpy.event_handler import PublisherEventCallbacks, QoSPublisherMatchedInfo
+from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
+
+from swarm_consensus.action import RunMission
+from swarm_consensus.core.node.node_part import LazyPart, PartContext
+from swarm_consensus.core.ros.managed import StartError
+from swarm_consensus.core.ros.request_qos import REQUESTS
+from swarm_consensus.msg import MissionState
+from swarm_consensus.srv import ChangeMission, ListMissions, QueryMission
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.missions.node.services import MissionServices
+
+EVENTS_DEPTH = 1000
+GOALS_DIRECTORY = 'goals'
+
+
+class MissionInterface(LazyPart['MissionServices']):
+    """Creates the entities, and loads `MissionServices` on first use."""
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        self._serve(ChangeMission, 'change_mission', self._forward(lambda part: part.on_change))
+        self._serve(QueryMission, 'query_mission', self._forward(lambda part: part.on_query))
+        self._serve(ListMissions, 'list_missions', self._forward(lambda part: part.on_list))
+        self._events = self._advertise(
+            MissionState,
+            'mission_events',
+            QoSProfile(
+                depth=EVENTS_DEPTH,
+                reliability=ReliabilityPolicy.RELIABLE,
+                durability=DurabilityPolicy.VOLATILE,
+            ),
+            event_callbacks=PublisherEventCallbacks(matched=self._on_matched),
+        )
+        action = ActionServer(
+            self._node,
+            RunMission,
+            'run_mission',
+            self._forward(lambda part: part.on_run),
+            callback_group=self._group,
+            goal_service_qos_profile=REQUESTS,
+            result_service_qos_profile=REQUESTS,
+            goal_callback=self._on_goal,
+            cancel_callback=lambda goal: self.load().on_cancel(goal),
+        )
+        self._destroyers.append(action.destroy)
+        if any(context.values[name] for name in ('missions', 'activities', 'harmless_activities')):
+            try:
+                self.load()
+            except StartError:
+                self.destroy()
+                raise
+
+    def create(self) -> MissionServices:
+        """Import and create the services."""
+        from swarm_consensus.features.missions.node.services import MissionServices
+
+        return MissionServices(self._context, self._events)
+
+    def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
+        """Also load the services if an earlier boot may have left action goals running."""
+        if (folder / GOALS_DIRECTORY).exists():
+            self.load()
+        return super().runtime_arguments(folder, incarnation)
+
+    def _on_goal(self, _request: RunMission.Goal) -> GoalResponse:
+        return GoalResponse.REJECT if self._driver is None else GoalResponse.ACCEPT
+
+    def _on_matched(self, info: QoSPublisherMatchedInfo) -> None:
+        self.load().on_matched(info)

@@ -1,0 +1,52 @@
+"""Selects and validates the part of consensus_node for tracks and objects; imports no ROS."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any
+
+from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.graph.topic_names import validate_topic
+from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.settings.problems import did_you_mean, listed
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.node.node_part import NodePart, PartContext
+
+
+def track_topics(context: PartContext) -> NodePart | None:
+    """Return the part for tracks, importing its dependencies only if they are needed."""
+    if context.values['map_from_objects']:
+        from swarm_consensus.features.objects.node.localization import LocalizedObjectTopics
+
+        return LocalizedObjectTopics(context)
+    if context.values['objects']:
+        from swarm_consensus.features.objects.node.object_topics import ObjectTopics
+
+        return ObjectTopics(context)
+    if not context.values['tracks']:
+        return None
+    from swarm_consensus.features.objects.node.track_topics import TrackTopics
+
+    return TrackTopics(context)
+
+
+def validate(
+    values: Mapping[str, Any], config: RuntimeConfig, resolve: Callable[[str], str]
+) -> None:
+    """Raise ValueError if a topic or `objects_subject` is invalid."""
+    validate_topic('tracks_pose', values['tracks_pose'])
+    for topic in values['tracks_camera_info']:
+        if not topic:
+            raise ValueError('tracks_camera_info has an empty entry')
+        validate_topic('tracks_camera_info', topic)
+    if config.objects and values['objects_subject']:
+        _validate_objects_subject(values['objects_subject'], config)
+
+
+def _validate_objects_subject(subject: str, config: RuntimeConfig) -> None:
+    policy = Policies(config.policies).find(subject)
+    if policy is None or not policy.labels:
+        known = [each.name for each in config.policies if each.labels]
+        hint = did_you_mean(subject, known) or f'; there are {listed(known) or "none"}'
+        raise ValueError(f'objects_subject is "{subject}", which is no subject with labels{hint}')

@@ -1,0 +1,62 @@
+"""Services and topics of tasks in consensus_node."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
+
+from swarm_consensus.core.node.node_part import LazyPart, PartContext
+from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
+from swarm_consensus.msg import TaskOrder, TaskState, WorkerState
+from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, ReportTask
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.tasks.node.services import TaskServices
+
+# Number of task events queued for slow subscribers.
+EVENTS_DEPTH = 1000
+ORDERS_DEPTH = 20
+
+
+class TaskInterface(LazyPart['TaskServices']):
+    """Creates the entities, and loads `TaskServices` on first use."""
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        self._serve(AddTask, 'add_task', self._forward(lambda part: part.on_add))
+        self._serve(AddTaskWithData, 'add_task_with_data', self._forward(lambda part: part.on_add))
+        self._serve(CancelTask, 'cancel_task', self._forward(lambda part: part.on_cancel))
+        self._serve(ListTasks, 'list_tasks', self._forward(lambda part: part.on_list))
+        self._serve(ReportTask, 'report_task', self._forward(lambda part: part.on_report))
+
+        def reliable(depth: int) -> QoSProfile:
+            return QoSProfile(
+                depth=depth,
+                reliability=ReliabilityPolicy.RELIABLE,
+                durability=DurabilityPolicy.VOLATILE,
+            )
+
+        self._events = self._advertise(TaskState, 'task_events', reliable(EVENTS_DEPTH))
+        self._orders = self._advertise(TaskOrder, 'task_order', reliable(ORDERS_DEPTH))
+        self._subscribe(WorkerState, 'worker', self._on_worker, reliable(1))
+        # During a name conflict, the state may be that of the other robot's worker.
+        on_worker = context.name_conflicts.guard_subscription(self._on_worker)
+        workers = StateSubscriptions(
+            self._node, WorkerState, 'worker', on_worker, reliable(1), self._group
+        )
+        self._destroyers.append(workers.destroy)
+
+    def create(self) -> TaskServices:
+        """Import and create the services."""
+        from swarm_consensus.features.tasks.node.services import TaskServices
+
+        return TaskServices(self._context, self._events, self._orders)
+
+    def leave(self, *, heard: bool) -> Callable[[], bool]:
+        """Always hand back tasks: the log may still assign some from the previous boot."""
+        return self.load().leave(heard=heard)
+
+    def _on_worker(self, message: WorkerState) -> None:
+        self.load().on_worker(message)
