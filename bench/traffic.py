@@ -21,8 +21,8 @@ from bench.rows import percentile, row
 from swarm_consensus.core.decisions.types import ANY_REVISION, Command, RobotEvidence, Status
 from swarm_consensus.core.raft.entry import Entry, EntryKind, Membership
 from swarm_consensus.core.raft.messages import AppendEntries, AppendReply, SnapshotChunk
-from swarm_consensus.core.runtime.feature_table import COMMANDS
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.state.commands import COMMANDS
 from swarm_consensus.core.transport.budget import Budget, wire_bytes
 from swarm_consensus.core.transport.compression import Compressor, Expander
 from swarm_consensus.core.transport.frame import FrameCounters, TrafficClass

@@ -195,6 +195,19 @@ class Manifest:
         return getattr(found, attribute) if attribute else found
 
 
+def check_unique(what: str, declared: Iterable[tuple[object, str]]) -> None:
+    """
+    Check pairs of a number or key and the class that it is declared for.
+
+    :raises ValueError: a number or key is declared twice.
+    """
+    names: dict[object, str] = {}
+    for key, name in declared:
+        if key in names:
+            raise ValueError(f'duplicate {what} {key}: declared for {names[key]} and for {name}')
+        names[key] = name
+
+
 @cache
 def manifests() -> tuple[Manifest, ...]:
     """Return the manifests of all features, in the order of `features.FEATURES`."""

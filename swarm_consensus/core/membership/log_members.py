@@ -8,25 +8,16 @@ to a full member or demote it again, without restarting any robot.
 from __future__ import annotations
 
 from collections.abc import Collection
-from typing import Any
 
-from swarm_consensus.core.membership.leadership_messages import HandoverReply, HandoverRequest
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.raft.messages import MESSAGE_TYPES, VoteRequest
 from swarm_consensus.core.raft.raft import Raft
 from swarm_consensus.core.runtime.config import RuntimeConfig
-from swarm_consensus.features.models.protocol.wire import MODEL_MESSAGES
-from swarm_consensus.features.tasks.protocol.allocation.messages import (
-    MESSAGE_TYPES as ALLOCATION_MESSAGE_TYPES,
-)
 
 # First format in which an unlisted robot may replicate the log.
 GUESTS_IN_LOG_FORMAT = 10
 
 _OF_RAFT = frozenset(MESSAGE_TYPES)
-_OF_MEMBERS: frozenset[type[Any]] = frozenset(
-    {*ALLOCATION_MESSAGE_TYPES, *MODEL_MESSAGES, HandoverRequest, HandoverReply}
-)
 
 
 def members_command(
@@ -85,17 +76,19 @@ class LogMembers:
             f'{members_command(config, config.robots[0], add=(config.robot,))}'
         )
 
-    def hear(self, sender: str, message: object) -> bool:
+    def hear(self, sender: str, message: object, *, log_guests: bool) -> bool:
         """
         Return whether to accept a message if the sender or this robot is not in swarm.yaml.
 
         A lagging robot does not know yet who was admitted, and an admitted robot learns of it from
         the leader's first message, so Raft filters its own messages. However, robots with an empty
         log never elect a leader together with a guest, since no log has admitted it.
+
+        :param log_guests: whether admitted guests exchange messages of this type.
         """
         if type(message) in _OF_RAFT:
             if isinstance(message, VoteRequest) and not self._raft.last_index:
                 return False
             self._raft.meet(sender)
             return True
-        return type(message) in _OF_MEMBERS and {sender, self._config.robot} <= self.robots
+        return log_guests and {sender, self._config.robot} <= self.robots

@@ -15,7 +15,6 @@ from swarm_consensus.core.runtime.events import (
     Tuned,
 )
 from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime.wire import command_codec
 from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
 from swarm_consensus.features.event_log.runtime.feature import StreamFeature
 from swarm_consensus.features.event_log.runtime.trail import AuditFeature
@@ -46,9 +45,6 @@ FEATURES: tuple[type[Feature], ...] = (
     StreamFeature,
     AuditFeature,
 )
-
-REPLICATED_TYPES = tuple([each.replicated for each in FEATURES if each.replicated is not None])
-COMMANDS = command_codec(REPLICATED_TYPES)
 
 _WITH_REQUESTS: tuple[type[Feature], ...] = (SubjectRequests, EvidenceExchange, *FEATURES)
 # All input types of the runtime.

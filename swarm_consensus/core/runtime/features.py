@@ -9,7 +9,6 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.state.replicated import Applied
-from swarm_consensus.core.state.replicated_type import ReplicatedType
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.keyvalue.protocol.watch import Event
 
@@ -25,8 +24,6 @@ class Feature:
     :cvar requests_at_boot: request types handled even while the robot is still checking for a
         duplicate name.
     :cvar messages: peer message types that the feature handles.
-    :cvar replicated: the feature's part of the replicated state, if it was added after the first
-        release.
     :cvar needs_disk: whether the feature receives no messages while the log is paused by a full
         disk.
     :cvar rounds_max: maximum number of repeated calls in one step when its proposals commit
@@ -38,7 +35,6 @@ class Feature:
     requests: ClassVar[tuple[type[Any], ...]] = ()
     requests_at_boot: ClassVar[tuple[type[Any], ...]] = ()
     messages: ClassVar[tuple[type[Any], ...]] = ()
-    replicated: ClassVar[type[ReplicatedType] | None] = None
     needs_disk: ClassVar[bool] = True
     rounds_max: ClassVar[int] = 1
     dormant = False

@@ -24,7 +24,7 @@ from swarm_consensus.core.state.replicated import FORMAT_KEY, ReplicatedState
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Expected, Put
 
-# The first release has format 1. Types added by later formats are listed in wire.FORMATS.
+# The first release has format 1. Later types declare their format in wire.py or a manifest.
 NEWEST_FORMAT = 15
 # Request key of this robot's format proposal; user request keys are never negative.
 PROPOSAL = -2

@@ -29,7 +29,7 @@ from swarm_consensus.core.runtime.events import (
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime.formats import Formats, KnownFormat
 from swarm_consensus.core.runtime.raft_driver import RaftDriver
-from swarm_consensus.core.runtime.wire import FORMATS, NAMED_ONLY
+from swarm_consensus.core.runtime.wire import KINDS
 from swarm_consensus.core.transport.codec import Unknown
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.core.transport.frame import (
@@ -47,7 +47,6 @@ from swarm_consensus.core.transport.guard import (
 )
 from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
 
-_NAMED_ONLY = NAMED_ONLY | {Presence}
 # Enum member lookup is slow, and this code runs for every frame.
 _ACCEPTED, _NOT_FOR_US, _REBOOTED = FrameVerdict.ACCEPTED, FrameVerdict.NOT_FOR_US, Contact.REBOOTED
 _SAME = Contact.SAME
@@ -202,7 +201,7 @@ class MessageDispatcher:
             # frame.
             return
         self._admission.stranger(robot)
-        if self._members.probing or not self._formats.allows(FORMATS[NotNamed]):
+        if self._members.probing or not self._formats.allows(KINDS[NotNamed].format):
             return
         message = self._admission.message_to(robot, now_ns)
         if message is not None:
@@ -232,7 +231,7 @@ class MessageDispatcher:
             return
         if self._members.probing:
             return
-        if self._config.open_membership and kind in _NAMED_ONLY and self._bars(receipt, message):
+        if self._config.open_membership and self._bars(receipt, message):
             self._deciding.dropped['GUEST'] += 1
             return
         handler = self._handlers.get(kind)
@@ -244,9 +243,12 @@ class MessageDispatcher:
 
     def _bars(self, receipt: Receipt[object], message: object) -> bool:
         """Return whether to drop the message because the sender or this robot is a guest."""
+        rules = KINDS[type(message)]
+        if not rules.named_only and type(message) is not Presence:
+            return False
         if {receipt.sender, self._config.robot} <= self._named:
             return False
-        return not self._log_members.hear(receipt.sender, message)
+        return not self._log_members.hear(receipt.sender, message, log_guests=rules.log_guests)
 
     # -- handlers ----------------------------------------------------------------------------------
 

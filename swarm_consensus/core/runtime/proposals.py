@@ -21,8 +21,7 @@ from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.core.runtime.request_ids import RequestIds
-from swarm_consensus.core.runtime.wire import format_of
-from swarm_consensus.core.state.commands import AnyCommand
+from swarm_consensus.core.state.commands import AnyCommand, format_of
 from swarm_consensus.core.state.replicated import Outcome, ReplicatedState
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import EncodeError

@@ -29,8 +29,7 @@ from swarm_consensus.core.runtime.features import Feature, with_own
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, Formats
 from swarm_consensus.core.runtime.lease_clock import LeaseClock
 from swarm_consensus.core.runtime.raft_settings import SNAPSHOT_BYTES_MAX
-from swarm_consensus.core.runtime.wire import format_of
-from swarm_consensus.core.state.commands import AnyCommand, TimeCommand
+from swarm_consensus.core.state.commands import AnyCommand, TimeCommand, format_of
 from swarm_consensus.core.state.replicated import Applied, ReplicatedState
 from swarm_consensus.core.state.snapshots import continues, encode_state, restore_state
 from swarm_consensus.core.storage.errors import StorageFull
@@ -264,7 +263,7 @@ class RaftDriver:
 
         :param entries: entries committed in an earlier boot and not yet applied in this one.
         """
-        state = ReplicatedState(self._state.types)
+        state = ReplicatedState()
         if self._state.index:
             state.restore(self._state.image())
         for entry in entries:

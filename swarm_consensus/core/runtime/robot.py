@@ -41,7 +41,7 @@ from swarm_consensus.core.runtime.events import (
     Output,
     Tuned,
 )
-from swarm_consensus.core.runtime.feature_table import COMMANDS, FEATURES, REPLICATED_TYPES
+from swarm_consensus.core.runtime.feature_table import FEATURES
 from swarm_consensus.core.runtime.features import Feature, with_own
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, Formats, known_format
 from swarm_consensus.core.runtime.lease_clock import LeaseClock
@@ -55,7 +55,8 @@ from swarm_consensus.core.runtime.request_dispatcher import RequestDispatcher
 from swarm_consensus.core.runtime.request_ids import RequestIds
 from swarm_consensus.core.runtime.requests import Requests
 from swarm_consensus.core.runtime.sender import Sender, open_outbox
-from swarm_consensus.core.runtime.wire import FORMATS, MESSAGES
+from swarm_consensus.core.runtime.wire import KINDS, MESSAGES
+from swarm_consensus.core.state.commands import COMMANDS
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import restore_state
 from swarm_consensus.core.storage.chunks import Chunks, MemoryChunks
@@ -150,7 +151,7 @@ class RobotRuntime:
             records_lost = True
             storage.write_records((Record(RECORDS_LOST_KEY, b''),))
         self._raft = Raft(raft_config(config), restored, random)
-        self._state = ReplicatedState(REPLICATED_TYPES)
+        self._state = ReplicatedState()
         if restored.snapshot is not None and restored.snapshot.mark.index:
             restore_state(self._state, restored.snapshot.data)
         self._formats = Formats(config, self._state, now_ns)
@@ -466,7 +467,7 @@ class RobotRuntime:
         if not self._members.probing:
             if (known := self._formats.message_due(now_ns)) is not None:
                 self._sender.gossip_later(known)
-            if self._formats.allows(FORMATS[NoEvidence]):
+            if self._formats.allows(KINDS[NoEvidence].format):
                 no_evidence = self._deciding.sight.message_due(now_ns, self._sender.overlay.stretch)
                 if no_evidence is not None:
                     self._sender.offer(no_evidence)

@@ -16,11 +16,10 @@ from swarm_consensus.core.membership.overlay import (
 from swarm_consensus.core.membership.peer_tracker import PeerTracker, Presence
 from swarm_consensus.core.raft.effects import Send
 from swarm_consensus.core.raft.messages import AppendEntries, Heartbeat
-from swarm_consensus.core.runtime.coalescing import coalescing_key
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.formats import Formats, KnownFormat
 from swarm_consensus.core.runtime.ports import Transport
-from swarm_consensus.core.runtime.wire import FORMATS, MESSAGES, traffic_class
+from swarm_consensus.core.runtime.wire import KINDS, MESSAGES, coalescing_key
 from swarm_consensus.core.transport.budget import Budget
 from swarm_consensus.core.transport.compression import Compressor
 from swarm_consensus.core.transport.frame import ClassTraffic, Frame, FrameCounters, TrafficClass
@@ -147,7 +146,7 @@ class Sender:
 
         :param to: receivers; () means all robots.
         :param key: coalescing key: a later message with the same key replaces this one; '' uses
-            only the rules in coalescing.py.
+            only the rules in wire.py.
         :param in_class: traffic class, if it differs from the default for the message type.
         """
         # Name probes must be broadcast, and an unlisted robot may not support direct frames.
@@ -158,9 +157,10 @@ class Sender:
         slot: object = key or None
         if slot is None and self.budgeted:
             slot = coalescing_key(message, to)
+        rules = KINDS[type(message)]
         if in_class is None:
-            in_class = traffic_class(message)
-        format_ = FORMATS.get(type(message), 1)
+            in_class = rules.traffic_class
+        format_ = rules.format
         if format_ == 1 or isinstance(message, _NEGOTIATION) or self._formats.allows(format_):
             outcome = self._outbox.offer(message, to, in_class, slot, DIRECT if direct else format_)
         else:

@@ -1,18 +1,21 @@
 """
-The log commands of the first releases: key-value store, time, missions and tasks.
+The log commands and their codec.
 
-They are persisted, so their numbers and fields never change (docs/wire.md). A feature declares any
-further command in its manifest.
+Commands are persisted, so their numbers and fields never change (docs/wire.md). Those of the first
+releases are defined here; a feature declares any further command in its manifest.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Annotated, final
 
 from swarm_consensus.core.base.bounds import Bounds, Kinds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Command
-from swarm_consensus.core.state.replicated_type import OperationCommand
+from swarm_consensus.core.manifest import Manifest, check_unique, manifests
+from swarm_consensus.core.state.replicated_type import OperationCommand, ReplicatedType
+from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.keyvalue.protocol.operations import (
     ELAPSED_MS_MAX,
     Delete,
@@ -23,7 +26,15 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Revoke,
     Transaction,
 )
-from swarm_consensus.features.missions.protocol.operations import AnyOperation
+from swarm_consensus.features.missions.protocol.operations import (
+    PAUSE_FORMAT,
+    AnyOperation,
+    EndActivity,
+    EndKind,
+    Pause,
+)
+from swarm_consensus.features.tasks.protocol.data import TASK_DATA_FORMAT
+from swarm_consensus.features.tasks.protocol.objects import TASK_OBJECTS_FORMAT
 from swarm_consensus.features.tasks.protocol.operations import (
     AddTask,
     AddTaskAtObject,
@@ -183,6 +194,56 @@ AnyCommand = (
     | ObjectTaskCommand
     | OperationCommand
 )
+
+COMMAND_KINDS: dict[int, type[AnyCommand]] = {
+    1: Command,
+    2: KeyValueCommand,
+    3: TimeCommand,
+    4: MissionCommand,
+    8: TaskCommand,
+    9: TransactionCommand,
+    10: TaskWithDataCommand,
+    11: ObjectTaskCommand,
+}
+
+
+def replicated_types(features: Iterable[Manifest]) -> dict[int, type[ReplicatedType]]:
+    """
+    Import the replicated types that the features declare, by number.
+
+    :raises ValueError: a number is declared twice.
+    """
+    released = [(number, cls.__name__) for number, cls in COMMAND_KINDS.items()]
+    declared = [
+        (kind.number, each.load(kind.reference)) for each in features for kind in each.commands
+    ]
+    check_unique('command', released + [(number, cls.__name__) for number, cls in declared])
+    return dict(declared)
+
+
+REPLICATED_TYPES = replicated_types(manifests())
+COMMANDS: Codec[AnyCommand] = Codec(
+    COMMAND_KINDS | {number: each.command for number, each in REPLICATED_TYPES.items()}
+)
+_FORMATS: dict[type, int] = {
+    TransactionCommand: 5,
+    TaskWithDataCommand: TASK_DATA_FORMAT,
+    ObjectTaskCommand: TASK_OBJECTS_FORMAT,
+    **{
+        REPLICATED_TYPES[kind.number].command: kind.format
+        for manifest in manifests()
+        for kind in manifest.commands
+    },
+}
+
+
+def format_of(command: AnyCommand) -> int:
+    """Return the first format in which a command may be used."""
+    if isinstance(command, MissionCommand):
+        asked = command.operation
+        stopped = isinstance(asked, EndActivity) and asked.end is EndKind.STOPPED
+        return PAUSE_FORMAT if stopped or isinstance(asked, Pause) else 1
+    return _FORMATS.get(type(command), 1)
 
 
 def keyvalue_command(

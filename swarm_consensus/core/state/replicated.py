@@ -14,7 +14,7 @@ which looks like a new request.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 import hashlib
 import struct
 from typing import TypeVar
@@ -25,6 +25,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.ledger import Ledger, decision_bytes, decision_row
 from swarm_consensus.core.decisions.types import Command, Decision
 from swarm_consensus.core.state.commands import (
+    REPLICATED_TYPES,
     AnyCommand,
     KeyValueCommand,
     MissionCommand,
@@ -118,7 +119,7 @@ class ReplicatedState:
     """
     All state that is derived from the log.
 
-    :param types: replicated types added after the first release.
+    :param types: the replicated types that the features declare, by number.
     :ivar ledger: the decisions.
     :ivar keyvalue: the key-value store.
     :ivar missions: the missions; their workers use the store's leases and time.
@@ -128,8 +129,8 @@ class ReplicatedState:
     :ivar format: newest format that all members support (docs/wire.md).
     """
 
-    def __init__(self, types: Sequence[type[ReplicatedType]] = ()) -> None:
-        self.types = tuple(types)
+    def __init__(self, types: Mapping[int, type[ReplicatedType]] = REPLICATED_TYPES) -> None:
+        self.types = types
         self.ledger = Ledger()
         self.keyvalue = KeyValueStore()
         self.missions = Missions()
@@ -138,9 +139,9 @@ class ReplicatedState:
         self.term = 0
         self.format = 1
         self._further: dict[type[ReplicatedType], ReplicatedType] = {
-            kind: kind() for kind in self.types
+            kind: kind() for kind in self.types.values()
         }
-        self._type_of = {kind.command: kind for kind in self.types}
+        self._type_of = {kind.command: kind for kind in self.types.values()}
         self._sessions = _no_sessions()
         self._digest = bytes(DIGEST_BYTES)
 
@@ -275,7 +276,7 @@ class ReplicatedState:
         """Return an image of the entire state."""
         decided, results, task_results, mission_results = [], [], [], []
         others: dict[type, list[tuple[int, int, OperationOutcome]]] = {
-            kind.outcome: [] for kind in self.types
+            kind.outcome: [] for kind in self.types.values()
         }
         for place, sequence, outcome in self._sessions.outcomes():
             if isinstance(outcome, Decision):
@@ -305,8 +306,8 @@ class ReplicatedState:
         if self.missions.used or mission_results:
             image = StateImageWithMissions(state, self.missions.image(), tuple(mission_results))
         types = [
-            TypeImage(kind.number, further.to_image(), tuple(others[kind.outcome]))
-            for kind, further in self._further.items()
+            TypeImage(number, self._further[kind].to_image(), tuple(others[kind.outcome]))
+            for number, kind in self.types.items()
         ]
         used = tuple([each for each in types if each.image is not None or each.outcomes])
         return StateImageWithTypes(image, used) if used else image
@@ -317,14 +318,13 @@ class ReplicatedState:
 
         :raises ImageError: the image is inconsistent.
         """
-        further = {kind: kind() for kind in self.types}
+        further = {kind: kind() for kind in self.types.values()}
         outcomes: list[tuple[int, int, Outcome]] = []
         if isinstance(image, StateImageWithTypes):
             types, image = image.types, image.state
             index = (image.state if isinstance(image, StateImageWithMissions) else image).index
-            by_number = {kind.number: kind for kind in self.types}
             for each in types:
-                kind = by_number.get(each.number)
+                kind = self.types.get(each.number)
                 if kind is None:
                     raise ImageError(f'a type {each.number} that this release does not know')
                 if each.image is not None:

@@ -2,7 +2,7 @@
 Base classes for replicated types added after the first release.
 
 Every state image contains decisions, the key-value store, missions and tasks. An additional type is
-registered by its runtime feature (`Feature.replicated`). It appears in images only after its first
+declared in a manifest (`Manifest.commands`). It appears in images only after its first
 command, so older releases can participate until then.
 """
 
@@ -18,11 +18,8 @@ class OperationCommand:
     """
     Base payload of a COMMAND log entry; each additional type adds its operation.
 
-    :cvar format: format that introduced the command; it is not logged until that format is active.
-    :param request_id: as in decision.types.Command.
+    :param request_id: as in core.decisions.types.Command.
     """
-
-    format: ClassVar[int]
 
     request_id: str
     acked: int
@@ -39,13 +36,11 @@ class ReplicatedType:
     """
     State of one type. Equal logs give equal states, which give equal images.
 
-    :cvar number: permanent type ID in commands and images, 16 or higher (docs/wire.md).
     :cvar command: value class derived from OperationCommand.
     :cvar outcome: value class derived from OperationOutcome.
     :cvar image: value class that holds the entire state.
     """
 
-    number: ClassVar[int]
     command: ClassVar[type[OperationCommand]]
     outcome: ClassVar[type[OperationOutcome]]
     image: ClassVar[type[Any]]

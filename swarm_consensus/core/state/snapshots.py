@@ -12,7 +12,8 @@ Equal states produce equal bytes: the image order and the encoding are canonical
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping
+from functools import cache
 import hashlib
 from typing import Annotated, Any
 
@@ -56,8 +57,6 @@ class _ImageWithTypes:
 
 
 _IMAGES: Codec[Any] = Codec({1: StateImage, 2: StateImageWithMissions, 3: _ImageWithTypes})
-# Codec for the state and outcomes of each extension type, created on first use.
-_CODECS: dict[type[ReplicatedType], Codec[Any]] = {}
 
 
 class SnapshotError(Exception):
@@ -91,27 +90,24 @@ def continues(data: bytes, state: ReplicatedState) -> bool:
     return descends(_image(data, state.types), state.image())
 
 
+@cache
 def _codec_of(kind: type[ReplicatedType]) -> Codec[Any]:
-    codec = _CODECS.get(kind)
-    if codec is None:
-        codec = _CODECS[kind] = Codec({1: kind.image, 2: kind.outcome})
-    return codec
+    return Codec({1: kind.image, 2: kind.outcome})
 
 
-def _bytes(image: AnyImage, types: Sequence[type[ReplicatedType]]) -> bytes:
+def _bytes(image: AnyImage, types: Mapping[int, type[ReplicatedType]]) -> bytes:
     if not isinstance(image, StateImageWithTypes):
         return _IMAGES.encode(image)
-    codecs = {kind.number: _codec_of(kind) for kind in types}
     rows = []
     for each in image.types:
-        encode = codecs[each.number].encode
+        encode = _codec_of(types[each.number]).encode
         state = b'' if each.image is None else encode(each.image)
         outcomes = [(place, sequence, encode(one)) for place, sequence, one in each.outcomes]
         rows.append(_TypeRow(each.number, state, tuple(outcomes)))
     return _IMAGES.encode(_ImageWithTypes(_IMAGES.encode(image.state), tuple(rows)))
 
 
-def _opened(image: Any, types: Sequence[type[ReplicatedType]]) -> AnyImage:
+def _opened(image: Any, types: Mapping[int, type[ReplicatedType]]) -> AnyImage:
     """
     Decode the nested parts of a snapshot's image.
 
@@ -121,15 +117,14 @@ def _opened(image: Any, types: Sequence[type[ReplicatedType]]) -> AnyImage:
     if not isinstance(image, _ImageWithTypes):
         opened: AnyImage = image
         return opened
-    codecs = {kind.number: _codec_of(kind) for kind in types}
     found = []
     for row in image.types:
-        if row.number not in codecs:
+        if row.number not in types:
             raise SnapshotError(
                 f'the snapshot has state of a type {row.number} that this release does not know; '
                 'bring this robot to the release of the others'
             )
-        decode = codecs[row.number].decode
+        decode = _codec_of(types[row.number]).decode
         outcomes: list[tuple[int, int, OperationOutcome]] = [
             (place, sequence, decode(data)) for place, sequence, data in row.outcomes
         ]
@@ -138,7 +133,7 @@ def _opened(image: Any, types: Sequence[type[ReplicatedType]]) -> AnyImage:
     return StateImageWithTypes(_IMAGES.decode(image.image), tuple(found))
 
 
-def _image(data: bytes, types: Sequence[type[ReplicatedType]]) -> AnyImage:
+def _image(data: bytes, types: Mapping[int, type[ReplicatedType]]) -> AnyImage:
     if len(data) < _HEADER_BYTES or data[: len(_MAGIC)] != _MAGIC:
         raise SnapshotError(f'{len(data)} bytes that are no snapshot of the replicated state')
     version = data[len(_MAGIC)]

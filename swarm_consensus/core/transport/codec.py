@@ -14,6 +14,8 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from pkgutil import resolve_name
+import threading
 from typing import Any, Generic, TypeVar, Union
 
 import msgspec
@@ -56,61 +58,102 @@ class Codec(Generic[MessageT]):
     """
     Encodes and decodes the message types of one table.
 
-    :param table: wire kind (0..65535) of each frozen dataclass.
+    :param table: wire kind (0..65535) of each frozen dataclass. A class given as 'module:Name' is
+        imported when the first message of that module is encoded or decoded.
     :param limits: common bounds of fields, batches and receiver lists.
     :raises TypeError: a type has no bounded wire format.
     :raises ValueError: a kind is out of range, or a type appears in the table twice.
     """
 
-    def __init__(self, table: Mapping[int, type[MessageT]], limits: Limits | None = None) -> None:
+    def __init__(
+        self, table: Mapping[int, type[MessageT] | str], limits: Limits | None = None
+    ) -> None:
         self.limits = limits = limits or Limits()
-        self.table = dict(table)
-        if not self.table:
+        if not table:
             raise ValueError('the table of message types is empty')
-        builder = SchemaBuilder(limits)
-        name = bounded(str, msgspec.Meta(max_length=limits.text_characters_max))
-        receivers = bounded(
-            subscript(tuple, (name, ...)), msgspec.Meta(max_length=limits.receivers_max)
+        kinds: dict[str, int] = {}
+        for kind, cls in table.items():
+            reference = cls if isinstance(cls, str) else reference_to(cls)
+            name = reference.rpartition(':')[2]
+            if not 0 <= kind <= KIND_MAX:
+                raise ValueError(f'kind {kind} of {name} is not in 0..{KIND_MAX}')
+            if kinds.setdefault(reference, kind) != kind:
+                raise ValueError(f'{name} has two kinds: {kinds[reference]}, {kind}')
+        self._builder = SchemaBuilder(limits)
+        robot = bounded(str, msgspec.Meta(max_length=limits.text_characters_max))
+        self._receivers = bounded(
+            subscript(tuple, (robot, ...)), msgspec.Meta(max_length=limits.receivers_max)
         )
+        self._length = msgspec.Meta(max_length=limits.batch_messages_max)
+        labels = msgspec.defstruct(
+            'Labels',
+            [
+                ('kind', bounded(int, msgspec.Meta(ge=0, le=KIND_MAX))),
+                ('body', msgspec.Raw),
+                ('to', self._receivers, ()),
+            ],
+            array_like=True,
+            forbid_unknown_fields=True,
+        )
+        self._encoder = msgspec.msgpack.Encoder()
+        self._labels: msgspec.msgpack.Decoder[Any] = msgspec.msgpack.Decoder(labels)
+        self._parts: msgspec.msgpack.Decoder[Any] = msgspec.msgpack.Decoder(
+            bounded(subscript(list, msgspec.Raw), self._length)
+        )
+        self._types: dict[int, type[MessageT]] = {}
         self._outgoing: dict[type, tuple[int, Any]] = {}
         self._incoming: dict[type, tuple[int, Callable[[Any], MessageT]]] = {}
-        for kind, cls in self.table.items():
-            if not 0 <= kind <= KIND_MAX:
-                raise ValueError(f'kind {kind} of {cls.__name__} is not in 0..{KIND_MAX}')
-            if cls in self._outgoing:
-                raise ValueError(f'{cls.__name__} has two kinds: {self._outgoing[cls][0]}, {kind}')
-            schema = builder.build(cls)
+        self._deferred = {kind: cls for kind, cls in table.items() if isinstance(cls, str)}
+        self._lock = threading.Lock()
+        loaded = {kind: cls for kind, cls in table.items() if not isinstance(cls, str)}
+        if not loaded:
+            raise ValueError('the table of message types has no class')
+        self._add(loaded)
+
+    @property
+    def table(self) -> dict[int, type[MessageT]]:
+        """Return the class of each kind; this imports all of them."""
+        for kind in self._deferred:
+            self._load(kind)
+        return dict(self._types)
+
+    def _load(self, kind: int) -> None:
+        """Import a deferred kind, together with the other kinds of its module."""
+        if kind in self._types:
+            return
+        module = self._deferred[kind].partition(':')[0]
+        classes = {
+            each: resolve_name(reference)
+            for each, reference in self._deferred.items()
+            if reference.startswith(f'{module}:')
+        }
+        with self._lock:
+            if kind not in self._types:
+                self._add(classes)
+
+    def _add(self, table: Mapping[int, type[MessageT]]) -> None:
+        outgoing = {}
+        for kind, cls in table.items():
+            schema = self._builder.build(cls)
             labelled = msgspec.defstruct(
                 f'{cls.__name__}Item',
-                [('body', schema.struct), ('to', receivers, ())],
+                [('body', schema.struct), ('to', self._receivers, ())],
                 tag=kind,
                 array_like=True,
                 forbid_unknown_fields=True,
                 frozen=True,
                 gc=False,
             )
-            self._outgoing[cls] = (kind, schema.flatten)
+            outgoing[cls] = (kind, schema.flatten)
             self._incoming[labelled] = (kind, schema.restore)
         one = subscript(Union, tuple(self._incoming))
-        length = msgspec.Meta(max_length=limits.batch_messages_max)
-        many = bounded(subscript(list, one), length)
-        labels = msgspec.defstruct(
-            'Labels',
-            [
-                ('kind', bounded(int, msgspec.Meta(ge=0, le=KIND_MAX))),
-                ('body', msgspec.Raw),
-                ('to', receivers, ()),
-            ],
-            array_like=True,
-            forbid_unknown_fields=True,
-        )
-        self._encoder = msgspec.msgpack.Encoder()
         self._one: msgspec.msgpack.Decoder[Any] = msgspec.msgpack.Decoder(one)
-        self._many: msgspec.msgpack.Decoder[Any] = msgspec.msgpack.Decoder(many)
-        self._labels: msgspec.msgpack.Decoder[Any] = msgspec.msgpack.Decoder(labels)
-        self._parts: msgspec.msgpack.Decoder[Any] = msgspec.msgpack.Decoder(
-            bounded(subscript(list, msgspec.Raw), length)
+        self._many: msgspec.msgpack.Decoder[Any] = msgspec.msgpack.Decoder(
+            bounded(subscript(list, one), self._length)
         )
+        # Last, so that another thread finds a kind only when the decoders know it.
+        self._outgoing.update(outgoing)
+        self._types.update(table)
 
     def encode(self, message: MessageT, to: Sequence[str] = ()) -> bytes:
         """
@@ -125,7 +168,7 @@ class Codec(Generic[MessageT]):
         try:
             kind, flatten = self._outgoing[type(message)]
         except KeyError:
-            raise EncodeError(f'{type(message).__name__} has no kind in the table') from None
+            kind, flatten = self._first_outgoing(type(message))
         try:
             values = flatten(message)
             data = self._encoder.encode((kind, values, to) if to else (kind, values))
@@ -134,6 +177,14 @@ class Codec(Generic[MessageT]):
             raise EncodeError(f'{type(message).__name__}: {_short(error)}') from error
         return data
 
+    def _first_outgoing(self, cls: type) -> tuple[int, Any]:
+        for kind, reference in self._deferred.items():
+            if reference == reference_to(cls):
+                self._load(kind)
+        if cls not in self._outgoing:
+            raise EncodeError(f'{cls.__name__} has no kind in the table') from None
+        return self._outgoing[cls]
+
     def decode(self, data: Buffer) -> MessageT:
         """
         Decode one message produced by `encode`, regardless of its receivers.
@@ -141,7 +192,12 @@ class Codec(Generic[MessageT]):
         :raises MalformedError: the bytes are invalid.
         """
         try:
-            item = self._one.decode(data)
+            try:
+                item = self._one.decode(data)
+            except _MALFORMED:
+                if not self._load_kinds((data,)):
+                    raise
+                item = self._one.decode(data)
             return self._open(item)
         except _MALFORMED as error:
             raise MalformedError(_short(error)) from error
@@ -199,13 +255,18 @@ class Codec(Generic[MessageT]):
 
     def _items(self, data: Buffer) -> list[Any]:
         """Return the messages of a batch as structs, or `Unknown`."""
+        many = self._many
         try:
-            items: list[Any] = self._many.decode(data)
+            items: list[Any] = many.decode(data)
         except _MALFORMED as error:
+            parts = self._parts.decode(data)
+            self._load_kinds(parts)
+            if self._many is not many:
+                return self._items(data)
             items = []
-            for part in self._parts.decode(data):
+            for part in parts:
                 labels = self._labels.decode(part)
-                if labels.kind in self.table:
+                if labels.kind in self._types:
                     try:
                         items.append(self._one.decode(part))
                     except _MALFORMED:
@@ -214,6 +275,17 @@ class Codec(Generic[MessageT]):
                 else:
                     items.append(Unknown(labels.kind, labels.to))
         return items
+
+    def _load_kinds(self, messages: Iterable[Buffer]) -> bool:
+        """Import the deferred kinds among encoded messages, and return whether there were any."""
+        try:
+            kinds = self._deferred.keys() & [self._labels.decode(each).kind for each in messages]
+        except _MALFORMED:
+            # The caller reports the message as malformed.
+            return False
+        for kind in kinds:
+            self._load(kind)
+        return bool(kinds)
 
     def _kind(self, item: Any) -> int:
         kind: int = item.kind if isinstance(item, Unknown) else self._incoming[type(item)][0]
@@ -227,6 +299,11 @@ class Codec(Generic[MessageT]):
         except TypeError as error:
             # A __post_init__ may raise this for inconsistent fields.
             raise ValueError(str(error)) from error
+
+
+def reference_to(cls: type) -> str:
+    """Return the 'module:Name' of a class."""
+    return f'{cls.__module__}:{cls.__name__}'
 
 
 def array_header(length: int) -> bytes:

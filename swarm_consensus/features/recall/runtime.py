@@ -12,7 +12,7 @@ from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.features import NEVER, Feature
-from swarm_consensus.core.runtime.wire import FORMATS
+from swarm_consensus.core.runtime.wire import KINDS
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.recall.messages import (
     MemoryCheck,
@@ -116,7 +116,7 @@ class RecallFeature(Feature):
 
     def _there(self, now_ns: int) -> tuple[str, ...]:
         # Robots of an older release would not understand the question.
-        asked = self._state.format >= FORMATS[RecallQuestion]
+        asked = self._state.format >= KINDS[RecallQuestion].format
         return self._members.named_alive(now_ns) if asked else ()
 
     def receive(

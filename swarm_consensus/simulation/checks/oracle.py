@@ -9,8 +9,7 @@ from __future__ import annotations
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import ANY_REVISION, Command
 from swarm_consensus.core.raft.entry import Entry, EntryKind
-from swarm_consensus.core.runtime.feature_table import COMMANDS
-from swarm_consensus.core.state.commands import AnyCommand, KeyValueCommand, TimeCommand
+from swarm_consensus.core.state.commands import COMMANDS, AnyCommand, KeyValueCommand, TimeCommand
 from swarm_consensus.core.state.sessions import parse_request_id
 from swarm_consensus.simulation.checks.register import UNDECIDED, Register
 

@@ -14,11 +14,12 @@ import sys
 
 from swarm_consensus.core.node.consensus_node import ConsensusNode
 from swarm_consensus.core.ros.executor import run
-from swarm_consensus.core.runtime.wire import BALLOTS, MESSAGES
+from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.transport.frame import Frame, TrafficClass
 from swarm_consensus.core.transport.signing import Signer
 from swarm_consensus.features.agreed.protocol.broadcast import digest
 from swarm_consensus.features.agreed.protocol.messages import Piece, Statement
+from swarm_consensus.features.agreed.runtime.outcomes import BALLOTS
 from swarm_consensus.simulation.adversary.spoil import garbled, oversized
 from swarm_consensus.simulation.adversary.words import turned
 

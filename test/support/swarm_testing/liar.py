@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarm_consensus.core.runtime.events import FrameArrived
-from swarm_consensus.core.runtime.wire import BALLOTS, MESSAGES, traffic_class
+from swarm_consensus.core.runtime.wire import KINDS, MESSAGES
 from swarm_consensus.core.transport.frame import VERSION, Frame, FrameHeader, TrafficClass
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.signing import SignedFrame, Signer
 from swarm_consensus.features.agreed.protocol.ballots import Ballot
 from swarm_consensus.features.agreed.protocol.messages import Piece
 from swarm_consensus.features.agreed.runtime.accusations import Accusation
+from swarm_consensus.features.agreed.runtime.outcomes import BALLOTS
 from swarm_testing.agreed_swarm import AgreedSwarm
 
 
@@ -36,7 +37,7 @@ class Liar:
         self._sequence += 1
         header = FrameHeader(
             version=VERSION,
-            traffic_class=traffic_class(messages[0]) if as_class is None else as_class,
+            traffic_class=KINDS[type(messages[0])].traffic_class if as_class is None else as_class,
             swarm=swarm_hash('zoo'),
             sender=self.robot,
             to='',

@@ -10,9 +10,9 @@ from swarm_consensus.core.decisions.types import ANY_REVISION, Command, Status
 from swarm_consensus.core.raft.changes import encode_membership
 from swarm_consensus.core.raft.entry import Entry, EntryKind, Membership
 from swarm_consensus.core.raft.messages import AppendEntries, Heartbeat
-from swarm_consensus.core.runtime.feature_table import COMMANDS
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.state.commands import (
+    COMMANDS,
     KeyValueCommand,
     MissionCommand,
     TaskCommand,

@@ -19,12 +19,13 @@ from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Notice, Output
 from swarm_consensus.core.runtime.features import NEVER, Feature
-from swarm_consensus.core.runtime.wire import MESSAGES, RECORDS
+from swarm_consensus.core.runtime.wire import MESSAGES, record_codec
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.transport.frame import Frame, TrafficClass, batch_bytes_max
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.threshold_coin import ThresholdCoin
+from swarm_consensus.features.agreed.manifest import MANIFEST
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.config import AgreementConfig
 from swarm_consensus.features.agreed.protocol.effects import (
@@ -45,7 +46,6 @@ from swarm_consensus.features.agreed.runtime.outcomes import (
     OUTCOME_OVERHEAD_BYTES,
 )
 from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
-from swarm_consensus.features.shared_state.runtime.records import split_records
 
 PIECE_BYTES_MAX = 8192
 # How long a robot waits to batch similar messages, unless all peers have been heard from. Robots
@@ -62,6 +62,7 @@ WAITING_TICKS = 32
 # Maximum number of heartbeats with a different state hash before this robot resynchronizes.
 PATIENCE_MAX = 16
 
+RECORDS = record_codec(MANIFEST)
 AGREEMENT_MESSAGES = (*MESSAGE_TYPES, Accusation)
 
 
@@ -116,11 +117,10 @@ class AgreedFeature(Feature):
 
     def __init__(self, core: Core) -> None:
         config = core.config
-        records, _ = split_records(core.records)
         kept: list[Kept] = []
         proofs: list[Accusation] = []
-        for record in records:
-            if record.data is not None and record.key != RECORDS_LOST_KEY:
+        for record in MANIFEST.own_records(core.records):
+            if record.data is not None:
                 found = RECORDS.decode(record.data)
                 if isinstance(found, KEPT_TYPES):
                     kept.append(found)

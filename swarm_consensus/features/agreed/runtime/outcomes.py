@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.wire import BALLOTS, OUTCOMES
+from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
 
@@ -23,6 +23,10 @@ BALLOT_OVERHEAD_BYTES = 10_000
 REQUEST_ID_BYTES_MAX = 100
 # Length to which the reason is truncated if the outcome is too large.
 _SHORT_REASON_CHARACTERS = 100
+
+# Input and output of an agreement; each is the only type in its codec.
+BALLOTS: Codec[Ballot] = Codec({1: Ballot})
+OUTCOMES: Codec[EpochOutcome] = Codec({1: EpochOutcome})
 
 
 def ballot_of(data: bytes, value_bytes_max: int) -> Ballot | None:

@@ -20,10 +20,9 @@ from swarm_consensus.core.decisions.messages import (
 )
 from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level, Status, no_answer
 from swarm_consensus.core.runtime.events import Output
-from swarm_consensus.core.runtime.wire import BALLOTS
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, answer, in_force
-from swarm_consensus.features.agreed.runtime.outcomes import REQUEST_ID_BYTES_MAX
+from swarm_consensus.features.agreed.runtime.outcomes import BALLOTS, REQUEST_ID_BYTES_MAX
 from swarm_consensus.features.agreed.runtime.subject import AgreedSubject, Proposal, Read
 
 # Maximum number of pending user requests per robot; further requests are refused.

@@ -30,14 +30,18 @@ from swarm_consensus.core.decisions.subjects import EvidenceResult, RoundView
 from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
 from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.core.runtime.events import Output
-from swarm_consensus.core.runtime.wire import BALLOTS, OUTCOMES
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, in_force
 from swarm_consensus.features.agreed.protocol.effects import CaughtUp, Decided
 from swarm_consensus.features.agreed.runtime.beliefs import Beliefs, belief_problem
 from swarm_consensus.features.agreed.runtime.judge import BallotJudge
-from swarm_consensus.features.agreed.runtime.outcomes import encode_outcome, within_bounds
+from swarm_consensus.features.agreed.runtime.outcomes import (
+    BALLOTS,
+    OUTCOMES,
+    encode_outcome,
+    within_bounds,
+)
 from swarm_consensus.features.agreed.runtime.requests import AgreedRequests
 from swarm_consensus.features.agreed.runtime.subject import AgreedSubject, is_final
 

@@ -49,12 +49,7 @@ from swarm_consensus.features.shared_state.protocol.messages import Message, Pul
 from swarm_consensus.features.shared_state.protocol.replica import Replica
 from swarm_consensus.features.shared_state.protocol.settlement import Settlement
 from swarm_consensus.features.shared_state.protocol.state import items_at, page
-from swarm_consensus.features.shared_state.runtime.records import (
-    SETTLEMENTS,
-    records_of,
-    restored,
-    split_records,
-)
+from swarm_consensus.features.shared_state.runtime.records import SETTLEMENTS, records_of, restored
 from swarm_consensus.features.shared_state.runtime.watches import SharedWatches
 
 SHARED_MESSAGES = CRDT_MESSAGE_TYPES
@@ -120,8 +115,7 @@ class SharedFeature(Feature):
         # Origin of the timestamps that order concurrent writes: milliseconds since 1970, if the
         # clock was correct.
         self._origin_ms = core.incarnation - core.now_ns // MILLISECOND
-        _, records = split_records(core.records)
-        image, self._requests = restored(records)
+        image, self._requests = restored(core.records)
         self.replica = Replica(
             replica_config(config), core.incarnation, core.random_for('shared'), image
         )

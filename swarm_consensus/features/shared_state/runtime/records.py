@@ -2,7 +2,7 @@
 Storage format of the shared state: one record per live write, keyed by its dot, and one for the
 rest.
 
-The records share a table with the agreement records and are also written in atomic batches. If the
+The records share a table with those of other features and are written in atomic batches. If the
 store was lost or corrupted, there are no records and the replica starts under a new name.
 """
 
@@ -14,7 +14,9 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.runtime.wire import record_codec
 from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.features.shared_state.manifest import MANIFEST
 from swarm_consensus.features.shared_state.protocol.effects import (
     Image,
     ReplicaMetadata,
@@ -22,8 +24,7 @@ from swarm_consensus.features.shared_state.protocol.effects import (
 )
 from swarm_consensus.features.shared_state.protocol.kinds import KEY_CHARACTERS_MAX, Write
 from swarm_consensus.features.shared_state.protocol.settlement import Settlement
-from swarm_consensus.features.shared_state.runtime.requests import PREFIX, RecentRequests
-from swarm_consensus.features.stop.runtime.records import STOPS_KEY
+from swarm_consensus.features.shared_state.runtime.requests import RecentRequests
 
 STANDING_KEY = 'shared'
 _PREFIX = 'shared/'
@@ -40,10 +41,9 @@ class KeptWrite:
     content: bytes
 
 
-# Persistent format: never change the number, fields or meaning of a kind.
-_WRITES: Codec[KeptWrite] = Codec({1: KeptWrite})
-_STANDINGS: Codec[ReplicaMetadata] = Codec({1: ReplicaMetadata})
-# Also persistent: stored in the committed key-value store.
+_WRITES: Codec[KeptWrite] = record_codec(MANIFEST, _PREFIX)
+_STANDINGS: Codec[ReplicaMetadata] = record_codec(MANIFEST, STANDING_KEY)
+# Stored in the committed key-value store, so its number and fields never change.
 SETTLEMENTS: Codec[Settlement] = Codec({1: Settlement})
 
 
@@ -62,29 +62,16 @@ def records_of(keep: ReplicaWrite) -> list[Record]:
     return records
 
 
-def split_records(records: Iterable[Record]) -> tuple[list[Record], list[Record]]:
-    """Split records into agreement records and shared state records."""
-    others: list[Record] = []
-    shared: list[Record] = []
-    for record in records:
-        if record.key == STOPS_KEY:
-            continue
-        ours = record.key == STANDING_KEY or record.key.startswith((_PREFIX, PREFIX))
-        (shared if ours else others).append(record)
-    return others, shared
-
-
 def restored(records: Iterable[Record]) -> tuple[Image | None, RecentRequests]:
     """
     Return the stored replica image (None if absent) and the completed requests.
 
-    :param records: the shared state records.
     :raises MalformedError: if a record is malformed.
     """
     writes: list[Record] = []
     requests: list[Record] = []
     standing: ReplicaMetadata | None = None
-    for record in records:
+    for record in MANIFEST.own_records(records):
         if record.data is not None and record.key == STANDING_KEY:
             standing = _STANDINGS.decode(record.data)
         else:

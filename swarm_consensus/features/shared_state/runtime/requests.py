@@ -13,7 +13,9 @@ from collections.abc import Iterable
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.runtime.wire import record_codec
 from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.features.shared_state.manifest import MANIFEST
 
 PREFIX = 'shared_request/'
 REMEMBERED_MAX = 1024
@@ -33,7 +35,7 @@ class DoneRequest:
     found: bool
 
 
-_REQUESTS: Codec[DoneRequest] = Codec({1: DoneRequest})
+_REQUESTS: Codec[DoneRequest] = record_codec(MANIFEST, PREFIX)
 
 
 class RecentRequests:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from enum import IntEnum
-from typing import Annotated, ClassVar, Self
+from typing import Annotated, Self
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
@@ -31,8 +31,6 @@ class ReleaseStatus(IntEnum):
 class ReleaseStops(OperationCommand):
     """Command to release these stops and earlier ones of the same robots, not later ones."""
 
-    format: ClassVar[int] = 7
-
     stops: Annotated[tuple[Stop, ...], Bounds(length_max=STOPS_MAX)]
 
 
@@ -58,7 +56,6 @@ class StopReleases(ReplicatedType):
     :ivar changes: number of releases that this object has applied.
     """
 
-    number = 16
     command = ReleaseStops
     outcome = ReleaseOutcome
     image = ReleasesImage

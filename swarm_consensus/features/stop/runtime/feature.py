@@ -20,7 +20,7 @@ from swarm_consensus.core.runtime.events import Notice, Output
 from swarm_consensus.core.runtime.features import NEVER, Feature
 from swarm_consensus.core.runtime.formats import known_format
 from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.runtime.wire import FORMATS
+from swarm_consensus.core.runtime.wire import KINDS
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.transport.frame import DIRECT_FORMAT
 from swarm_consensus.core.transport.guard import Receipt
@@ -95,7 +95,6 @@ class StopFeature(Feature):
     requests = (ReleaseRequest,)
     requests_at_boot = (StopRequest, GateUpdate, ButtonUpdate)
     messages = (StopNews, HoldNews)
-    replicated = StopReleases
     needs_disk = False
 
     def __init__(self, core: Core) -> None:
@@ -254,7 +253,7 @@ class StopFeature(Feature):
     @property
     def _shared(self) -> bool:
         """Return whether all robots support stops."""
-        return self._state.format >= FORMATS[StopNews]
+        return self._state.format >= KINDS[StopNews].format
 
     # -- peers -------------------------------------------------------------------------------------
 
@@ -357,7 +356,7 @@ class StopFeature(Feature):
                 asking=self.fleet.asking,
                 leader=self._raft.leader if self._raft.has_quorum else '',
             )
-        holds_known = self._state.format >= FORMATS[HoldNews]
+        holds_known = self._state.format >= KINDS[HoldNews].format
         for part, to in parts:
             self._sender.offer(self.fleet.with_holds(part) if holds_known else part, to)
 

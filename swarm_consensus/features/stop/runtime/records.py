@@ -1,4 +1,4 @@
-"""Persists a robot's active stops in one record, alongside the agreement records."""
+"""Persists a robot's active stops in one record."""
 
 from __future__ import annotations
 
@@ -8,7 +8,9 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.runtime.wire import record_codec
 from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.features.stop.manifest import MANIFEST
 from swarm_consensus.features.stop.protocol.messages import STOPS_MAX, Stop
 
 STOPS_KEY = 'stops'
@@ -21,8 +23,7 @@ class KeptStops:
     stops: Annotated[tuple[Stop, ...], Bounds(length_max=STOPS_MAX)]
 
 
-# Persistent format: never change the number, fields or meaning of a kind.
-_STOPS: Codec[KeptStops] = Codec({1: KeptStops})
+_STOPS: Codec[KeptStops] = record_codec(MANIFEST)
 
 
 def stops_record(stops: tuple[Stop, ...]) -> Record:

@@ -17,7 +17,7 @@ from swarm_consensus.core.raft.messages import (
     VoteReply,
     VoteRequest,
 )
-from swarm_consensus.core.runtime.coalescing import coalescing_key
+from swarm_consensus.core.runtime.wire import coalescing_key
 from swarm_consensus.features.agreed.protocol import messages as agreement
 
 ONE, ALL = ('r2',), ()

@@ -19,7 +19,7 @@ from swarm_consensus.core.runtime.formats import (
     SILENT_NS,
     KnownFormat,
 )
-from swarm_consensus.core.runtime.wire import KNOWN_FORMAT_KIND, MESSAGES
+from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.transport.codec import Codec, Unknown
 from swarm_consensus.core.transport.compression import Expander
 from swarm_consensus.core.transport.errors import MalformedError
@@ -144,9 +144,9 @@ def test_a_message_of_a_newer_release_does_not_cost_the_others_in_its_batch() ->
     older = Codec({kind: cls for kind, cls in MESSAGES.table.items() if cls is not KnownFormat})
     batch = MESSAGES.encode_batch([Presence(probing=False), KnownFormat(2), Presence(probing=True)])
     assert older.decode_batch(batch) == (
-        Presence(probing=False), Unknown(KNOWN_FORMAT_KIND), Presence(probing=True),
+        Presence(probing=False), Unknown(59), Presence(probing=True),
     )  # fmt: skip
-    assert [item.kind for item in older.inspect_batch(batch)] == [48, KNOWN_FORMAT_KIND, 48]
+    assert [item.kind for item in older.inspect_batch(batch)] == [48, 59, 48]
     for broken in (batch[:-1], MESSAGES.join([b'\x92\x30\x92\xc2\x01', b'\x92\x3b\x91\x02'])):
         with pytest.raises(MalformedError):
             older.decode_batch(broken + b'\xc1')

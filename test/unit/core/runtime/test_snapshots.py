@@ -12,9 +12,8 @@ import sys
 import pytest
 
 from swarm_consensus.core.decisions.types import Command, Status
-from swarm_consensus.core.runtime.feature_table import COMMANDS
 from swarm_consensus.core.state import sessions as sessions_module
-from swarm_consensus.core.state.commands import TimeCommand, keyvalue_command
+from swarm_consensus.core.state.commands import COMMANDS, TimeCommand, keyvalue_command
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import SnapshotError, encode_state, restore_state
 from swarm_consensus.features.keyvalue.protocol.operations import (

@@ -11,7 +11,8 @@ from swarm_consensus.core.fusion.evidence_exchange import BODIES, Evidence
 from swarm_consensus.core.fusion.protocol.messages import RelayItem
 from swarm_consensus.core.raft.entry import Entry, EntryKind
 from swarm_consensus.core.raft.messages import AppendEntries
-from swarm_consensus.core.runtime.wire import COMMAND_KINDS, MESSAGE_KINDS, MESSAGES
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.state.commands import COMMAND_KINDS
 from swarm_consensus.core.transport import curve
 from swarm_consensus.core.transport.compression import MARK, WINDOW_BYTES_MAX, Expander
 from swarm_consensus.core.transport.dealing import deal
@@ -29,7 +30,7 @@ def test_the_table_of_kinds_is_that_of_the_code(repository: Path) -> None:
     documented = re.findall(r'^\| (\d+) \| `(\w+)` \| (.*) \|$', text, re.M)
     actual = [
         (str(kind), cls.__name__, ', '.join(field.name for field in fields(cls)))
-        for kind, cls in sorted(MESSAGE_KINDS.items())
+        for kind, cls in sorted(MESSAGES.table.items())
     ]
     assert documented == actual
 

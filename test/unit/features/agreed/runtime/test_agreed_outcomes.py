@@ -11,9 +11,10 @@ from swarm_testing.agreed_swarm import AgreedSwarm
 from swarm_testing.liar import Liar
 
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.wire import BALLOTS, OUTCOMES
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, RequestEnd
 from swarm_consensus.features.agreed.runtime.outcomes import (
+    BALLOTS,
+    OUTCOMES,
     ballot_of,
     encode_outcome,
     within_bounds,

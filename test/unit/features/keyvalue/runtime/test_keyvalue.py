@@ -18,10 +18,9 @@ from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.raft.raft import Raft
 from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.core.runtime.events import Output
-from swarm_consensus.core.runtime.feature_table import COMMANDS
 from swarm_consensus.core.runtime.proposals import ID_USED, Proposals
 from swarm_consensus.core.runtime.request_ids import RequestIds
-from swarm_consensus.core.state.commands import keyvalue_command
+from swarm_consensus.core.state.commands import COMMANDS, keyvalue_command
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.keyvalue.messages import (

@@ -8,8 +8,12 @@ import pytest
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.core.base.images import ImageError
-from swarm_consensus.core.runtime.feature_table import COMMANDS
-from swarm_consensus.core.state.commands import MissionCommand, TimeCommand, keyvalue_command
+from swarm_consensus.core.state.commands import (
+    COMMANDS,
+    MissionCommand,
+    TimeCommand,
+    keyvalue_command,
+)
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.keyvalue.protocol.operations import Grant, KeepAlive, Revoke
