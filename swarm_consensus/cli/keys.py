@@ -8,6 +8,7 @@ from pathlib import Path
 import sys
 
 from swarm_consensus.core.cli.arguments import file_name
+from swarm_consensus.core.decisions.tolerance import faults_most
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
@@ -19,7 +20,6 @@ from swarm_consensus.core.transport.key_files import (
     key_file,
     write_keys,
 )
-from swarm_consensus.features.agreed.protocol.quorum import faults_most
 
 DEFAULT_FOLDER = 'keys'
 

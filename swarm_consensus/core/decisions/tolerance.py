@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.agreed.protocol.messages import ROBOTS_MAX
-from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes, faults_most
 
+ROBOTS_MAX = 256
 # Fault models: arbitrary behavior, crashes only, or `auto`, which is Byzantine if the robots have
 # keys and crash-only otherwise.
 ASSUMPTIONS = ('auto', 'byzantine', 'crash')
@@ -22,6 +21,29 @@ class Tolerance:
 
     lies: bool
     faults: int
+
+
+def faults_most(robots: int, lies: bool) -> int:
+    """Return how many faulty robots a swarm of this size tolerates."""
+    return (robots - 1) // (3 if lies else 2)
+
+
+def quorum_problem(robots: int, faults: int, lies: bool) -> str:
+    """Return why this many faulty robots could break or block an agreement, or ''."""
+    if robots < 1 or faults < 0:
+        return f'{robots} robots of which {faults} are faulty: no swarm'
+    most = faults_most(robots, lies)
+    if faults <= most:
+        return ''
+    needed = (3 if lies else 2) * faults + 1
+    why = (
+        f'{faults} {"liar" if faults == 1 else "liars"} among {robots} robots '
+        'could tell two halves of the others different things, and both would believe it'
+        if lies
+        else f'of {robots} robots {robots - faults} are no majority, so two '
+        'parts of the swarm could decide differently'
+    )
+    return f'{why}; it takes {needed} robots to bear {faults}, and {robots} bear {most}'
 
 
 def tolerance(assumption: str, faults_max: int, robots: int, *, has_keys: bool) -> Tolerance:
@@ -55,13 +77,11 @@ def tolerance(assumption: str, faults_max: int, robots: int, *, has_keys: bool) 
 
 def tolerance_problem(robots: int, faults: int, lies: bool) -> str:
     """Return why a swarm cannot tolerate this many faults and the fix, or '' if it can."""
-    try:
-        QuorumSizes(robots, faults, lies)
-    except ValueError as error:
+    if problem := quorum_problem(robots, faults, lies):
         instead = 'add robots, or lower agreed_faults_max'
         if lies and faults <= faults_most(robots, False):
             instead += ', or write `agreed_faults: crash` if no robot can lie'
-        return f'agreed_faults_max is {faults}, but {error}: {instead}'
+        return f'agreed_faults_max is {faults}, but {problem}: {instead}'
     return ''
 
 

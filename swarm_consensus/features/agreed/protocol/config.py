@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.tolerance import ROBOTS_MAX
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
 from swarm_consensus.features.agreed.protocol.errors import AgreementConfigError
-from swarm_consensus.features.agreed.protocol.messages import ROBOTS_MAX
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 
 # Maximum retry backoff, as a multiple of resend_ticks.

@@ -16,8 +16,8 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.tolerance import ROBOTS_MAX
 
-ROBOTS_MAX = 256
 DIGEST_BYTES = 32
 ROUNDS_MAX = 10_000
 PIECES_MAX = 256

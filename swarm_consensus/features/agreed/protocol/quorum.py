@@ -8,12 +8,8 @@ crash faults only, any two majorities must overlap, which requires n >= 2f + 1.
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.tolerance import quorum_problem
 from swarm_consensus.features.agreed.protocol.errors import AgreementConfigError
-
-
-def faults_most(robots: int, lies: bool) -> int:
-    """Return how many faulty robots a swarm of this size tolerates."""
-    return (robots - 1) // (3 if lies else 2)
 
 
 @value
@@ -33,24 +29,8 @@ class QuorumSizes:
     lies: bool
 
     def __post_init__(self) -> None:
-        if self.robots < 1 or self.faults < 0:
-            raise AgreementConfigError(
-                f'{self.robots} robots of which {self.faults} are faulty: no swarm'
-            )
-        most = faults_most(self.robots, self.lies)
-        if self.faults <= most:
-            return
-        needed = (3 if self.lies else 2) * self.faults + 1
-        why = (
-            f'{self.faults} {"liar" if self.faults == 1 else "liars"} among {self.robots} robots '
-            'could tell two halves of the others different things, and both would believe it'
-            if self.lies
-            else f'of {self.robots} robots {self.robots - self.faults} are no majority, so two '
-            'parts of the swarm could decide differently'
-        )
-        raise AgreementConfigError(
-            f'{why}; it takes {needed} robots to bear {self.faults}, and {self.robots} bear {most}'
-        )
+        if problem := quorum_problem(self.robots, self.faults, self.lies):
+            raise AgreementConfigError(problem)
 
     @property
     def heard(self) -> int:

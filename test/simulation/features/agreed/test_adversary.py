@@ -104,7 +104,7 @@ def test_three_robots_for_each_liar_are_refused(faults: int) -> None:
 
 def test_what_is_refused_would_break(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let in all the same, three robots with a silent liar among them wait for ever."""
-    monkeypatch.setattr(quorum, 'faults_most', lambda robots, lies: robots)
+    monkeypatch.setattr(quorum, 'quorum_problem', lambda robots, faults, lies: '')
     plan = next(
         plan
         for plan in map(draw, range(1, SEEDS))

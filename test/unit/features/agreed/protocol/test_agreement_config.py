@@ -6,9 +6,10 @@ from typing import Any
 
 import pytest
 
+from swarm_consensus.core.decisions.tolerance import ROBOTS_MAX
 from swarm_consensus.features.agreed.protocol.config import AgreementConfig
 from swarm_consensus.features.agreed.protocol.errors import AgreementConfigError
-from swarm_consensus.features.agreed.protocol.messages import PIECES_MAX, ROBOTS_MAX
+from swarm_consensus.features.agreed.protocol.messages import PIECES_MAX
 
 FOUR = ('a', 'b', 'c', 'd')
 

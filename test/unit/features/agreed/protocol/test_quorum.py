@@ -7,8 +7,9 @@ from itertools import combinations
 
 import pytest
 
+from swarm_consensus.core.decisions.tolerance import faults_most
 from swarm_consensus.features.agreed.protocol.errors import AgreementConfigError
-from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes, faults_most
+from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 
 ROBOTS_MAX = 8
 Robots = frozenset[int]

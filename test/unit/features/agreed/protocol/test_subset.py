@@ -12,10 +12,11 @@ from hypothesis import strategies as st
 import pytest
 from subset_net import PIECES, IdealCommonCoin, SubsetNet, names
 
+from swarm_consensus.core.decisions.tolerance import faults_most
 from swarm_consensus.features.agreed.protocol.coin import coin_name
 from swarm_consensus.features.agreed.protocol.errors import AgreementInvariantError
 from swarm_consensus.features.agreed.protocol.messages import DIGEST_BYTES, Statement, StatementKind
-from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes, faults_most
+from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 from swarm_consensus.features.agreed.protocol.subset import CommonSubset, SubsetRules
 from swarm_consensus.features.agreed.protocol.voice import mask_of
 
