@@ -11,7 +11,6 @@ start.
 from __future__ import annotations
 
 import atexit
-from dataclasses import replace
 from pathlib import Path
 import tempfile
 
@@ -93,7 +92,7 @@ def _actions(context: LaunchContext) -> list[Action]:
     else:
         swarm, make_plan = load(context, search_file()), prepare_search
     if frame := argument(context, 'map_frame'):
-        swarm = replace(swarm, simulation={**swarm.simulation, 'map_frame': frame})
+        swarm = swarm.with_sections(simulation={**swarm.simulation, 'map_frame': frame})
     gui, notes = argument(context, 'headless') == 'false', []
     if gui and not installation.has_display():
         gui, notes = False, ['there is no display, so Gazebo runs without its window']

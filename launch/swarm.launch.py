@@ -3,9 +3,9 @@ Start the robots of a swarm.yaml, all of them or those named.
 
     ros2 launch swarm_consensus swarm.launch.py swarm_file:=/path/to/swarm.yaml
 
-What is started is decided by swarm_consensus.composition, which is tested without ROS; here its
-list only becomes launch actions. The nodes configure and activate themselves (parameter
-`autostart`), so no lifecycle events are needed.
+What is started is decided by `compose`, which is tested without ROS; here its list only becomes
+launch actions. The nodes configure and activate themselves (parameter `autostart`), so no lifecycle
+events are needed.
 """
 
 from __future__ import annotations

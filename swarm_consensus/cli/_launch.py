@@ -26,11 +26,11 @@ from swarm_consensus.core.processes.parameter_file import (
     tool_environment,
 )
 from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION
-from swarm_consensus.core.settings.compose import compose_view
-from swarm_consensus.core.settings.rule_warnings import rule_warnings
 from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.views.settings import VIEW_PARAMETERS
+from swarm_consensus.views.view_spec import compose_view
 
 RESPAWN_DELAY = 2.0  # s
 

@@ -16,8 +16,9 @@ from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.processes.parameter_file import parameter_yaml
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.problems import SwarmFileError
-from swarm_consensus.core.settings.rule_warnings import custom_kinds, rule_warnings
+from swarm_consensus.core.settings.schema import schemas
 from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.simulation.node.simulated import simulated
@@ -103,9 +104,7 @@ def _summary(swarm: Swarm, specs: list[NodeSpec]) -> list[str]:
         if isinstance(labels, list) and labels:
             among = f'among {abridged([str(label) for label in labels])}'
         lines.append(f'  decides {subject} {among}')
-    if kinds := ', '.join(custom_kinds(swarm)):
-        lines.append(f'  has rules that apply only if your programs use these kinds: {kinds}')
-    return lines
+    return lines + [f'  {line}' for schema in schemas() for line in schema.summary(swarm)]
 
 
 def _node(spec: NodeSpec) -> str:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-from dataclasses import replace
 from pathlib import Path
 import statistics
 import sys
@@ -141,7 +140,7 @@ def _swarm(arguments: argparse.Namespace, file: str | Path) -> Swarm:
         for parameter in SIMULATION_PARAMETERS
         if asked.get(parameter.name) is not None
     }
-    return replace(swarm, simulation={**swarm.simulation, **changes})
+    return swarm.with_sections(simulation={**swarm.simulation, **changes})
 
 
 def _ros(arguments: argparse.Namespace) -> int:

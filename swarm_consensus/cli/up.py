@@ -33,12 +33,13 @@ from swarm_consensus.core.processes.supervision import (
     Respawn,
 )
 from swarm_consensus.core.processes.supervisor import Supervisor
-from swarm_consensus.core.settings.compose import compose, compose_view, members_command
+from swarm_consensus.core.settings.compose import compose, members_command
 from swarm_consensus.core.settings.problems import SwarmFileError
-from swarm_consensus.core.settings.rule_warnings import rule_warnings
 from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.manifest import INFERENCE_NODE
+from swarm_consensus.views.view_spec import compose_view
 
 if TYPE_CHECKING:
     from swarm_consensus.cli._readiness import ReadinessState

@@ -10,6 +10,7 @@ import re
 from typing import Any
 
 from swarm_consensus.core.base.typed_text import decoded, plain
+from swarm_consensus.core.settings.swarm_paths import missing
 from swarm_consensus.inference.errors import ModelError
 
 FILE_BYTES_MAX = 1_000_000
@@ -23,8 +24,10 @@ def read_label_file(path: Path) -> list[str]:
     """
     Return the labels of a text file with one label per line, or of a `.json` file.
 
-    :raises ValueError: the file is invalid; the message says why.
+    :raises ValueError: the file is missing or invalid; the message says why.
     """
+    if problem := missing(path):
+        raise ValueError(problem)
     if path.stat().st_size > FILE_BYTES_MAX:
         raise ValueError(f'{path} has more than {FILE_BYTES_MAX} bytes, which is no list of labels')
     try:

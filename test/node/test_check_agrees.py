@@ -25,10 +25,10 @@ from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.processes.parameter_file import prepare
 from swarm_consensus.core.ros.executor import begin
 from swarm_consensus.core.ros.managed import SUCCESS
-from swarm_consensus.core.settings import schema
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.parameter import Parameter
 from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.schema import sections
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.agents.node import AgentNode
 from swarm_consensus.features.stop.node.velocity_gate import VelocityGateNode
@@ -95,15 +95,15 @@ def draw_file(random: Random) -> dict[str, Any]:
     worker, gate, empty = {'type': 'nav2'}, {'enabled': True}, {}
     section, settings, more = random.choice(
         [
-            *[(schema.CONSENSUS, consensus, {})] * 4,
-            (schema.SUBJECT, sign, {}),
-            (schema.STREAM, empty, {'streams': {'orders': empty}}),
-            (schema.MEMORY, empty, {'memories': {'note': empty}}),
-            (schema.INFERENCE, classifier, {'inference': [classifier]}),
-            (schema.INFERENCE, detector, {'inference': [detector]}),
-            (schema.JUDGE, judge, {'judges': [judge]}),
-            (schema.WORKER, worker, {'worker': worker}),
-            (schema.GATE, gate, {'velocity_gate': gate}),
+            *[(sections()['consensus'], consensus, {})] * 4,
+            (sections()['subjects'], sign, {}),
+            (sections()['streams'], empty, {'streams': {'orders': empty}}),
+            (sections()['memories'], empty, {'memories': {'note': empty}}),
+            (sections()['inference'], classifier, {'inference': [classifier]}),
+            (sections()['inference'], detector, {'inference': [detector]}),
+            (sections()['judges'], judge, {'judges': [judge]}),
+            (sections()['worker'], worker, {'worker': worker}),
+            (sections()['velocity_gate'], gate, {'velocity_gate': gate}),
         ]
     )
     free = [each for each in section.writable() if each.name not in settings]

@@ -36,7 +36,7 @@ import yaml
 
 from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.processes.node_spec import NodeSpec
-from swarm_consensus.core.settings.compose import compose, compose_view
+from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.msg import Frame, ObjectMap, Task
@@ -45,6 +45,7 @@ from swarm_consensus.simulation.manifest import GAZEBO_NODE
 from swarm_consensus.simulation.node import settings
 from swarm_consensus.simulation.node.simulated import simulated
 from swarm_consensus.srv import AddTask
+from swarm_consensus.views.view_spec import compose_view
 
 pytestmark = [pytest.mark.seeds, pytest.mark.parametrize('seed', range(BASE, BASE + TIMES))]
 

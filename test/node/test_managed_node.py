@@ -18,7 +18,7 @@ from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION
 from swarm_consensus.core.ros.parameters import LISTS, NodeParameters
 from swarm_consensus.core.ros.participant import destroy_last_node
-from swarm_consensus.core.settings.schema import CONSENSUS, INFERENCE
+from swarm_consensus.core.settings.schema import sections
 
 NODE = 'sample'
 ACTIVE = 'now active'
@@ -308,7 +308,9 @@ def test_nothing_of_dds_outlives_a_node(
     assert node.output.splitlines()[-1] == f'{code} []'
 
 
-@pytest.mark.parametrize('section', [CONSENSUS, INFERENCE], ids=lambda section: section.where)
+@pytest.mark.parametrize(
+    'section', [sections()['consensus'], sections()['inference']], ids=lambda section: section.where
+)
 def test_every_parameter_has_a_value_for_those_who_ask(ros_environment, monkeypatch, section):
     """One that is unset has `ros2 param dump` print nothing of all others."""
     for name, value in ros_environment.items():

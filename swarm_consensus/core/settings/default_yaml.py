@@ -15,25 +15,16 @@ from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.processes.parameter_file import yaml_value
 from swarm_consensus.core.settings.parameter import Parameter, Value
 from swarm_consensus.core.settings.schema import (
-    AGENTS,
-    CONSENSUS,
-    GATE,
-    INFERENCE,
-    JUDGE,
-    KEYS,
-    MEMORY,
-    NETWORK,
     ROBOTS,
-    SIMULATION,
-    STORAGE,
-    STREAM,
     SUBJECT,
-    WORKER,
+    TOPIC,
+    NamedSection,
+    NodeList,
     Section,
+    sections,
+    sections_of,
 )
 from swarm_consensus.core.settings.value_check import describe_range
-from swarm_consensus.features.agents.manifest import AGENT_NODE
-from swarm_consensus.inference.manifest import INFERENCE_NODE
 
 _WIDTH = 100
 
@@ -51,7 +42,6 @@ _ROBOTS = """\
 #     - name: scout
 #       namespace: fleet/scout           # default: its name
 #       consensus: {weight: 0.5}
-#       inference: {rate_max: 5 Hz}      # for all nodes below; a list replaces them
 """
 
 
@@ -68,47 +58,13 @@ def _lines() -> Iterator[str]:
     yield ''
     yield from _comment(ROBOTS.description, '')
     yield from _ROBOTS.splitlines()
+    for nodes in sections_of(NodeList):
+        if nodes.override:
+            example = f'{nodes.key}: {nodes.override}'
+            yield f'#       {example:<32} # for all nodes below; a list replaces them'
     yield f'robots: {_shown(ROBOTS.default)}'
-    for key, section in (('network', NETWORK), ('storage', STORAGE), ('keys', KEYS)):
-        yield from _section(key, section)
-    yield ''
-    yield from _comment(
-        'Other names and QoS. A value is a new name, relative to the namespace of each robot or '
-        'absolute, or a mapping: {name: ..., depth: 50, reliability: reliable}.',
-        '',
-    )
-    yield 'topics:'
-    for name in NAMES:
-        yield from _comment(f'{name.kind.value.capitalize()}. {name.description}', '  ')
-        yield f'  #{name.key}: {_shown(name.name.removeprefix("~/"))}'
-    yield from _section('consensus', CONSENSUS)
-    for section, node in ((INFERENCE, INFERENCE_NODE), (JUDGE, AGENT_NODE)):
-        yield ''
-        yield from _comment(f'{section.description} For each:', '')
-        yield f'{section.where}:'
-        yield f'#- name: {node}'
-        yield from _parameters(section.writable(), '  ')
-    yield from _section('worker', WORKER)
-    yield from _section('velocity_gate', GATE)
-    yield from _section('simulation', SIMULATION)
-    yield ''
-    yield from _comment(
-        SUBJECT.description + " The policy of 'sign' also applies to 'sign/object_17'.", ''
-    )
-    yield 'subjects:'
-    yield '  sign:'
-    yield from _parameters(SUBJECT.writable(), '    ', {'labels': ['stop', 'yield', 'go']})
-    yield ''
-    yield from _comment(STREAM.description, '')
-    yield 'streams:'
-    yield '  #events:'
-    yield from _parameters(STREAM.writable(), '    ')
-    yield ''
-    yield from _comment(MEMORY.description, '')
-    yield 'memories:'
-    yield '  #note:'
-    yield from _parameters(MEMORY.writable(), '    ')
-    yield from _section('agents', AGENTS)
+    for section in sections().values():
+        yield from _section(section)
 
 
 def _shown(value: Value) -> str:
@@ -120,11 +76,25 @@ def _shown(value: Value) -> str:
     return yaml_value(value)
 
 
-def _section(key: str, section: Section) -> Iterator[str]:
+def _section(section: Section) -> Iterator[str]:
     yield ''
-    yield from _comment(section.description, '')
-    yield f'{key}:'
-    yield from _parameters(section.writable(), '  ')
+    each = ' For each:' if isinstance(section, NodeList) else ''
+    yield from _comment(section.description + each, '')
+    yield f'{section.key}:'
+    if section is TOPIC:
+        for name in NAMES:
+            yield from _comment(f'{name.kind.value.capitalize()}. {name.description}', '  ')
+            yield f'  #{name.key}: {_shown(name.name.removeprefix("~/"))}'
+    elif section is SUBJECT:
+        yield f'  {SUBJECT.example}:'
+        yield from _parameters(section.writable(), '    ', {'labels': ['stop', 'yield', 'go']})
+    elif isinstance(section, NamedSection):
+        yield f'  #{section.example}:'
+        yield from _parameters(section.writable(), '    ')
+    else:
+        if isinstance(section, NodeList):
+            yield f'#- name: {section.executable}'
+        yield from _parameters(section.writable(), '  ')
 
 
 def _parameters(

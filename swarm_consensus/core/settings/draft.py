@@ -1,16 +1,19 @@
 """
 A parsed but unvalidated swarm.yaml, in which every value keeps its location.
 
-Filled in by `swarm_file`, validated by `swarm_checks`, then reduced to a `Swarm`.
+Filled in by `swarm_reader`, validated by the checks, then reduced to a `Swarm`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import field
+from collections.abc import Iterable, Mapping, Set
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.settings.parameter import Value
+from swarm_consensus.core.settings.parameter import Parameter, Value
+from swarm_consensus.core.settings.problems import Problem
 
 
 @value
@@ -31,40 +34,37 @@ Settings = Mapping[str, Setting]
 
 
 @value
-class InferenceDraft:
-    """One inference_node or agent_node of a robot."""
+class EntryDraft:
+    """One entry of a `NamedSection` or a `NodeList`."""
 
     name: Setting
     settings: Settings
     line: int
     path: str
 
-    @property
-    def detects(self) -> bool:
-        """Whether the node is a detector, which needs no subject."""
-        task = self.settings.get('task')
-        return task is not None and task.value == 'detection'
-
 
 @value
 class RobotDraft:
-    """One robot, with its own settings merged over the common ones."""
+    """
+    One robot, with its own settings merged over the common ones.
+
+    :param sections: the settings of each `RobotSection`, by key.
+    :param nodes: the entries of each `NodeList`, by key.
+    """
 
     name: Setting
     namespace: Setting
-    consensus: Settings
-    inference: tuple[InferenceDraft, ...]
-    worker: Settings = field(default_factory=dict)
-    gate: Settings = field(default_factory=dict)
-    judges: tuple[InferenceDraft, ...] = ()
+    sections: Mapping[str, Settings]
+    nodes: Mapping[str, tuple[EntryDraft, ...]]
 
+    @property
+    def consensus(self) -> Settings:
+        """The settings of consensus_node."""
+        return self.sections['consensus']
 
-@value
-class SubjectDraft:
-    """One subject."""
-
-    name: Setting
-    settings: Settings
+    def named(self, name: Setting) -> RobotDraft:
+        """Return a robot with the same settings, this name and the default namespace."""
+        return replace(self, name=name, namespace=replace(name, value=f'/{name.value}'))
 
 
 @value
@@ -72,24 +72,45 @@ class SwarmDraft:
     """
     The whole file.
 
+    :param file: the file name as the user gave it.
     :param common: the settings for all robots, in the form of one robot.
+    :param sections: the settings of each plain `Section`, by key.
+    :param named: the entries of each `NamedSection`, by key.
     :param unread: paths of invalid values that are already reported and must not be reported as
         missing.
     """
 
+    file: str
     name: str
     robots: tuple[RobotDraft, ...]
-    network: Settings
-    storage: Settings
-    keys: Settings
-    simulation: Settings
-    topics: Mapping[str, Settings]
-    subjects: tuple[SubjectDraft, ...]
     common: RobotDraft
-    unread: frozenset[str]
-    streams: Mapping[str, Settings] = field(default_factory=dict)
-    memories: Mapping[str, Settings] = field(default_factory=dict)
-    agents: Settings = field(default_factory=dict)
+    sections: Mapping[str, Settings]
+    named: Mapping[str, tuple[EntryDraft, ...]]
+    unread: Set[str]
+
+    @property
+    def subjects(self) -> tuple[EntryDraft, ...]:
+        """The subjects, in file order."""
+        return self.named['subjects']
+
+
+@dataclass
+class ReadingState:
+    """
+    The problems found so far in a file, and the paths that become `SwarmDraft.unread`.
+
+    :param folder: the directory of swarm.yaml.
+    """
+
+    folder: Path
+    problems: list[Problem] = field(default_factory=list)
+    unread: set[str] = field(default_factory=set)
+
+    def note(self, line: int, message: str, unread: str = '') -> None:
+        """Record a problem, and the path that could not be read because of it."""
+        self.problems.append(Problem(line, message))
+        if unread:
+            self.unread.add(unread)
 
 
 def text(setting: Setting) -> str:
@@ -98,7 +119,16 @@ def text(setting: Setting) -> str:
     return setting.value
 
 
-def texts(setting: Setting) -> tuple[str, ...]:
-    """Return a value that was declared as a list of text."""
+def texts(setting: Setting | None) -> tuple[str, ...]:
+    """Return a value that was declared as a list of text; () if it is not set."""
+    if setting is None:
+        return ()
     assert isinstance(setting.value, list), setting
     return tuple(str(item) for item in setting.value)
+
+
+def value_of(settings: Settings, declared: Iterable[Parameter], name: str) -> Any:
+    """Return the value of a parameter in the file, or its default."""
+    if name in settings:
+        return settings[name].value
+    return next(parameter.default for parameter in declared if parameter.name == name)

@@ -2,28 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 from swarm_consensus.core.processes.parameter_file import yaml_value
 from swarm_consensus.core.settings.parameter import Parameter
 from swarm_consensus.core.settings.schema import (
-    AGENTS,
-    CONSENSUS,
-    GATE,
-    INFERENCE,
-    JUDGE,
     KEYS,
-    MEMORY,
     NETWORK,
-    SIMULATION,
     STORAGE,
-    STREAM,
     SUBJECT,
     TOPIC,
-    WORKER,
+    ParameterTable,
+    schemas,
+    sections,
 )
 from swarm_consensus.core.settings.value_check import describe_range
-from swarm_consensus.views.settings import VIEW_PARAMETERS
 
 BEGIN = '<!-- parameters:begin -->'
 END = '<!-- parameters:end -->'
@@ -31,69 +22,26 @@ END = '<!-- parameters:end -->'
 
 def parameter_tables() -> str:
     """Return all tables, as Markdown."""
+    owned = ['swarm', 'robot', 'robots', 'members_commands', 'weights', 'storage_...']
+    *owned, last = *owned, 'keys_folder', *(name for each in schemas() for name in each.owned)
     tables = (
-        _table(
+        ParameterTable(
             '`consensus_node` (section `consensus`)',
-            CONSENSUS.parameters,
-            'The launch files and `swarm up` set `swarm`, `robot`, `robots`, `members_commands`, '
-            '`weights`, `storage_...`, `keys_folder`, `models`, `model_files` and `model_trials`.',
+            sections()['consensus'].parameters,
+            f'The launch files and `swarm up` set `{"`, `".join(owned)}` and `{last}`.',
+            rank=0,
         ),
-        _table(
-            '`inference_node` (each entry of section `inference`)',
-            INFERENCE.parameters,
-            'The launch files and `swarm up` set `robot`, and take `labels` from the subject.',
-        ),
-        _table(
-            '`agent_node` (each entry of section `judges`)',
-            JUDGE.parameters,
-            'The launch files and `swarm up` set `robot` and `labels`. '
-            '[agent-node.md](agent-node.md) explains them.',
-        ),
-        _table(
+        ParameterTable(
             'Subjects (`subjects.<name>`; in the node `subject.<name>.<key>`)',
             SUBJECT.parameters,
             'The policy of `sign` also applies to `sign/object_17`.',
+            rank=30,
         ),
-        _table(
-            'Streams (`streams.<name>`; in the node `stream.<name>.<key>`)',
-            STREAM.parameters,
-            '[event-log.md](event-log.md) explains them.',
-        ),
-        _table(
-            'Memories (`memories.<kind>`; in the node `memory.<kind>.<key>`)',
-            MEMORY.parameters,
-            '[recall.md](recall.md) explains them.',
-        ),
-        _table(
-            'Assistants (section `agents`)',
-            AGENTS.parameters,
-            'Keys of `swarm.yaml` alone; [agents.md](agents.md) explains them.',
-        ),
-        _table(
-            '`nav_worker` (section `worker`)',
-            WORKER.parameters,
-            'The launch files and `swarm up` set `robot`. `type` is a key of `swarm.yaml` alone.',
-        ),
-        _table(
-            '`velocity_gate` (section `velocity_gate`)',
-            GATE.parameters,
-            '`enabled` is a key of `swarm.yaml` alone.',
-        ),
-        _table(
-            '`sim_node` (section `simulation`)',
-            SIMULATION.parameters,
-            'It needs the extra `sim`. The launch files and `swarm sim` set `robots` and '
-            '`namespaces`.',
-        ),
-        _table(
-            '`view_node` (by itself, or with `view:=true` and `swarm up --view`)', VIEW_PARAMETERS
-        ),
-        _table('Section `network`', NETWORK.parameters),
-        _table('Section `storage`', STORAGE.parameters),
-        _table('Section `keys`', KEYS.parameters),
-        _table('Section `topics`, for each name', TOPIC.parameters),
+        *(table for schema in schemas() for table in schema.tables),
+        *(ParameterTable(f'Section `{s.key}`', s.parameters) for s in (NETWORK, STORAGE, KEYS)),
+        ParameterTable('Section `topics`, for each name', TOPIC.parameters),
     )
-    return '\n'.join(tables)
+    return '\n'.join(map(_table, sorted(tables, key=lambda table: table.rank)))
 
 
 def replace_tables(text: str) -> str:
@@ -111,15 +59,15 @@ def replace_tables(text: str) -> str:
     return f'{head}{BEGIN}\n\n{tables}\n{END}{tail}'
 
 
-def _table(title: str, parameters: Iterable[Parameter], note: str = '') -> str:
-    lines = [f'#### {title}', '']
-    if note:
-        lines += [note, '']
+def _table(table: ParameterTable) -> str:
+    lines = [f'#### {table.title}', '']
+    if table.note:
+        lines += [table.note, '']
     lines += [
         '| parameter | default | unit | allowed | live | meaning |',
         '| --- | --- | --- | --- | --- | --- |',
     ]
-    lines += [_row(parameter) for parameter in parameters]
+    lines += [_row(parameter) for parameter in table.parameters]
     return '\n'.join(lines) + '\n'
 
 

@@ -6,6 +6,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 import difflib
 
+from swarm_consensus.core.base.names import folded
+
 
 @dataclass(frozen=True, slots=True, order=True)
 class Problem:
@@ -45,6 +47,14 @@ def did_you_mean(given: str, known: Iterable[str]) -> str:
     near = [name for name in names if name.casefold() == given.casefold()]
     near += difflib.get_close_matches(given, names, 1, 0.6)
     return f'; did you mean "{near[0]}"?' if near else ''
+
+
+def similar(name: str, known: Iterable[str]) -> str:
+    """Return the known name that differs from `name` by no more than a typo, or ''."""
+    by_folded = {folded(each): each for each in known}
+    # 0.75 is the similarity of a four-letter name with two letters swapped.
+    near = difflib.get_close_matches(folded(name), by_folded, 1, 0.75)
+    return by_folded[near[0]] if near else ''
 
 
 def listed(names: Iterable[str]) -> str:

@@ -1,28 +1,160 @@
-"""The schema of swarm.yaml: its sections, their purpose and their parameters."""
+"""
+The schema of swarm.yaml: the kinds of section, those of the core, and those of the manifests.
+
+A manifest names a `Schema`. The reader, the checks, `compose`, the default file and the parameter
+tables work from `schemas()` and `sections()`, and know no feature.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import field
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field, replace
+from functools import cache
+from typing import Any, TypeVar
 
-from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.settings import LABELS_FILE, SUBJECT_PARAMETERS
+from swarm_consensus.core.decisions.settings import (
+    LABELS_FILE,
+    SUBJECT_PARAMETERS,
+    subject_parameter_name,
+)
+from swarm_consensus.core.graph.name import CONSENSUS_NODE, LAST
+from swarm_consensus.core.graph.name_rules import NameKind
 from swarm_consensus.core.graph.renaming import TOPIC_PARAMETERS
+from swarm_consensus.core.manifest import all_manifests
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
+from swarm_consensus.core.settings.draft import ReadingState, SwarmDraft
 from swarm_consensus.core.settings.network_parameters import (
     KEYS_PARAMETERS,
     NETWORK_PARAMETERS,
     STORAGE_PARAMETERS,
 )
-from swarm_consensus.core.settings.parameter import Parameter
-from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS
-from swarm_consensus.features.agents.settings import AGENT_PARAMETERS
-from swarm_consensus.features.event_log.settings import STREAM_PARAMETERS
-from swarm_consensus.features.recall.settings import MEMORY_KIND_PARAMETERS
-from swarm_consensus.features.stop.settings import GATE_ENABLED, VELOCITY_GATE_PARAMETERS
-from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS, WORKER_TYPE
-from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
-from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
+from swarm_consensus.core.settings.parameter import Parameter, Value
+from swarm_consensus.core.settings.problems import Problem
+from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
+from swarm_consensus.core.settings.yaml_tree import Fields
+
+SectionT = TypeVar('SectionT', bound='Section')
+
+
+@dataclass(frozen=True)
+class Section:
+    """
+    A mapping of parameters under a top-level key. Its values become `swarm.<key>`.
+
+    :param owned: parameters that are set automatically, each with the key that it derives from.
+    :param executable: the node whose parameters these are, if any.
+    :param rank: position in the default file.
+    """
+
+    key: str
+    description: str
+    parameters: tuple[Parameter, ...]
+    owned: Mapping[str, str] = field(default_factory=dict)
+    executable: str = ''
+    rank: int = LAST
+
+    @property
+    def where(self) -> str:
+        """The name of the section in errors."""
+        return self.key
+
+    def writable(self) -> tuple[Parameter, ...]:
+        """Return the parameters that the file may set."""
+        return tuple(p for p in self.parameters if p.name not in self.owned)
+
+
+@dataclass(frozen=True, kw_only=True)
+class NamedSection(Section):
+    """
+    A mapping of parameters for each name that the user chooses.
+
+    :param listed_in: the parameter of consensus_node that lists the names.
+    :param parameter_name: returns the parameter of consensus_node for a name and a key.
+    :param example: the name in the default file.
+    :param names: the rule for the names, which become parts of parameter and directory names.
+    """
+
+    listed_in: str = ''
+    parameter_name: Callable[[str, str], str] = '{}.{}'.format
+    example: str = 'name'
+    placeholder: str = 'name'
+    names: NameKind = NameKind.ROBOT
+
+    @property
+    def where(self) -> str:
+        """The name of the section in errors."""
+        return f'{self.key}.<{self.placeholder}>'
+
+
+@dataclass(frozen=True, kw_only=True)
+class RobotSection(Section):
+    """
+    The parameters of one node of each robot; a robot may override them.
+
+    Its values become `robot.<attribute or key>`, which is None if the node does not run.
+
+    :param switch: the key and the value that turn the node on. If the value is text, the user may
+        write it in place of the mapping.
+    """
+
+    switch: tuple[str, Value] | None = None
+    attribute: str = ''
+
+
+@dataclass(frozen=True, kw_only=True)
+class NodeList(Section):
+    """
+    A list of nodes for each robot, `robot.<key>`; a robot may replace it or override parameters.
+
+    :param derived: returns the parameters that a node takes from other parts of the file.
+    :param override: example of an override, for the default file.
+    """
+
+    derived: Callable[[Swarm, Values], Values] = lambda swarm, values: {}
+    override: str = ''
+
+
+@dataclass(frozen=True)
+class ParameterTable:
+    """A table in docs/parameters.md; `rank` is its position."""
+
+    title: str
+    parameters: tuple[Parameter, ...]
+    note: str = ''
+    rank: int = LAST
+
+
+@dataclass(frozen=True, kw_only=True)
+class Schema:
+    """
+    Everything that one manifest adds to swarm.yaml.
+
+    :param prepare: rewrites the tree before it is read.
+    :param complete: adds to the draft before it is checked.
+    :param checks: find parts of the file that do not fit together. Do not copy the rules of a node
+        here: its validator runs before it is started.
+    :param warnings: finds settings that are valid but probably mistaken.
+    :param summary: returns lines for the summary of `swarm check`.
+    :param consensus: derives parameters of a robot's consensus_node from its other nodes. The file
+        can override them unless they are `owned`.
+    :param owned: added to `Section.owned` of the section `consensus`.
+    :param loopback: parameters that make consensus_node receive its own messages when set.
+    :param code_problems: imports the user's code that the values of consensus_node name, and
+        returns all problems with it.
+    """
+
+    sections: tuple[Section, ...] = ()
+    tables: tuple[ParameterTable, ...] = ()
+    prepare: Callable[[Fields, ReadingState], Fields] = lambda tree, state: tree
+    complete: Callable[[SwarmDraft, ReadingState], SwarmDraft] = lambda draft, state: draft
+    checks: tuple[Callable[[SwarmDraft], Iterable[Problem]], ...] = ()
+    warnings: Callable[[Swarm], Iterable[str]] = lambda swarm: ()
+    summary: Callable[[Swarm], Iterable[str]] = lambda swarm: ()
+    consensus: Callable[[Robot], Values] = lambda robot: {}
+    owned: Mapping[str, str] = field(default_factory=dict)
+    loopback: tuple[str, ...] = ()
+    code_problems: Callable[[Mapping[str, Any]], Iterable[str]] = lambda values: ()
+
 
 ROBOTS = Parameter(
     'robots',
@@ -31,32 +163,27 @@ ROBOTS = Parameter(
     minimum=1,
     maximum=1000,
 )
-
-
-@value
-class Section:
-    """
-    A mapping of swarm.yaml whose keys are parameters.
-
-    :param where: name of the section in errors and documentation.
-    :param owned: parameters that are set automatically, each with the swarm.yaml key it derives
-        from.
-    """
-
-    where: str
-    description: str
-    parameters: tuple[Parameter, ...]
-    owned: Mapping[str, str] = field(default_factory=dict)
-
-    def writable(self) -> tuple[Parameter, ...]:
-        """Return the parameters that the file may set."""
-        return tuple(p for p in self.parameters if p.name not in self.owned)
-
-
-NETWORK = Section('network', 'How the robots find each other.', NETWORK_PARAMETERS)
-STORAGE = Section('storage', 'Where robots keep their data.', STORAGE_PARAMETERS)
-KEYS = Section('keys', 'Keys with which robots sign their messages.', KEYS_PARAMETERS)
-CONSENSUS = Section(
+NETWORK = Section('network', 'How the robots find each other.', NETWORK_PARAMETERS, rank=1)
+STORAGE = Section('storage', 'Where robots keep their data.', STORAGE_PARAMETERS, rank=2)
+KEYS = Section('keys', 'Keys with which robots sign their messages.', KEYS_PARAMETERS, rank=3)
+TOPIC = NamedSection(
+    'topics',
+    'Other names and QoS. A value is a new name, relative to the namespace of each robot or '
+    'absolute, or a mapping: {name: ..., depth: 50, reliability: reliable}.',
+    TOPIC_PARAMETERS,
+    rank=4,
+)
+SUBJECT = NamedSection(
+    'subjects',
+    "What robots decide on, and how. The policy of 'sign' also applies to 'sign/object_17'.",
+    (SUBJECT_PARAMETERS[0], LABELS_FILE, *SUBJECT_PARAMETERS[1:]),
+    listed_in='subjects',
+    parameter_name=subject_parameter_name,
+    example='sign',
+    names=NameKind.SUBJECT,
+    rank=60,
+)
+_CONSENSUS = RobotSection(
     'consensus',
     'Parameters of consensus_node.',
     CONSENSUS_PARAMETERS,
@@ -66,93 +193,34 @@ CONSENSUS = Section(
         'robots': 'robots',
         'members_commands': 'robots',
         'weights': 'consensus.weight',
-        'subjects': 'subjects',
-        'streams': 'streams',
-        'memory_kinds': 'memories',
         'storage_folder': 'storage.folder',
         'storage_on_damage': 'storage.on_damage',
         'keys_folder': 'keys.folder',
-        'models': 'inference.exchange',
-        'model_files': 'inference.exchange',
-        'model_trials': 'inference.exchange',
     },
-)
-INFERENCE = Section(
-    'inference', 'One inference_node for each entry.', INFERENCE_PARAMETERS, {'robot': 'robots'}
-)
-JUDGE = Section(
-    'judges',
-    'Language models that judge a subject: one agent_node for each entry.',
-    JUDGE_PARAMETERS,
-    {'robot': 'robots', 'labels': 'subjects.<name>.labels'},
-)
-WORKER = Section(
-    'worker',
-    'Who carries out the tasks of the robots; parameters of nav_worker.',
-    (WORKER_TYPE, *NAV_WORKER_PARAMETERS),
-    {'robot': 'robots'},
-)
-GATE = Section(
-    'velocity_gate',
-    'The gate that holds each robot while a stop holds.',
-    (GATE_ENABLED, *VELOCITY_GATE_PARAMETERS),
-)
-TOPIC = Section('topics.<key>', 'Other names and QoS of topics.', TOPIC_PARAMETERS)
-SIMULATION = Section(
-    'simulation',
-    'The simulated world, in MuJoCo (`swarm sim FILE --ros`) and in Gazebo (`--gazebo`).',
-    SIMULATION_PARAMETERS,
-    {'robots': 'robots', 'namespaces': 'robots'},
-)
-SUBJECT = Section(
-    'subjects.<name>',
-    'What robots decide on, and how.',
-    (SUBJECT_PARAMETERS[0], LABELS_FILE, *SUBJECT_PARAMETERS[1:]),
-)
-STREAM = Section(
-    'streams.<name>',
-    'Streams of the event log, which each robot keeps on its disk.',
-    STREAM_PARAMETERS,
-)
-AGENTS = Section('agents', 'What language models may change through `swarm mcp`.', AGENT_PARAMETERS)
-MEMORY = Section(
-    'memories.<kind>',
-    'What may leave a robot of what it remembers, and when it is forgotten; for each kind.',
-    MEMORY_KIND_PARAMETERS,
+    CONSENSUS_NODE,
+    rank=5,
 )
 
-SECTIONS = (
-    *(NETWORK, STORAGE, KEYS, TOPIC, CONSENSUS, INFERENCE, JUDGE, WORKER, GATE, SIMULATION),
-    *(SUBJECT, STREAM, MEMORY, AGENTS),
-)
 
-TOP_KEYS = (
-    'swarm',
-    'robots',
-    'network',
-    'storage',
-    'keys',
-    'topics',
-    'consensus',
-    'inference',
-    'judges',
-    'worker',
-    'velocity_gate',
-    'simulation',
-    'subjects',
-    'streams',
-    'memories',
-    'agents',
-)
-ROBOT_KEYS = ('name', 'namespace', 'consensus', 'inference', 'judges', 'worker', 'velocity_gate')
+@cache
+def schemas() -> tuple[Schema, ...]:
+    """Return the schemas of all manifests that have one."""
+    return tuple(each.load(each.schema) for each in all_manifests() if each.schema)
 
 
-def home_of(key: str) -> str:
-    """Return the section that a key belongs to, or the empty string."""
-    for section in (
-        *(SUBJECT, NETWORK, STORAGE, CONSENSUS, INFERENCE, JUDGE, WORKER, GATE, SIMULATION),
-        *(STREAM, MEMORY, AGENTS),
-    ):
-        if any(parameter.name == key for parameter in section.writable()):
-            return section.where
-    return ''
+@cache
+def sections() -> dict[str, Section]:
+    """Return all sections by key, in the order of the default file."""
+    found = [NETWORK, STORAGE, KEYS, TOPIC, SUBJECT]
+    owned = dict(_CONSENSUS.owned)
+    for schema in schemas():
+        found += schema.sections
+        owned |= schema.owned
+    owned |= {s.listed_in: s.key for s in found if isinstance(s, NamedSection) and s.listed_in}
+    found.append(replace(_CONSENSUS, owned=owned))
+    return {section.key: section for section in sorted(found, key=lambda section: section.rank)}
+
+
+def sections_of(kind: type[SectionT]) -> list[SectionT]:
+    """Return the sections of exactly one kind, in the order of the default file."""
+    return [section for section in sections().values() if type(section) is kind]

@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
+from typing import Any, Self
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.settings.draft import SwarmDraft
 from swarm_consensus.core.settings.parameter import Value
+
+Values = Mapping[str, Value]
 
 
 @value
@@ -27,9 +31,9 @@ class NetworkSettings:
 
 
 @value
-class Inference:
+class ListedNode:
     """
-    One inference_node or agent_node of a robot.
+    One node of a `NodeList`.
 
     :param name: node name, unique within the robot.
     :param parameters: parameters set in the file, with file paths made absolute.
@@ -39,44 +43,54 @@ class Inference:
     parameters: Mapping[str, Value]
 
 
-@value
-class Robot:
+@dataclass(frozen=True, kw_only=True)
+class _WithSections:
+    """Holds the values of the sections that manifests declare; each is also an attribute."""
+
+    sections: Mapping[str, Any]
+
+    def __getattr__(self, name: str) -> Any:
+        # `sections` is missing while an instance is being copied.
+        if name not in vars(self).get('sections', ()):
+            raise AttributeError(f'{type(self).__name__} has no attribute {name!r}')
+        return self.sections[name]
+
+    def with_sections(self, **changes: Any) -> Self:
+        """Return a copy with other values for some sections."""
+        return replace(self, sections={**self.sections, **changes})
+
+
+@dataclass(frozen=True)
+class Robot(_WithSections):
     """
-    One robot.
+    One robot, with its own settings merged over the common ones.
+
+    Each `RobotSection` and `NodeList` of a manifest adds an attribute.
 
     :param namespace: absolute namespace, such as '/robot_1'.
-    :param consensus: values of `CONSENSUS_PARAMETERS`, merged from the common and per-robot
-        settings.
-    :param worker: merged values of `NAV_WORKER_PARAMETERS`; None if there is no nav_worker.
-    :param gate: merged values of `VELOCITY_GATE_PARAMETERS`; None if there is no velocity_gate.
-    :param judges: the robot's agent nodes.
+    :param consensus: the parameters of consensus_node that the file sets.
     """
 
     name: str
     namespace: str
-    consensus: Mapping[str, Value]
-    inference: tuple[Inference, ...]
-    worker: Mapping[str, Value] | None = None
-    gate: Mapping[str, Value] | None = None
-    judges: tuple[Inference, ...] = ()
+    consensus: Values
 
 
-@value
-class Swarm:
+@dataclass(frozen=True)
+class Swarm(_WithSections):
     """
     A swarm configuration that has passed all consistency checks.
+
+    Each plain `Section` and `NamedSection` of a manifest adds an attribute.
 
     :param file: path of the swarm.yaml.
     :param storage_folder: absolute path; '' for the user's state directory.
     :param storage_on_damage: action to take if a log is damaged; '' for the default.
     :param keys_folder: absolute path; '' for a swarm without keys.
-    :param topics: values of `TOPIC_PARAMETERS`, by `graph_name.Name.key`.
+    :param topics: values of `TOPIC_PARAMETERS`, by `Name.key`.
     :param subjects: values of `SUBJECT_PARAMETERS`, by subject.
     :param guests: robots that are not listed in the file; they use the common settings.
-    :param simulation: values of `SIMULATION_PARAMETERS`.
-    :param streams: values of `STREAM_PARAMETERS`, by stream.
-    :param memories: values of `MEMORY_KIND_PARAMETERS`, by kind.
-    :param agents: values of `AGENT_PARAMETERS`.
+    :param source: the settings with their lines, for errors that are found later.
     """
 
     name: str
@@ -86,13 +100,10 @@ class Swarm:
     storage_folder: str
     storage_on_damage: str
     keys_folder: str
-    topics: Mapping[str, Mapping[str, Value]]
-    subjects: Mapping[str, Mapping[str, Value]]
-    guests: tuple[Robot, ...] = ()
-    simulation: Mapping[str, Value] = field(default_factory=dict)
-    streams: Mapping[str, Mapping[str, Value]] = field(default_factory=dict)
-    memories: Mapping[str, Mapping[str, Value]] = field(default_factory=dict)
-    agents: Mapping[str, Value] = field(default_factory=dict)
+    topics: Mapping[str, Values]
+    subjects: Mapping[str, Values]
+    guests: tuple[Robot, ...]
+    source: SwarmDraft = field(compare=False, repr=False)
 
     def robot(self, name: str) -> Robot:
         """

@@ -1,49 +1,55 @@
 """
 Checks that the parts of a swarm.yaml fit together; each check looks at one rule.
 
-Do not copy a rule of a node to here: `swarm check` runs the validation of the nodes as well.
+Do not copy a rule of a node to here: its validator runs before it is started.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Collection, Iterator
 from pathlib import Path
 
+from swarm_consensus.core.decisions.gossip import gossip_problem, liars_problem
 from swarm_consensus.core.decisions.policy import quorum_of
-from swarm_consensus.core.decisions.settings import serving
-from swarm_consensus.core.fusion.checks import FUSED_CHECKS
+from swarm_consensus.core.decisions.types import Gossip, Level
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.settings.draft import (
-    InferenceDraft,
+    EntryDraft,
     RobotDraft,
     Setting,
     Settings,
     SwarmDraft,
     text,
     texts,
+    value_of,
 )
-from swarm_consensus.core.settings.parameter import Parameter
-from swarm_consensus.core.settings.problems import Problem, did_you_mean, listed
-from swarm_consensus.core.settings.schema import CONSENSUS, INFERENCE, JUDGE, SUBJECT, Section
+from swarm_consensus.core.settings.problems import Problem, did_you_mean
+from swarm_consensus.core.settings.schema import (
+    SUBJECT,
+    NodeList,
+    Section,
+    schemas,
+    sections,
+    sections_of,
+)
+from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_paths import expanded, missing, resolve
 from swarm_consensus.core.settings.value_check import format_number
-from swarm_consensus.features.agents.checks import AGENT_CHECKS
-from swarm_consensus.features.agents.judge.checks import JUDGE_CHECKS
-from swarm_consensus.features.agreed.checks import AGREED_CHECKS
-from swarm_consensus.features.recall.checks import MEMORY_CHECKS
-from swarm_consensus.features.stop.checks import GATE_CHECKS
-from swarm_consensus.features.tasks.worker.checks import WORKER_CHECKS
-from swarm_consensus.inference.labels import distinct
 
 # Same limit as in the nodes. ImageNet labels with their synonyms have up to 185 characters.
 LABEL_LENGTH_MAX = 256
-# Maximum number of unknown model labels to report, since each needs a similarity search.
-STRANGERS_SHOWN_MAX = 10
 
 
 def check_draft(draft: SwarmDraft) -> list[Problem]:
     """Return all inconsistencies between the parts of a file."""
-    return [problem for check in _CHECKS for problem in check(draft)]
+    checks = (*_CHECKS, *(check for schema in schemas() for check in schema.checks))
+    return [problem for check in checks for problem in check(draft)]
+
+
+def rule_warnings(swarm: Swarm) -> list[str]:
+    """Return a warning for each setting that is valid but probably mistaken."""
+    found = (each for schema in schemas() for each in schema.warnings(swarm))
+    return [f'{swarm.file.name}: warning: {each}' for each in found]
 
 
 def check_files(
@@ -56,12 +62,12 @@ def check_files(
     :param robots: check only the files of these robots; None checks all.
     """
     problems = []
-    folders = [draft.storage.get('folder'), draft.keys.get('folder')]
+    folders = [draft.sections[key].get('folder') for key in ('storage', 'keys')]
     for robot in draft.robots:
         if robots is not None and text(robot.name) not in robots:
             continue
         folders.append(robot.consensus.get('record'))
-        for section, node in _models(robot):
+        for section, node in _nodes(robot):
             for parameter in section.parameters:
                 setting = node.settings.get(parameter.name)
                 if setting is None or not parameter.file:
@@ -94,18 +100,6 @@ def _file_problem(setting: Setting, folder: Path) -> str:
     return f'{setting.path} is "{text(setting)}", but {problem}' if problem else ''
 
 
-def _number(settings: Settings, section: Section, name: str) -> float:
-    """Return a numeric setting from the file, or its default."""
-    setting = settings.get(name)
-    value = _declared(section, name).default if setting is None else setting.value
-    assert isinstance(value, (int, float))
-    return value
-
-
-def _declared(section: Section, name: str) -> Parameter:
-    return next(parameter for parameter in section.parameters if parameter.name == name)
-
-
 def _robots_differ(draft: SwarmDraft) -> Iterator[Problem]:
     names: dict[str, Setting] = {}
     spaces: dict[str, Setting] = {}
@@ -123,10 +117,10 @@ def _robots_differ(draft: SwarmDraft) -> Iterator[Problem]:
         spaces.setdefault(text(space), space)
 
 
-def _robots_are_alike(draft: SwarmDraft) -> Iterator[Problem]:
-    for parameter in CONSENSUS.parameters:
-        # A robot that counts votes differently would wait for the others forever.
-        if not (parameter.alike or parameter.name.startswith('agreed_')):
+def robots_are_alike(draft: SwarmDraft, names: Collection[str] = ()) -> Iterator[Problem]:
+    """Check that all robots agree on the parameters that are declared `alike`, and on `names`."""
+    for parameter in sections()['consensus'].parameters:
+        if not (parameter.alike or parameter.name in names):
             continue
         given = [robot.consensus.get(parameter.name) for robot in draft.robots]
         values = [parameter.default if s is None else s.value for s in given]
@@ -142,7 +136,7 @@ def _robots_are_alike(draft: SwarmDraft) -> Iterator[Problem]:
 def _nodes_differ(draft: SwarmDraft) -> Iterator[Problem]:
     for robot in draft.robots:
         taken: dict[str, str] = {CONSENSUS_NODE: 'the consensus node of the robot'}
-        for _, node in _models(robot):
+        for _, node in _nodes(robot):
             name = text(node.name)
             if name in taken:
                 message = f'{node.name.path}: "{name}" is the name of {taken[name]} already'
@@ -150,26 +144,9 @@ def _nodes_differ(draft: SwarmDraft) -> Iterator[Problem]:
             taken.setdefault(name, f'the node in line {node.line}')
 
 
-def _shared_models_agree(draft: SwarmDraft) -> Iterator[Problem]:
-    """Check that each exchange name refers to only one model file per robot."""
-    for robot in draft.robots:
-        files: dict[str, Setting] = {}
-        for node in robot.inference:
-            exchange, model = node.settings.get('exchange'), node.settings.get('model')
-            if exchange is None or model is None or not text(exchange):
-                continue
-            first = files.setdefault(text(exchange), model)
-            if text(first) != text(model):
-                yield Problem(
-                    model.line,
-                    f'{model.path} is "{text(model)}", but `exchange: {text(exchange)}` shares '
-                    f'"{text(first)}" in line {first.line}; give each model a name of its own',
-                )
-
-
 def _required_are_there(draft: SwarmDraft) -> Iterator[Problem]:
     for robot in draft.robots:
-        for section, node in _models(robot):
+        for section, node in _nodes(robot):
             for parameter in section.writable():
                 path = f'{node.path}.{parameter.name}'
                 if parameter.required and parameter.name not in node.settings:
@@ -177,30 +154,17 @@ def _required_are_there(draft: SwarmDraft) -> Iterator[Problem]:
                         yield Problem(node.line, f'{path}: missing. {parameter.description}')
 
 
-def _classifiers_have_subjects(draft: SwarmDraft) -> Iterator[Problem]:
-    for node in (node for robot in draft.robots for node in robot.inference):
-        path = f'{node.path}.subject'
-        if node.detects:
-            setting = node.settings.get('subject')
-            if setting is not None and text(setting):
-                message = 'has no effect with `task: detection`; leave it out'
-                yield Problem(setting.line, f'{setting.path} {message}')
-        elif 'subject' not in node.settings and path not in draft.unread:
-            message = 'missing. The subject on which the model gives evidence.'
-            yield Problem(node.line, f'{path}: {message}')
-
-
 def _ordered(
     settings: Settings, section: Section, low: str, high: str, why: str
 ) -> Iterator[Problem]:
     """Check that `low` is less than `high`."""
-    small, large = _number(settings, section, low), _number(settings, section, high)
+    small, large = (value_of(settings, section.parameters, name) for name in (low, high))
     if small < large:
         return
     setting = settings.get(low) or settings.get(high)
     if setting is None:  # the defaults are consistent, which a test verifies
         return
-    unit = _declared(section, low).unit
+    unit = next(parameter.unit for parameter in section.parameters if parameter.name == low)
     place = setting.path.removesuffix(low).removesuffix(high)
     message = (
         f'{place}{low} is {format_number(small)} {unit}, '
@@ -214,7 +178,7 @@ def _timers_fit(draft: SwarmDraft) -> Iterator[Problem]:
     for robot in draft.robots:
         yield from _ordered(
             robot.consensus,
-            CONSENSUS,
+            sections()['consensus'],
             'presence_period',
             'peer_timeout',
             'signs of life must come more often than robots count as gone',
@@ -223,9 +187,9 @@ def _timers_fit(draft: SwarmDraft) -> Iterator[Problem]:
 
 def _labels_will_do(draft: SwarmDraft) -> Iterator[Problem]:
     for subject in draft.subjects:
-        path = f'{subject.name.path}.labels'
+        path = f'{subject.path}.labels'
         setting = subject.settings.get('labels')
-        labels = () if setting is None else texts(setting)
+        labels = texts(setting)
         line = subject.name.line if setting is None else setting.line
         if path in draft.unread:
             continue
@@ -274,55 +238,52 @@ def _deadlines_leave_time(draft: SwarmDraft) -> Iterator[Problem]:
         )
 
 
-def _models(robot: RobotDraft) -> Iterator[tuple[Section, InferenceDraft]]:
-    """Yield a robot's nodes that provide evidence, each with its section."""
-    for section, nodes in ((INFERENCE, robot.inference), (JUDGE, robot.judges)):
-        for node in nodes:
-            yield section, node
+def _nodes(robot: RobotDraft) -> Iterator[tuple[Section, EntryDraft]]:
+    """Yield the listed nodes of a robot, each with its section."""
+    return ((each, node) for each in sections_of(NodeList) for node in robot.nodes[each.key])
 
 
-def _beliefs_have_subjects(draft: SwarmDraft) -> Iterator[Problem]:
-    known = {text(subject.name): subject for subject in draft.subjects}
-    for node in (node for robot in draft.robots for _, node in _models(robot)):
-        setting = node.settings.get('subject')
-        if setting is None or node.detects:
+def _word(draft: SwarmDraft, subject: EntryDraft, key: str) -> str | None:
+    """Return a subject's setting or its default; None if the setting is invalid."""
+    if key not in subject.settings and f'{subject.path}.{key}' in draft.unread:
+        return None
+    return str(value_of(subject.settings, SUBJECT.parameters, key))
+
+
+def _gossip_fits(draft: SwarmDraft) -> Iterator[Problem]:
+    for subject in draft.subjects:
+        setting = subject.settings.get('gossip')
+        level, rule = (_word(draft, subject, key) for key in ('level', 'fusion'))
+        if setting is None or level is None or rule is None:
             continue
-        name = text(setting)
-        subject = known.get(serving(known, name))
-        if subject is None:
-            hint = did_you_mean(name, known) or f'; there are {listed(known) or "none"}'
-            message = f'{setting.path} is "{name}", which is not under `subjects`{hint}'
-            yield Problem(setting.line, message)
+        problem = gossip_problem(Gossip(text(setting)), Level[level.upper()], rule)
+        if problem:
+            yield Problem(setting.line, f'{setting.path} {problem}')
+
+
+def _liars_can_be_outvoted(draft: SwarmDraft) -> Iterator[Problem]:
+    for subject in draft.subjects:
+        liars, gossip = subject.settings.get('liars'), subject.settings.get('gossip')
+        if f'{subject.path}.gossip' in draft.unread:
             continue
-        given = subject.settings.get('labels')
-        labels = () if given is None else texts(given)
-        if f'{subject.name.path}.labels' in draft.unread:
-            continue
-        if not labels:
-            message = f'missing; {node.path} gives beliefs about it, over labels in this order'
-            yield Problem(subject.name.line, f'{subject.name.path}.labels: {message}')
-            continue
-        own = node.settings.get('labels')
-        if own is None:
-            continue
-        known_labels = frozenset(labels)
-        strangers = [label for label in texts(own) if label not in known_labels]
-        for label in strangers[:STRANGERS_SHOWN_MAX]:
-            hint = did_you_mean(label, labels) or f'; there are {listed(labels)}'
-            message = f'{subject.name.path} has no label "{label}"{hint}'
-            yield Problem(own.line, f'{own.path}: {message}')
-        if not strangers and tuple(distinct(texts(own))) not in ((), labels):
-            # Evidence can be fused only if the labels and their order are identical.
-            message = f'must be {subject.name.path}.labels in their order; leave it out'
-            yield Problem(own.line, f'{own.path} {message}')
+        count = 0 if liars is None else liars.value
+        assert isinstance(count, int)
+        robust = gossip is not None and text(gossip) == Gossip.ROBUST.value
+        if liars is not None and count and not robust:
+            message = 'has no effect without `gossip: robust`; leave it out'
+            yield Problem(liars.line, f'{liars.path} {message}')
+        if gossip is not None and robust and draft.robots and 'robots' not in draft.unread:
+            problem = liars_problem(Gossip.ROBUST, count, len(draft.robots))
+            if problem:
+                line = gossip.line if liars is None else liars.line
+                yield Problem(line, f'{subject.path}.liars {problem}')
 
 
 def _network_agrees(draft: SwarmDraft) -> Iterator[Problem]:
-    discovery = draft.network.get('discovery')
-    interface = draft.network.get('interface')
-    peers = draft.network.get('static_peers')
+    network = draft.sections['network']
+    discovery, interface, peers = map(network.get, ('discovery', 'interface', 'static_peers'))
     if peers is not None and peers.value and 'network.discovery' not in draft.unread:
-        reason = _peers_unreached(draft)
+        reason = _peers_unreached(network)
         if reason:
             yield Problem(peers.line, f'{peers.path} {reason}')
     if peers is not None:
@@ -337,11 +298,11 @@ def _network_agrees(draft: SwarmDraft) -> Iterator[Problem]:
             yield Problem(interface.line, f'{interface.path} {message}')
 
 
-def _peers_unreached(draft: SwarmDraft) -> str:
+def _peers_unreached(network: Settings) -> str:
     """Return why the `static_peers` are unreachable and how to fix it, or ''."""
     discovery, transport, middleware = (
         None if setting is None else setting.value
-        for setting in map(draft.network.get, ('discovery', 'transport', 'middleware'))
+        for setting in map(network.get, ('discovery', 'transport', 'middleware'))
     )
     if discovery in ('off', 'system_default'):
         return f'are ignored by ROS with `discovery: {discovery}`; use `localhost` or `subnet`'
@@ -355,24 +316,16 @@ def _peers_unreached(draft: SwarmDraft) -> str:
     return ''
 
 
-_CHECKS: tuple[Callable[[SwarmDraft], Iterator[Problem]], ...] = (
+_CHECKS = (
     _robots_differ,
-    _robots_are_alike,
+    robots_are_alike,
     _nodes_differ,
-    _shared_models_agree,
-    _classifiers_have_subjects,
     _required_are_there,
     _timers_fit,
     _labels_will_do,
     _quorum_can_be_met,
     _deadlines_leave_time,
-    _beliefs_have_subjects,
+    _gossip_fits,
+    _liars_can_be_outvoted,
     _network_agrees,
-    *AGENT_CHECKS,
-    *AGREED_CHECKS,
-    *FUSED_CHECKS,
-    *GATE_CHECKS,
-    *JUDGE_CHECKS,
-    *MEMORY_CHECKS,
-    *WORKER_CHECKS,
 )

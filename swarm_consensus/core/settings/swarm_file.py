@@ -6,24 +6,24 @@ All problems in a file are reported together, in one `SwarmFileError`.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import cast
+from typing import Any
 
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
-from swarm_consensus.core.settings.draft import (
-    InferenceDraft,
-    RobotDraft,
-    Settings,
-    SwarmDraft,
-    text,
-)
-from swarm_consensus.core.settings.label_files import LabelFiles
+from swarm_consensus.core.settings.draft import RobotDraft, Settings, SwarmDraft, text
 from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.core.settings.problems import Problem, SwarmFileError, did_you_mean, listed
-from swarm_consensus.core.settings.schema import INFERENCE, JUDGE, NETWORK, Section
-from swarm_consensus.core.settings.swarm import Inference, NetworkSettings, Robot, Swarm
+from swarm_consensus.core.settings.schema import (
+    NETWORK,
+    NodeList,
+    RobotSection,
+    Section,
+    schemas,
+    sections_of,
+)
+from swarm_consensus.core.settings.swarm import ListedNode, NetworkSettings, Robot, Swarm
 from swarm_consensus.core.settings.swarm_checks import check_draft, check_files
 from swarm_consensus.core.settings.swarm_paths import resolve
 from swarm_consensus.core.settings.swarm_reader import SwarmReader
@@ -68,16 +68,18 @@ def parse_swarm(
     if not isinstance(tree, Fields):
         message = 'must be a mapping (`key: value`) that begins with `swarm: <name>`'
         raise SwarmFileError(shown, [Problem(tree.line, message)])
-    reader, label_files = SwarmReader(), LabelFiles(file.parent)
-    tree = label_files.filled_in(tree)
-    reader.unread |= label_files.unread
-    draft = label_files.with_model_labels(reader.draft(tree))
-    problems += label_files.problems + reader.problems
+    reader = SwarmReader(file.parent)
+    for schema in schemas():
+        tree = schema.prepare(tree, reader)
+    draft = reader.draft(tree, shown)
+    for schema in schemas():
+        draft = schema.complete(draft, reader)
+    problems += reader.problems
     problems += check_draft(draft)
     problems += check_files(draft, file.parent, robots)
     problems += _strangers(draft, robots or ())
     problems += _guest_problems(draft, guests)
-    coming = tuple(_guest(draft.common, name) for name in guests)
+    coming = tuple(draft.common.named(replace(draft.common.name, value=name)) for name in guests)
     problems += check_files(replace(draft, robots=coming), file.parent)
     if problems:
         raise SwarmFileError(shown, problems)
@@ -113,73 +115,49 @@ def _guest_problems(draft: SwarmDraft, guests: Sequence[str]) -> list[Problem]:
     return found
 
 
-def _guest(common: RobotDraft, name: str) -> RobotDraft:
-    place = common.name
-    return replace(
-        common, name=replace(place, value=name), namespace=replace(place, value=f'/{name}')
-    )
-
-
 def _values(settings: Settings) -> dict[str, Value]:
     return {name: setting.value for name, setting in settings.items()}
 
 
-def _robot(robot: RobotDraft, file: Path) -> Robot:
-    return Robot(
-        name=text(robot.name),
-        namespace=text(robot.namespace),
-        consensus=_values(robot.consensus),
-        inference=_models(robot.inference, INFERENCE, file.parent),
-        worker=_worker(robot.worker),
-        gate=_gate(robot.gate),
-        judges=_models(robot.judges, JUDGE, file.parent),
-    )
-
-
-def _models(
-    nodes: Iterable[InferenceDraft], section: Section, folder: Path
-) -> tuple[Inference, ...]:
-    return tuple(
-        Inference(text(node.name), _with_paths(_values(node.settings), section, folder))
-        for node in nodes
-    )
-
-
-def _gate(settings: Settings) -> dict[str, Value] | None:
-    values = _values(settings)
-    return values if values.pop('enabled', False) else None
-
-
-def _worker(settings: Settings) -> dict[str, Value] | None:
-    values = _values(settings)
-    return values if values.pop('type', 'none') == 'nav2' else None
+def _robot(robot: RobotDraft, folder: Path) -> Robot:
+    found: dict[str, Any] = {}
+    for section in sections_of(RobotSection):
+        values = _values(robot.sections[section.key])
+        runs = not section.switch or values.pop(section.switch[0], None) == section.switch[1]
+        found[section.attribute or section.key] = values if runs else None
+    for nodes in sections_of(NodeList):
+        found[nodes.key] = tuple(
+            ListedNode(text(node.name), _with_paths(_values(node.settings), nodes, folder))
+            for node in robot.nodes[nodes.key]
+        )
+    return Robot(text(robot.name), text(robot.namespace), found.pop('consensus'), sections=found)
 
 
 def _finished(draft: SwarmDraft, file: Path, guests: tuple[RobotDraft, ...]) -> Swarm:
     """Build the swarm from a valid draft."""
-    on_damage = draft.storage.get('on_damage')
+    found: dict[str, Any] = {key: _values(settings) for key, settings in draft.sections.items()}
+    for key, entries in draft.named.items():
+        found[key] = {text(entry.name): _values(entry.settings) for entry in entries}
+    network = {each.name: each.default for each in NETWORK.parameters} | found.pop('network')
+    storage = found.pop('storage')
     return Swarm(
         name=draft.name,
         file=file,
-        robots=tuple(_robot(robot, file) for robot in draft.robots),
-        network=_network(draft.network),
-        storage_folder=_folder(draft.storage, file.parent),
-        storage_on_damage='' if on_damage is None else text(on_damage),
-        keys_folder=_folder(draft.keys, file.parent),
-        topics={key: _values(settings) for key, settings in draft.topics.items()},
-        subjects={text(subject.name): _values(subject.settings) for subject in draft.subjects},
-        guests=tuple(_robot(robot, file) for robot in guests),
-        simulation=_values(draft.simulation),
-        streams={name: _values(settings) for name, settings in draft.streams.items()},
-        memories={name: _values(settings) for name, settings in draft.memories.items()},
-        agents=_values(draft.agents),
+        robots=tuple(_robot(robot, file.parent) for robot in draft.robots),
+        network=NetworkSettings(**network | {'static_peers': tuple(network['static_peers'])}),
+        storage_folder=_folder(storage.get('folder'), file.parent),
+        storage_on_damage=storage.get('on_damage', ''),
+        keys_folder=_folder(found.pop('keys').get('folder'), file.parent),
+        topics=found.pop('topics'),
+        subjects=found.pop('subjects'),
+        guests=tuple(_robot(robot, file.parent) for robot in guests),
+        source=draft,
+        sections=found,
     )
 
 
-def _folder(settings: Settings, base: Path) -> str:
-    """Return the absolute path of a section's `folder`, or '' if it is not set."""
-    folder = settings.get('folder')
-    return '' if folder is None or not folder.value else str(resolve(text(folder), base))
+def _folder(name: str | None, base: Path) -> str:
+    return str(resolve(name, base)) if name else ''
 
 
 def _with_paths(parameters: dict[str, Value], section: Section, folder: Path) -> dict[str, Value]:
@@ -189,16 +167,3 @@ def _with_paths(parameters: dict[str, Value], section: Section, folder: Path) ->
         if parameter.file and isinstance(name, str) and name:
             parameters[parameter.name] = str(resolve(name, folder))
     return parameters
-
-
-def _network(settings: Settings) -> NetworkSettings:
-    values = {parameter.name: parameter.default for parameter in NETWORK.parameters}
-    values.update(_values(settings))
-    return NetworkSettings(
-        domain_id=cast(int, values['domain_id']),
-        discovery=cast(str, values['discovery']),
-        static_peers=tuple(cast('list[str]', values['static_peers'])),
-        interface=cast(str, values['interface']),
-        middleware=cast(str, values['middleware']),
-        transport=cast(str, values['transport']),
-    )

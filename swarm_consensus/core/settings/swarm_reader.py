@@ -1,104 +1,64 @@
-"""Reads the tree of a whole swarm.yaml into a draft."""
+"""Reads the tree of a swarm.yaml into a draft; records each problem and continues."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from swarm_consensus.core.decisions.policy import labels_max
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.settings.draft import (
-    InferenceDraft,
+    EntryDraft,
+    ReadingState,
     RobotDraft,
     Setting,
     Settings,
-    SubjectDraft,
     SwarmDraft,
     text,
+    value_of,
 )
 from swarm_consensus.core.settings.parameter import Parameter
+from swarm_consensus.core.settings.problems import did_you_mean, listed
+from swarm_consensus.core.settings.scalars import read_value
 from swarm_consensus.core.settings.schema import (
-    AGENTS,
-    CONSENSUS,
-    GATE,
-    INFERENCE,
-    JUDGE,
-    KEYS,
-    MEMORY,
-    NETWORK,
-    ROBOT_KEYS,
     ROBOTS,
-    SIMULATION,
-    STORAGE,
-    STREAM,
     SUBJECT,
-    TOP_KEYS,
     TOPIC,
-    WORKER,
+    NamedSection,
+    NodeList,
+    RobotSection,
     Section,
+    sections,
+    sections_of,
 )
-from swarm_consensus.core.settings.section_reader import SectionReader
 from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlField, YamlList
-from swarm_consensus.features.agents.manifest import AGENT_NODE
-from swarm_consensus.features.tasks.worker.settings import WORKER_TYPE
-from swarm_consensus.inference.manifest import INFERENCE_NODE
 
-# The nodes that provide evidence, by the section that configures them.
-_NODES = {INFERENCE.where: INFERENCE_NODE, JUDGE.where: AGENT_NODE}
 _TEXT = Parameter('name', '', 'A name.')
-_FRAME_BYTES_MAX = next(p.default for p in CONSENSUS.parameters if p.name == 'frame_bytes_max')
 
 
-class SwarmReader(SectionReader):
-    """Reader for one file, which collects errors in `problems`."""
+class SwarmReader(ReadingState):
+    """Reader for one file."""
 
-    def __init__(self) -> None:
-        super().__init__()
-        # Settings that are common to all robots.
-        self._worker: Settings = {}
-        self._gate: Settings = {}
-        self._judges: tuple[InferenceDraft, ...] = ()
-
-    def draft(self, tree: Fields) -> SwarmDraft:
+    def draft(self, tree: Fields, file: str) -> SwarmDraft:
         """Return the draft of the file, omitting its invalid parts."""
-        for field in tree:
-            if field.key not in TOP_KEYS:
-                self.unknown(field, '', TOP_KEYS)
-        consensus = self._section(tree, 'consensus', CONSENSUS)
-        inference = self._models(tree.get('inference'), 'inference', INFERENCE)
-        self._judges = self._models(tree.get('judges'), 'judges', JUDGE)
-        self._worker = self._worker_settings(tree.get('worker'), 'worker')
-        self._gate = self._section(tree, 'velocity_gate', GATE)
+        self._only(tree, '', ('swarm', 'robots', *sections()))
         nameless = Setting('', tree.line, 'robots')
-        robots = self._robots(tree, consensus, inference)
-        return SwarmDraft(
-            name=self._swarm_name(tree),
-            robots=robots,
-            network=self._section(tree, 'network', NETWORK),
-            storage=self._section(tree, 'storage', STORAGE),
-            keys=self._section(tree, 'keys', KEYS),
-            simulation=self._section(tree, 'simulation', SIMULATION),
-            topics=self._topics(tree.get('topics')),
-            subjects=self._subjects(tree, consensus),
-            common=self._with_common(nameless, nameless, consensus, inference),
-            streams=self._named('streams', tree.get('streams'), STREAM),
-            memories=self._named('memories', tree.get('memories'), MEMORY),
-            agents=self._section(tree, 'agents', AGENTS),
-            unread=frozenset(self.unread),
+        common = RobotDraft(
+            nameless,
+            nameless,
+            {s.key: self._section(tree, s) for s in sections_of(RobotSection)},
+            {s.key: self._nodes(tree.get(s.key), s.key, s) for s in sections_of(NodeList)},
         )
-
-    def _section(self, tree: Fields, key: str, section: Section) -> dict[str, Setting]:
-        field = tree.get(key)
-        return {} if field is None else self.settings(field.value, section, key)
-
-    def _name(self, field: YamlField, kind: NameKind, path: str) -> Setting | None:
-        """Return a valid name, or record a problem and return None."""
-        setting = self.value(_TEXT, field.value, path, field.line)
-        problem = '' if setting is None else name_problem(kind, text(setting), path)
-        if problem:
-            self.note(field.line, problem)
-        return None if problem else setting
+        return SwarmDraft(
+            file=file,
+            name=self._swarm_name(tree),
+            robots=self._robots(tree, common),
+            common=common,
+            sections={s.key: self._section(tree, s) for s in sections_of(Section)},
+            named={s.key: self._named(tree, s, common) for s in sections_of(NamedSection)},
+            unread=self.unread,
+        )
 
     def _swarm_name(self, tree: Fields) -> str:
         field = tree.get('swarm')
@@ -109,217 +69,233 @@ class SwarmReader(SectionReader):
         setting = self._name(field, NameKind.SWARM, 'swarm')
         return '' if setting is None else text(setting)
 
-    def _topics(self, field: YamlField | None) -> dict[str, Settings]:
-        found: dict[str, Settings] = {}
-        known = {name.key: name for name in NAMES}
-        for entry in () if field is None else self.fields(field.value, 'topics'):
-            path = f'topics.{entry.key}'
-            if entry.key not in known:
-                self.unknown(entry, 'topics', known)
-                continue
-            settings: dict[str, Setting] = {}
-            if isinstance(entry.value, Text) and not entry.value.empty:  # just the new name
-                settings['name'] = Setting(entry.value.text, entry.line, path)
-            else:
-                settings = self.settings(entry.value, TOPIC, path)
-            if 'name' in settings:
-                renamed = settings['name']
-                problem = name_problem(NameKind.PATH, text(renamed), renamed.path)
-                if not problem and known[entry.key].shared and not text(renamed).startswith('/'):
-                    problem = (
-                        f'{renamed.path} is "{text(renamed)}", but all robots meet there; begin '
-                        'it with `/`'
-                    )
-                if problem:
-                    self.note(renamed.line, problem)
-            if not known[entry.key].overridable and settings.keys() - {'name'}:
-                self.note(entry.line, f'{path}: has no QoS to set; only its `name` can change')
-            found[entry.key] = settings
-        return found
-
-    def _subjects(self, tree: Fields, consensus: Settings) -> tuple[SubjectDraft, ...]:
-        field = tree.get('subjects')
+    def _section(self, tree: Fields, section: Section, prefix: str = '') -> Settings:
+        field, path = tree.get(section.key), prefix + section.key
         if field is None:
-            # Subjects are optional: tasks, missions and keys work without them.
-            return ()
+            return {}
+        switch = section.switch if isinstance(section, RobotSection) else None
+        if switch and isinstance(switch[1], str) and _is_word(field.value):
+            parameter = next(p for p in section.parameters if p.name == switch[0])
+            setting = self._value(parameter, field.value, path, field.line)
+            return {} if setting is None else {parameter.name: setting}
+        return self._settings(field.value, section, path)
+
+    def _named(
+        self, tree: Fields, section: NamedSection, common: RobotDraft
+    ) -> tuple[EntryDraft, ...]:
+        field = tree.get(section.key)
         found = []
-        for entry in self.fields(field.value, 'subjects'):
-            path = f'subjects.{entry.key}'
-            problem = name_problem(NameKind.SUBJECT, entry.key, path)
-            if problem:
-                self.note(entry.line, problem)
-            # Skip parsing thousands of labels that are rejected anyway.
-            besides = ('labels',) if self._too_many_labels(entry.value, path, consensus) else ()
-            settings = self.settings(entry.value, SUBJECT, path, besides=besides)
-            found.append(SubjectDraft(Setting(entry.key, entry.line, path), settings))
+        for entry in () if field is None else self._fields(field.value, section.key):
+            path = f'{section.key}.{entry.key}'
+            if section is TOPIC:
+                settings = self._topic(entry, path)
+            else:
+                if problem := name_problem(section.names, entry.key, path):
+                    self.note(entry.line, problem)
+                # Skip parsing thousands of labels that are rejected anyway.
+                skip = section is SUBJECT and self._too_many_labels(entry.value, path, common)
+                settings = self._settings(entry.value, section, path, ('labels',) if skip else ())
+            name = Setting(entry.key, entry.line, path)
+            found.append(EntryDraft(name, settings, entry.line, path))
         return tuple(found)
 
-    def _named(self, key: str, field: YamlField | None, section: Section) -> dict[str, Settings]:
-        """Return the settings of each stream or memory kind."""
-        found: dict[str, Settings] = {}
-        for entry in () if field is None else self.fields(field.value, key):
-            path = f'{key}.{entry.key}'
-            # The key is used as a directory name or as part of a parameter name.
-            problem = name_problem(NameKind.ROBOT, entry.key, path)
-            if problem:
-                self.note(entry.line, problem)
-            found[entry.key] = self.settings(entry.value, section, path)
-        return found
+    def _topic(self, entry: YamlField, path: str) -> Settings:
+        declared = next((name for name in NAMES if name.key == entry.key), None)
+        if declared is None:
+            self._unknown(entry, 'topics', [name.key for name in NAMES])
+            return {}
+        if isinstance(entry.value, Text) and not entry.value.empty:  # just the new name
+            settings = {'name': Setting(entry.value.text, entry.line, path)}
+        else:
+            settings = self._settings(entry.value, TOPIC, path)
+        if renamed := settings.get('name'):
+            if problem := name_problem(NameKind.PATH, text(renamed), renamed.path):
+                self.note(renamed.line, problem)
+            elif declared.shared and not text(renamed).startswith('/'):
+                problem = 'but all robots meet there; begin it with `/`'
+                self.note(renamed.line, f'{renamed.path} is "{text(renamed)}", {problem}')
+        if not declared.overridable and settings.keys() - {'name'}:
+            self.note(entry.line, f'{path}: has no QoS to set; only its `name` can change')
+        return settings
 
-    def _too_many_labels(self, tree: Tree, path: str, consensus: Settings) -> bool:
+    def _too_many_labels(self, tree: Tree, path: str, common: RobotDraft) -> bool:
         """Return True and record a problem if a subject's evidence would not fit in a frame."""
         labels = tree.get('labels') if isinstance(tree, Fields) else None
         if labels is None or not isinstance(labels.value, YamlList):
             return False
-        given = consensus.get('frame_bytes_max')
-        frame_bytes_max = _FRAME_BYTES_MAX if given is None else given.value
-        assert isinstance(frame_bytes_max, int)
-        count, most = len(labels.value.items), labels_max(frame_bytes_max)
-        if count <= most:
-            return False
-        self.note(
-            labels.line,
-            f'{path}.labels has {count} labels; evidence on at most {most} fits into a frame of '
-            f'consensus.frame_bytes_max ({frame_bytes_max})',
-        )
-        self.unread.add(f'{path}.labels')
-        return True
+        size = value_of(common.consensus, sections()['consensus'].parameters, 'frame_bytes_max')
+        count, most = len(labels.value.items), labels_max(size)
+        if count > most:
+            self.note(
+                labels.line,
+                f'{path}.labels has {count} labels; evidence on at most {most} fits into a frame '
+                f'of consensus.frame_bytes_max ({size})',
+                f'{path}.labels',
+            )
+        return count > most
 
-    def _robots(
-        self, tree: Fields, consensus: Settings, inference: tuple[InferenceDraft, ...]
-    ) -> tuple[RobotDraft, ...]:
+    def _robots(self, tree: Fields, common: RobotDraft) -> tuple[RobotDraft, ...]:
         field = tree.get('robots')
         if field is None:
             message = 'robots: missing; say how many (`robots: 3`), or name them in a list'
             self.note(tree.line, message)
-            return ()
-        if isinstance(field.value, YamlList):
-            if len(field.value.items) > ROBOTS.maximum:
-                message = f'has {len(field.value.items)} entries, but must have {ROBOTS.maximum}'
-                self.note(field.line, f'robots {message} at most')
+        elif _is_word(field.value):
+            if count := self._value(ROBOTS, field.value, 'robots', field.line):
+                assert isinstance(count.value, int)
+                names = (f'robot_{n + 1}' for n in range(count.value))
+                return tuple(common.named(replace(count, value=name)) for name in names)
+        elif not isinstance(field.value, YamlList):
+            message = 'robots: must be a number, a list of names or a list of mappings with `name`'
+            self.note(field.line, message)
+        elif not (items := field.value.items):
+            self.note(field.line, 'robots: is empty; a swarm has at least one robot')
+        elif len(items) > ROBOTS.maximum:
+            message = f'robots has {len(items)} entries, but must have {ROBOTS.maximum} at most'
+            self.note(field.line, message, 'robots')
+        else:
+            robots = [self._robot(item, f'robots[{n}]', common) for n, item in enumerate(items)]
+            if None in robots:
                 self.unread.add('robots')
-                return ()
-            entries = [
-                self._robot(item, f'robots[{number}]', consensus, inference)
-                for number, item in enumerate(field.value.items)
-            ]
-            if not entries:
-                self.note(field.line, 'robots: is empty; a swarm has at least one robot')
-            if None in entries:
-                self.unread.add('robots')
-            return tuple(entry for entry in entries if entry is not None)
-        if not isinstance(field.value, Text) or field.value.empty:
-            self.note(
-                field.line,
-                'robots: must be a number, a list of names or a list of mappings with `name`',
-            )
-            return ()
-        count = self.value(ROBOTS, field.value, 'robots', field.line)
-        if count is None:
-            return ()
-        assert isinstance(count.value, int)
-        names = [Setting(f'robot_{n + 1}', field.line, 'robots') for n in range(count.value)]
-        return tuple(self._plain_robot(name, consensus, inference) for name in names)
+            return tuple(robot for robot in robots if robot is not None)
+        return ()
 
-    def _plain_robot(
-        self, name: Setting, consensus: Settings, inference: tuple[InferenceDraft, ...]
-    ) -> RobotDraft:
-        namespace = replace(name, value=f'/{name.value}')
-        return self._with_common(name, namespace, consensus, inference)
-
-    def _with_common(
-        self,
-        name: Setting,
-        namespace: Setting,
-        consensus: Settings,
-        inference: tuple[InferenceDraft, ...],
-    ) -> RobotDraft:
-        common = (self._worker, self._gate, self._judges)
-        return RobotDraft(name, namespace, consensus, inference, *common)
-
-    def _robot(
-        self, tree: Tree, path: str, consensus: Settings, inference: tuple[InferenceDraft, ...]
-    ) -> RobotDraft | None:
+    def _robot(self, tree: Tree, path: str, common: RobotDraft) -> RobotDraft | None:
         if isinstance(tree, Text):
             name = self._name(YamlField('', tree, tree.line), NameKind.ROBOT, path)
-            return None if name is None else self._plain_robot(name, consensus, inference)
-        fields = self.fields(tree, path)
-        for field in fields:
-            if field.key not in ROBOT_KEYS:
-                self.unknown(field, path, ROBOT_KEYS)
-        own = fields.get('consensus')
-        if own is not None:
-            settings = self.settings(own.value, CONSENSUS, f'{path}.consensus')
-            consensus = {**consensus, **settings}
-        inference = self._own_models(fields, path, INFERENCE, inference)
-        named = fields.get('name')
-        if named is None:
+            return None if name is None else common.named(name)
+        fields = self._fields(tree, path)
+        keys = [key for key in sections() if key in common.sections or key in common.nodes]
+        self._only(fields, path, ('name', 'namespace', *keys))
+        merged = {
+            s.key: {**common.sections[s.key], **self._section(fields, s, f'{path}.')}
+            for s in sections_of(RobotSection)
+        }
+        nodes = {s.key: self._own_nodes(fields, path, s, common) for s in sections_of(NodeList)}
+        if fields.get('name') is None:
             self.note(tree.line, f'{path}.name: missing. Name of the robot, unique in the swarm.')
-            return None
-        name = self._name(named, NameKind.ROBOT, f'{path}.name')
+        name = self._name(fields.get('name'), NameKind.ROBOT, f'{path}.name')
         if name is None:
             return None
-        robot = self._plain_robot(name, consensus, inference)
-        worker = self._worker_settings(fields.get('worker'), f'{path}.worker')
-        judges = self._own_models(fields, path, JUDGE, self._judges)
-        robot = replace(robot, worker={**self._worker, **worker}, judges=judges)
-        gated = fields.get('velocity_gate')
-        if gated is not None:
-            gate = self.settings(gated.value, GATE, f'{path}.velocity_gate')
-            robot = replace(robot, gate={**self._gate, **gate})
-        spaced = fields.get('namespace')
-        if spaced is None:
-            return robot
-        namespace = self._name(spaced, NameKind.PATH, f'{path}.namespace')
-        if namespace is None:
-            return robot
-        absolute = '/' + text(namespace).lstrip('/')
-        return replace(robot, namespace=replace(namespace, value=absolute))
+        space = self._name(fields.get('namespace'), NameKind.PATH, f'{path}.namespace') or name
+        return RobotDraft(name, replace(space, value='/' + text(space).lstrip('/')), merged, nodes)
 
-    def _worker_settings(self, field: YamlField | None, path: str) -> dict[str, Setting]:
+    def _nodes(
+        self, field: YamlField | None, path: str, section: NodeList
+    ) -> tuple[EntryDraft, ...]:
+        items = () if field is None else self._items(field.value, path)
+        found = []
+        for number, tree in enumerate(items):
+            place = f'{path}[{number}]'
+            settings = self._settings(tree, section, place, ('name',))
+            default = section.executable
+            if len(items) > 1 and 'subject' in settings:
+                words = ''.join(c if c.isalnum() else '_' for c in text(settings['subject']))
+                default = f'{default.removesuffix("_node")}_{words}'
+            named = tree.get('name') if isinstance(tree, Fields) else None
+            name = self._name(named, NameKind.ROBOT, f'{place}.name')
+            name = name or Setting(default, tree.line, f'{place}.name')
+            found.append(EntryDraft(name, settings, tree.line, place))
+        return tuple(found)
+
+    def _own_nodes(
+        self, robot: Fields, path: str, section: NodeList, common: RobotDraft
+    ) -> tuple[EntryDraft, ...]:
+        """Return a robot's own list of nodes, or the common nodes with its overrides."""
+        key = section.key
+        field, path, shared = robot.get(key), f'{path}.{key}', common.nodes[key]
         if field is None:
-            return {}
-        if isinstance(field.value, Text) and not field.value.empty:  # shorthand for the type
-            setting = self.value(WORKER_TYPE, field.value, path, field.line)
-            return {} if setting is None else {'type': setting}
-        return self.settings(field.value, WORKER, path)
-
-    def _models(
-        self, field: YamlField | None, path: str, section: Section
-    ) -> tuple[InferenceDraft, ...]:
-        """Read a list of inference or agent nodes."""
-        if field is None:
-            return ()
-        items = self.items(field.value, path)
-        return tuple(
-            self._model(item, f'{path}[{number}]', section, alone=len(items) == 1)
-            for number, item in enumerate(items)
-        )
-
-    def _model(self, tree: Tree, path: str, section: Section, *, alone: bool) -> InferenceDraft:
-        settings = self.settings(tree, section, path, besides=('name',))
-        subject = settings.get('subject')
-        default = _NODES[section.where]
-        if not alone and subject is not None:
-            words = ''.join(c if c.isalnum() else '_' for c in text(subject))
-            default = f'{default.removesuffix("_node")}_{words}'
-        name = Setting(default, tree.line, f'{path}.name')
-        named = tree.get('name') if isinstance(tree, Fields) else None
-        if named is not None:
-            name = self._name(named, NameKind.ROBOT, f'{path}.name') or name
-        return InferenceDraft(name, settings, tree.line, path)
-
-    def _own_models(
-        self, robot: Fields, path: str, section: Section, shared: Sequence[InferenceDraft]
-    ) -> tuple[InferenceDraft, ...]:
-        """Return a robot's model nodes: its own list, or the common nodes with its overrides."""
-        field, path = robot.get(section.where), f'{path}.{section.where}'
-        if field is None:
-            return tuple(shared)
+            return shared
         if isinstance(field.value, YamlList):
-            return self._models(field, path, section)
-        changes = self.settings(field.value, section, path)
+            return self._nodes(field, path, section)
+        changes = self._settings(field.value, section, path)
         if changes and not shared:
-            where = section.where
-            self.note(field.line, f'{path}: changes the nodes of `{where}`, but there are none')
+            self.note(field.line, f'{path}: changes the nodes of `{key}`, but there are none')
         return tuple(replace(node, settings={**node.settings, **changes}) for node in shared)
+
+    def _settings(
+        self, tree: Tree, section: Section, path: str, besides: Sequence[str] = ()
+    ) -> dict[str, Setting]:
+        """Read a mapping of parameters, except the keys `besides`."""
+        found: dict[str, Setting] = {}
+
+        def collect(tree: Tree, path: str, prefix: str, besides: Sequence[str]) -> None:
+            """Read one level; `prefix` is its group name, including the dot."""
+            writable = {p.name: p for p in section.writable() if p.name.startswith(prefix)}
+            here = [name.removeprefix(prefix).split('.') for name in writable]
+            for field in self._fields(tree, path):
+                name, place = prefix + field.key, f'{path}.{field.key}'
+                if field.key in besides:
+                    continue
+                if name in found:  # such as `a: {b: 1}` together with `a.b: 1`
+                    self.note(field.line, f'{place}: stands in line {found[name].line} already')
+                elif name in writable:
+                    if setting := self._value(writable[name], field.value, place, field.line):
+                        found[name] = setting
+                elif any(words[0] == field.key for words in here):
+                    collect(field.value, place, f'{name}.', ())
+                elif source := section.owned.get(name):
+                    self.note(field.line, f'{place}: is not set here; it follows from `{source}`')
+                else:
+                    self._unknown(field, path, [*besides, *(words[0] for words in here)])
+
+        collect(tree, path, '', besides)
+        return found
+
+    def _fields(self, tree: Tree, path: str) -> Fields:
+        """Return a tree as a mapping; empty is allowed, and other types are recorded as errors."""
+        if isinstance(tree, Fields):
+            return tree
+        if isinstance(tree, YamlList):
+            self.note(tree.line, f'{path} is a list, but must be a mapping (`key: value`)')
+        elif not tree.empty:
+            self.note(tree.line, f'{path} is "{tree.text}", but must be a mapping (`key: value`)')
+        return Fields((), tree.line)
+
+    def _items(self, tree: Tree, path: str) -> tuple[Tree, ...]:
+        """Return a list's items; empty is allowed, and other types are recorded as errors."""
+        if isinstance(tree, YamlList):
+            return tree.items
+        if isinstance(tree, Fields):
+            self.note(tree.line, f'{path} is a mapping, but must be a list; begin it with `- `')
+        elif not tree.empty:
+            self.note(tree.line, f'{path} is "{tree.text}", but must be a list')
+        return ()
+
+    def _value(self, parameter: Parameter, tree: Tree, path: str, line: int) -> Setting | None:
+        """Return a parameter's value, or record a problem and return None if it is invalid."""
+        try:
+            return Setting(read_value(parameter, tree, path), line, path)
+        except ValueError as error:
+            # Report the value's own line, which may be below its key.
+            place = tree.line if _is_word(tree) else line
+            self.note(place, str(error), path)
+            return None
+
+    def _name(self, field: YamlField | None, kind: NameKind, path: str) -> Setting | None:
+        """Return a valid name; None if it is absent, or invalid and recorded as a problem."""
+        setting = None if field is None else self._value(_TEXT, field.value, path, field.line)
+        if setting and (problem := name_problem(kind, text(setting), path)):
+            self.note(setting.line, problem)
+            return None
+        return setting
+
+    def _only(self, fields: Fields, path: str, known: Sequence[str]) -> None:
+        for field in fields:
+            if field.key not in known:
+                self._unknown(field, path, known)
+
+    def _unknown(self, field: YamlField, path: str, known: Iterable[str]) -> None:
+        """Record an unknown or misplaced key."""
+        place = f'{path}.{field.key}' if path else field.key
+        names = dict.fromkeys(known)
+        hint = did_you_mean(field.key, names) or f'; known here: {listed(names)}'
+        # Subjects come first, because nodes repeat some of their keys.
+        for section in (SUBJECT, *sections().values()):
+            if section is not TOPIC and any(p.name == field.key for p in section.writable()):
+                hint = f'; it belongs under {section.where}'
+                break
+        self.note(field.line, f'{place}: unknown key{hint}')
+
+
+def _is_word(tree: Tree) -> bool:
+    return isinstance(tree, Text) and not tree.empty

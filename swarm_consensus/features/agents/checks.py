@@ -1,19 +1,28 @@
-"""Checks that the assistant grants in swarm.yaml name existing tools."""
+"""The sections `agents` and `judges` of swarm.yaml."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Collection, Iterator, Mapping
+from typing import Any
 
-from swarm_consensus.core.settings.draft import SwarmDraft
-from swarm_consensus.core.settings.problems import Problem, did_you_mean, listed
-from swarm_consensus.features.agents.settings import CHANGES
+from swarm_consensus.core.settings.draft import SwarmDraft, texts
+from swarm_consensus.core.settings.problems import Problem, did_you_mean, listed, similar
+from swarm_consensus.core.settings.schema import ParameterTable, Schema, Section
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.features.agents.judge.checks import JUDGE, JUDGE_CHECKS
+from swarm_consensus.features.agents.settings import AGENT_PARAMETERS, CHANGES
+from swarm_consensus.features.recall.checks import BUILT_IN_KINDS
+
+AGENTS = Section(
+    'agents', 'What language models may change through `swarm mcp`.', AGENT_PARAMETERS, rank=90
+)
 
 
 def _grants_are_tools(draft: SwarmDraft) -> Iterator[Problem]:
-    for grants in map(draft.agents.get, ('grants', 'confirm')):
-        if grants is None or not isinstance(grants.value, list):
+    for grants in map(draft.sections[AGENTS.key].get, ('grants', 'confirm')):
+        if grants is None:
             continue
-        for grant in map(str, grants.value):
+        for grant in texts(grants):
             tool, colon, _ = grant.partition(':')
             problem = ''
             if tool not in CHANGES:
@@ -25,4 +34,79 @@ def _grants_are_tools(draft: SwarmDraft) -> Iterator[Problem]:
                 yield Problem(grants.line, f'{grants.path}: {problem}')
 
 
-AGENT_CHECKS: tuple[Callable[[SwarmDraft], Iterator[Problem]], ...] = (_grants_are_tools,)
+def _warnings(swarm: Swarm) -> Iterator[str]:
+    """Find rules that probably match nothing. Programs may use any name, so they are valid."""
+    for key in ('grants', 'confirm'):
+        for rule in swarm.agents.get(key, ()):
+            doubt = _doubt(swarm, rule)
+            if doubt:
+                yield f'agents.{key}: "{rule}" {doubt}'
+
+
+def _doubt(swarm: Swarm, rule: str) -> str:
+    """Return why a rule for assistants probably matches nothing, or ''."""
+    tool, colon, name = rule.partition(':')
+    robots: list[Mapping[str, Any]] = [robot.consensus for robot in swarm.robots]
+    if tool == 'remember' and not any(robot.get('memory') for robot in robots):
+        return 'has no effect without `consensus: {memory: true}`'
+    if not colon:
+        return ''
+    # Rules support no wildcards or lists; a rule already covers the names below it.
+    if ',' in name:
+        return 'is read as one name; write one rule for each name'
+    tidy = '/'.join(filter(None, (part.strip(' \t*') for part in name.split('/'))))
+    if tidy != name or not name:
+        meant = f'{tool}:{tidy}' if tidy else tool
+        return f'has a space, `*` or empty part, which is taken literally; did you mean "{meant}"?'
+    if tool == 'begin_mission':
+        known = sorted({_mission(entry) for each in robots for entry in each.get('missions', ())})
+        if name in known:
+            return ''
+        hint = did_you_mean(name, known) or f'; there are {listed(known) or "none"}'
+        return f'names no code under `consensus.missions`{hint}'
+    if tool == 'propose':
+        return _misspelt(tool, name, swarm.subjects)
+    if tool == 'remember':
+        return _misspelt(tool, name, (*BUILT_IN_KINDS, *swarm.memories))
+    return ''
+
+
+def _misspelt(tool: str, name: str, known: Collection[str]) -> str:
+    """Return a hint if a name resembles a known one but is not its parent or child."""
+    if any(f'{name}/'.startswith(f'{each}/') or each.startswith(f'{name}/') for each in known):
+        return ''
+    parts = name.split('/')
+    for count in range(len(parts), 0, -1):
+        meant = similar('/'.join(parts[:count]), known)
+        if meant:
+            whole = '/'.join((meant, *parts[count:]))
+            return f'differs from a known name; did you mean "{tool}:{whole}"?'
+    return ''
+
+
+def _mission(entry: str) -> str:
+    """Return the name of `name=module:function`, or of `module:function`."""
+    name, mark, _ = entry.partition('=')
+    return (name if mark else entry.replace(':', '.').rpartition('.')[2]).strip()
+
+
+SCHEMA = Schema(
+    sections=(JUDGE, AGENTS),
+    tables=(
+        ParameterTable(
+            '`agent_node` (each entry of section `judges`)',
+            JUDGE.parameters,
+            'The launch files and `swarm up` set `robot` and `labels`. '
+            '[agent-node.md](agent-node.md) explains them.',
+            rank=20,
+        ),
+        ParameterTable(
+            'Assistants (section `agents`)',
+            AGENTS.parameters,
+            'Keys of `swarm.yaml` alone; [agents.md](agents.md) explains them.',
+            rank=60,
+        ),
+    ),
+    checks=(_grants_are_tools, *JUDGE_CHECKS),
+    warnings=_warnings,
+)

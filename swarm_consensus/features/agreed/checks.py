@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 from swarm_consensus.core.decisions.rule_names import (
     AGREED_RULES,
@@ -13,15 +13,17 @@ from swarm_consensus.core.decisions.rule_names import (
 )
 from swarm_consensus.core.decisions.tolerance import tolerance, too_many
 from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.settings.draft import SubjectDraft, SwarmDraft, text, texts
+from swarm_consensus.core.settings.draft import EntryDraft, SwarmDraft, text, texts
 from swarm_consensus.core.settings.problems import Problem, did_you_mean
+from swarm_consensus.core.settings.schema import Schema, sections
+from swarm_consensus.core.settings.swarm_checks import robots_are_alike
 
 
-def _level(draft: SwarmDraft, subject: SubjectDraft) -> Level | None:
+def _level(draft: SwarmDraft, subject: EntryDraft) -> Level | None:
     """Return the level of a subject, or None if the setting is invalid."""
     setting = subject.settings.get('level')
     if setting is None:
-        unread = f'{subject.name.path}.level' in draft.unread
+        unread = f'{subject.path}.level' in draft.unread
         return None if unread else Level.COMMITTED
     return Level[text(setting).upper()]
 
@@ -45,10 +47,10 @@ def _rules_belong_to_levels(draft: SwarmDraft) -> Iterator[Problem]:
             yield Problem(setting.line, f'{setting.path} {message}')
 
 
-def _has_labels(draft: SwarmDraft, subject: SubjectDraft) -> bool:
+def _has_labels(draft: SwarmDraft, subject: EntryDraft) -> bool:
     setting = subject.settings.get('labels')
     if setting is None:
-        return f'{subject.name.path}.labels' in draft.unread
+        return f'{subject.path}.labels' in draft.unread
     return bool(texts(setting))
 
 
@@ -62,10 +64,10 @@ def _support_has_an_effect(draft: SwarmDraft) -> Iterator[Problem]:
             yield Problem(setting.line, f'{setting.path} {message}')
 
 
-def _faults_are_borne(draft: SwarmDraft) -> Iterator[Problem]:
+def _faults_are_tolerated(draft: SwarmDraft) -> Iterator[Problem]:
     if not draft.robots or 'robots' in draft.unread:
         return
-    keys = draft.keys.get('folder')
+    keys = draft.sections['keys'].get('folder')
     has_keys = keys is not None and bool(keys.value)
     agreed = any(_level(draft, subject) is Level.AGREED for subject in draft.subjects)
     for robot in draft.robots:
@@ -94,9 +96,18 @@ def _swarm_is_not_too_large(draft: SwarmDraft) -> Iterator[Problem]:
                 yield Problem(setting.line, f'{setting.path}: {problem}')
 
 
-AGREED_CHECKS: tuple[Callable[[SwarmDraft], Iterator[Problem]], ...] = (
-    _rules_belong_to_levels,
-    _support_has_an_effect,
-    _faults_are_borne,
-    _swarm_is_not_too_large,
+def _robots_count_alike(draft: SwarmDraft) -> Iterator[Problem]:
+    """A robot that counts votes differently would wait for the others forever."""
+    names = [p.name for p in sections()['consensus'].parameters if p.name.startswith('agreed_')]
+    return robots_are_alike(draft, names)
+
+
+SCHEMA = Schema(
+    checks=(
+        _rules_belong_to_levels,
+        _support_has_an_effect,
+        _faults_are_tolerated,
+        _swarm_is_not_too_large,
+        _robots_count_alike,
+    )
 )

@@ -1,21 +1,38 @@
-"""Checks of the velocity gate settings in swarm.yaml."""
+"""The section `velocity_gate` of swarm.yaml."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 from swarm_consensus.core.settings.draft import SwarmDraft
 from swarm_consensus.core.settings.problems import Problem
-from swarm_consensus.features.stop.settings import GATE_ENABLED
+from swarm_consensus.core.settings.schema import ParameterTable, RobotSection, Schema
+from swarm_consensus.features.stop.manifest import VELOCITY_GATE
+from swarm_consensus.features.stop.settings import GATE_ENABLED, VELOCITY_GATE_PARAMETERS
+
+GATE = RobotSection(
+    'velocity_gate',
+    'The gate that holds each robot while a stop holds.',
+    (GATE_ENABLED, *VELOCITY_GATE_PARAMETERS),
+    executable=VELOCITY_GATE,
+    switch=(GATE_ENABLED.name, True),
+    attribute='gate',
+    rank=40,
+)
 
 
-def _somebody_has_a_gate(draft: SwarmDraft) -> Iterator[Problem]:
-    """Report gate settings that have no effect because no gate is enabled."""
-    settings = [setting for robot in draft.robots for setting in robot.gate.values()]
-    if settings and not any(GATE_ENABLED.name in robot.gate for robot in draft.robots):
-        first = min(settings, key=lambda setting: setting.line)
+def _a_gate_is_enabled(draft: SwarmDraft) -> Iterator[Problem]:
+    gates = [robot.sections[GATE.key] for robot in draft.robots]
+    if any(gates) and not any(GATE_ENABLED.name in gate for gate in gates):
+        first = min((each for gate in gates for each in gate.values()), key=lambda each: each.line)
         place = first.path.rpartition('.')[0]
         yield Problem(first.line, f'{place} has no effect without `enabled: true`')
 
 
-GATE_CHECKS: tuple[Callable[[SwarmDraft], Iterator[Problem]], ...] = (_somebody_has_a_gate,)
+_TABLE = ParameterTable(
+    '`velocity_gate` (section `velocity_gate`)',
+    GATE.parameters,
+    '`enabled` is a key of `swarm.yaml` alone.',
+    rank=80,
+)
+SCHEMA = Schema(sections=(GATE,), tables=(_TABLE,), checks=(_a_gate_is_enabled,))

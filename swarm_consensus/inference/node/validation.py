@@ -12,9 +12,9 @@ from pathlib import Path
 from typing import Any
 
 from swarm_consensus.core.graph.topic_names import validate_topic
-from swarm_consensus.core.settings.label_files import read_labels
 from swarm_consensus.inference.errors import ModelError, with_model
 from swarm_consensus.inference.image_topics import camera_info_topic, places_topic
+from swarm_consensus.inference.labels import read_label_file
 from swarm_consensus.inference.spec import Spec, spec_from
 
 # Every robot refuses a longer label or subject.
@@ -58,7 +58,7 @@ def _labels_from(values: Mapping[str, Any]) -> list[str]:
     if values['labels']:
         raise ValueError('labels and labels_file are both set: leave one of them out')
     try:
-        return list(read_labels(Path(file)))
+        return read_label_file(Path(file))
     except ValueError as error:
         raise ValueError(f'labels_file is {file!r}, but {error}') from None
 

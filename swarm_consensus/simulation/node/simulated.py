@@ -6,15 +6,15 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.graph.renaming import remappings_of_all
-from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.node_spec import NodeSpec
-from swarm_consensus.core.settings.compose import PACKAGE, compose
+from swarm_consensus.core.settings.compose import compose, swarm_node
 from swarm_consensus.core.settings.parameter import Value
-from swarm_consensus.core.settings.swarm import Inference, Robot, Swarm
+from swarm_consensus.core.settings.schema import ParameterTable, Schema, Section
+from swarm_consensus.core.settings.swarm import ListedNode, Robot, Swarm
 from swarm_consensus.core.settings.swarm_paths import resolve
 from swarm_consensus.features.stop.manifest import VELOCITY_GATE
 from swarm_consensus.simulation.manifest import SIM_NODE
+from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
 
 RADIO_TOPIC = '/radio_links'
 # Settings for robots that find objects in this world and drive to them. With a lower score, the
@@ -29,6 +29,22 @@ DETECTOR: Mapping[str, Value] = {
 }
 CAMERA: Mapping[str, Value] = {'image_width': 320, 'image_height': 240, 'camera_rate': 4.0}
 
+SIMULATION = Section(
+    'simulation',
+    'The simulated world, in MuJoCo (`swarm sim FILE --ros`) and in Gazebo (`--gazebo`).',
+    SIMULATION_PARAMETERS,
+    {'robots': 'robots', 'namespaces': 'robots'},
+    SIM_NODE,
+    rank=50,
+)
+_TABLE = ParameterTable(
+    '`sim_node` (section `simulation`)',
+    SIMULATION.parameters,
+    'It needs the extra `sim`. The launch files and `swarm sim` set `robots` and `namespaces`.',
+    rank=90,
+)
+SCHEMA = Schema(sections=(SIMULATION,), tables=(_TABLE,))
+
 
 def simulated(
     swarm: Swarm, changes: Mapping[str, Value] | None = None, *, twist: bool = True
@@ -40,7 +56,6 @@ def simulated(
     :param twist: whether the simulated wheels are known to accept `Twist`.
     """
     everybody = (*swarm.robots, *swarm.guests)
-    namespaces = [robot.namespace for robot in everybody]
     # Robots with a worker need localisation in a map frame.
     frames = [
         str(robot.worker.get('map_frame', 'map')) for robot in everybody if robot.worker is not None
@@ -50,23 +65,14 @@ def simulated(
         # The navigator must not bypass a velocity gate.
         gated = any(robot.gate is not None for robot in everybody)
         driven = {'map_frame': frames[0], 'navigator': 'cmd_vel_in' if gated else 'cmd_vel'}
-    world = NodeSpec(
-        robot='',
-        package=PACKAGE,
-        executable=SIM_NODE,
-        name=SIM_NODE,
-        namespace='/',
-        parameters={
-            'robots': [robot.name for robot in everybody],
-            'namespaces': list(namespaces),
-            **driven,
-            **swarm.simulation,
-            **(changes or {}),
-        },
-        remappings=remappings_of_all(SIM_NODE, namespaces, swarm.topics),
-        environment=middleware.environment(swarm.network),
-        files=middleware.files(swarm.network),
-    )
+    parameters = {
+        'robots': [robot.name for robot in everybody],
+        'namespaces': [robot.namespace for robot in everybody],
+        **driven,
+        **swarm.simulation,
+        **(changes or {}),
+    }
+    world = swarm_node(swarm, SIM_NODE, parameters)
     return [world, *(_in_world(spec, twist) for spec in compose(swarm, use_sim_time=True))]
 
 
@@ -77,23 +83,18 @@ def with_tasks_at_objects(swarm: Swarm) -> Swarm:
     The file's own detector, worker and camera settings are kept.
     """
     model = str(resolve(str(DETECTOR['model']), swarm.file.parent))
-    detector = Inference('object_detector', {**DETECTOR, 'model': model})
+    detector = ListedNode('object_detector', {**DETECTOR, 'model': model})
 
     def complete(robot: Robot) -> Robot:
         detects = any(each.parameters.get('task') == 'detection' for each in robot.inference)
-        return replace(
-            robot,
-            consensus={**robot.consensus, 'objects': True},
+        return replace(robot, consensus={**robot.consensus, 'objects': True}).with_sections(
             inference=robot.inference if detects else (*robot.inference, detector),
             worker={} if robot.worker is None else robot.worker,
         )
 
-    return replace(
-        swarm,
-        robots=tuple(map(complete, swarm.robots)),
-        guests=tuple(map(complete, swarm.guests)),
-        simulation={**CAMERA, **swarm.simulation},
-    )
+    robots, guests = (tuple(map(complete, each)) for each in (swarm.robots, swarm.guests))
+    swarm = replace(swarm, robots=robots, guests=guests)
+    return swarm.with_sections(simulation={**CAMERA, **swarm.simulation})
 
 
 def _in_world(spec: NodeSpec, twist: bool) -> NodeSpec:

@@ -10,7 +10,7 @@ from typing import Any
 
 from swarm_consensus.cli.asking import add_robot_arguments
 from swarm_consensus.core.settings.problems import SwarmFileError
-from swarm_consensus.core.settings.rule_warnings import rule_warnings
+from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.agents.settings import AGENT_PARAMETERS
 

@@ -1,18 +1,14 @@
-"""Checks of the agent node settings in swarm.yaml."""
+"""The section `judges` of swarm.yaml."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
+from functools import partial
 
 from swarm_consensus.core.decisions.settings import SUBJECT_PARAMETERS, serving
-from swarm_consensus.core.settings.draft import (
-    InferenceDraft,
-    Setting,
-    SubjectDraft,
-    SwarmDraft,
-    text,
-)
+from swarm_consensus.core.settings.draft import EntryDraft, SwarmDraft, text, value_of
 from swarm_consensus.core.settings.problems import Problem
+from swarm_consensus.core.settings.schema import NodeList
 from swarm_consensus.core.settings.value_check import format_number
 from swarm_consensus.features.agents.judge.endpoint_settings import (
     chat_url,
@@ -20,8 +16,18 @@ from swarm_consensus.features.agents.judge.endpoint_settings import (
     variable_problem,
 )
 from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS
+from swarm_consensus.features.agents.manifest import AGENT_NODE
+from swarm_consensus.inference.checks import INFERENCE, beliefs_have_subjects, subject_labels
 
-_DEFAULTS = {each.name: each.default for each in (*SUBJECT_PARAMETERS, *JUDGE_PARAMETERS)}
+JUDGE = NodeList(
+    'judges',
+    'Language models that judge a subject: one agent_node for each entry.',
+    JUDGE_PARAMETERS,
+    {'robot': 'robots', 'labels': 'subjects.<name>.labels'},
+    AGENT_NODE,
+    derived=subject_labels,
+    rank=20,
+)
 
 
 def _problem(name: str, given: str) -> str:
@@ -40,7 +46,7 @@ def _endpoints_can_be_asked(draft: SwarmDraft) -> Iterator[Problem]:
     settings = {
         setting.path: (name, setting)
         for robot in (*draft.robots, draft.common)
-        for node in robot.judges
+        for node in robot.nodes[JUDGE.key]
         for name in ('endpoint', 'request', 'key_variable')
         if (setting := node.settings.get(name)) is not None
     }
@@ -52,33 +58,30 @@ def _endpoints_can_be_asked(draft: SwarmDraft) -> Iterator[Problem]:
 def _answers_last(draft: SwarmDraft) -> Iterator[Problem]:
     """Check that an answer does not expire before the next one arrives."""
     subjects = {text(subject.name): subject for subject in draft.subjects}
-    told = set()
+    reported = set()
     for robot in draft.robots:
-        for node in robot.judges:
+        for node in robot.nodes[JUDGE.key]:
             named = node.settings.get('subject')
             subject = subjects.get(serving(subjects, '' if named is None else text(named)))
-            if subject is None or node.path in told:
+            if subject is None or node.path in reported:
                 continue
-            period_s = _number(node.settings.get('period'), 'period')
+            period_s = value_of(node.settings, JUDGE_PARAMETERS, 'period')
             limit, limit_s = _age_limit(subject)
             if 0.0 < limit_s <= period_s:
-                told.add(node.path)
+                reported.add(node.path)
                 message = (
-                    f'{subject.name.path}.{limit} is {format_number(limit_s)} s, but {node.path} '
+                    f'{subject.path}.{limit} is {format_number(limit_s)} s, but {node.path} '
                     f'judges every {format_number(period_s)} s; give it more than that and the '
                     'time for an answer'
                 )
                 yield Problem(subject.name.line, message)
 
 
-def _age_limit(subject: SubjectDraft) -> tuple[str, float]:
+def _age_limit(subject: EntryDraft) -> tuple[str, float]:
     """Return the setting that expires a subject's evidence, and its value in s (0 for never)."""
-    age_max_s = _number(subject.settings.get('evidence_age_max'), 'evidence_age_max')
-    deadline_s = _number(subject.settings.get('deadline'), 'deadline')
-    level, gossip, quorum = (
-        _DEFAULTS[name] if setting is None else setting.value
-        for name in ('level', 'gossip', 'quorum')
-        for setting in [subject.settings.get(name)]
+    age_max_s, deadline_s, level, gossip, quorum = (
+        value_of(subject.settings, SUBJECT_PARAMETERS, name)
+        for name in ('evidence_age_max', 'deadline', 'level', 'gossip', 'quorum')
     )
     # Here the deadline must be long enough for other robots to answer too.
     together = level != 'agreed' and gossip == 'exact' and quorum != '1'
@@ -87,13 +90,7 @@ def _age_limit(subject: SubjectDraft) -> tuple[str, float]:
     return 'evidence_age_max', age_max_s
 
 
-def _number(setting: Setting | None, name: str) -> float:
-    number = _DEFAULTS[name] if setting is None else setting.value
-    assert isinstance(number, (int, float))
-    return number
-
-
-def _follows_frames(node: InferenceDraft) -> bool:
+def _follows_frames(node: EntryDraft) -> bool:
     """Return whether a node uses a separate subject for each object that it sees."""
     setting = node.settings.get('subject_from')
     return setting is not None and setting.value == 'frame_id'
@@ -101,20 +98,20 @@ def _follows_frames(node: InferenceDraft) -> bool:
 
 def _one_model_a_subject(draft: SwarmDraft) -> Iterator[Problem]:
     """Check that a robot has one model per subject, since only its newest belief counts."""
-    told = set()
+    reported = set()
     for robot in draft.robots:
         taken = {
             text(node.settings['subject']): node.path
-            for node in robot.inference
+            for node in robot.nodes[INFERENCE.key]
             if 'subject' in node.settings and not _follows_frames(node)
         }
-        for node in robot.judges:
+        for node in robot.nodes[JUDGE.key]:
             subject = node.settings.get('subject')
             if subject is None:
                 continue
             other = taken.setdefault(text(subject), node.path)
-            if other != node.path and subject.path not in told:
-                told.add(subject.path)
+            if other != node.path and subject.path not in reported:
+                reported.add(subject.path)
                 message = (
                     f'{subject.path}: {other} judges "{text(subject)}" at the same robot already, '
                     'and only the newest belief of a robot counts'
@@ -122,7 +119,8 @@ def _one_model_a_subject(draft: SwarmDraft) -> Iterator[Problem]:
                 yield Problem(subject.line, message)
 
 
-JUDGE_CHECKS: tuple[Callable[[SwarmDraft], Iterator[Problem]], ...] = (
+JUDGE_CHECKS = (
+    partial(beliefs_have_subjects, key=JUDGE.key),
     _endpoints_can_be_asked,
     _answers_last,
     _one_model_a_subject,

@@ -10,11 +10,12 @@ import pytest
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.processes.node_spec import NodeSpec
-from swarm_consensus.core.settings.compose import compose, compose_view
+from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.simulation.node.simulated import simulated
+from swarm_consensus.views.view_spec import compose_view
 
 SMALL = (
     'swarm: team\nrobots: [a, b]\nsubjects:\n  sign: {labels: [stop, go], settle: 10 ms}\n  mode:\n'

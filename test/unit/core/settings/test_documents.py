@@ -15,17 +15,13 @@ from swarm_consensus.core.settings.parameter_tables import (
     parameter_tables,
     replace_tables,
 )
-from swarm_consensus.core.settings.schema import (
-    CONSENSUS,
-    INFERENCE,
-    JUDGE,
-    NETWORK,
-    SECTIONS,
-    SUBJECT,
-)
+from swarm_consensus.core.settings.schema import NETWORK, SUBJECT, sections
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
 from swarm_consensus.core.settings.value_check import check_value
 from swarm_consensus.inference.manifest import INFERENCE_NODE
+
+SECTIONS = sections().values()
+CONSENSUS, INFERENCE, JUDGE = (sections()[key] for key in ('consensus', 'inference', 'judges'))
 
 
 def test_default_file_in_the_repository_is_the_one_that_is_written(repository: Path) -> None:

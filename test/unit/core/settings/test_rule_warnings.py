@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.settings.rule_warnings import rule_warnings
+from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 
 HEAD = """\

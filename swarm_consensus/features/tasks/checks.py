@@ -1,0 +1,53 @@
+"""The section `worker` of swarm.yaml."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from swarm_consensus.core.settings.draft import SwarmDraft, text
+from swarm_consensus.core.settings.problems import Problem
+from swarm_consensus.core.settings.schema import ParameterTable, RobotSection, Schema
+from swarm_consensus.features.tasks.manifest import NAV_WORKER
+from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS, WORKER_TYPE
+
+WORKER = RobotSection(
+    'worker',
+    'Who carries out the tasks of the robots; parameters of nav_worker.',
+    (WORKER_TYPE, *NAV_WORKER_PARAMETERS),
+    {'robot': 'robots'},
+    NAV_WORKER,
+    switch=(WORKER_TYPE.name, 'nav2'),
+    rank=30,
+)
+
+
+def _settings_have_a_worker(draft: SwarmDraft) -> Iterator[Problem]:
+    said = set()
+    for robot in draft.robots:
+        worker = robot.sections[WORKER.key]
+        if 'type' in worker or not worker:
+            continue
+        first = min(worker.values(), key=lambda setting: setting.line)
+        place = first.path.rpartition('.')[0]
+        if place not in said and f'{place}.type' not in draft.unread:
+            said.add(place)
+            yield Problem(first.line, f'{place} has no effect without `type: nav2`')
+
+
+def _the_name_is_free(draft: SwarmDraft) -> Iterator[Problem]:
+    for robot in draft.robots:
+        for node in (node for nodes in robot.nodes.values() for node in nodes):
+            if robot.sections[WORKER.key] and text(node.name) == NAV_WORKER:
+                message = f'"{NAV_WORKER}" is the name of the worker of the robot'
+                yield Problem(node.name.line, f'{node.name.path}: {message}')
+
+
+_TABLE = ParameterTable(
+    '`nav_worker` (section `worker`)',
+    WORKER.parameters,
+    'The launch files and `swarm up` set `robot`. `type` is a key of `swarm.yaml` alone.',
+    rank=70,
+)
+SCHEMA = Schema(
+    sections=(WORKER,), tables=(_TABLE,), checks=(_settings_have_a_worker, _the_name_is_free)
+)
