@@ -7,7 +7,7 @@ strings, so declaring a feature does not import it.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import cache
 from importlib import import_module
@@ -154,6 +154,38 @@ class Executable:
     shared_memory: bool = False
 
 
+@dataclass(frozen=True)
+class RuntimePart:
+    """
+    The feature's behaviour in the robot's main loop. It is imported when it is first needed.
+
+    :param reference: a subclass of `Feature`.
+    :param order: the loop calls parts in ascending order. The order is visible in recordings.
+    :param requests: its request classes, or unions of them; they wait until the robot has joined.
+    :param requests_at_boot: requests that it takes even while the robot is probing its name.
+    :param receives: whether it takes the feature's peer messages.
+    :param needed: takes the `Core` and returns whether the configuration or the replicated state
+        needs the part. A stored record of the feature also loads it.
+    :param on_demand: whether a request, a message or a later change of `needed` loads it;
+        otherwise a robot that does not need it at boot ignores its requests and messages.
+    :param standby: a subclass of `Standby` that runs until the part is loaded.
+    :param status: takes the `RuntimeConfig` and returns the part's fields of `RobotStatus`, with
+        the values that they have until it is loaded.
+    :param arguments: keyword arguments of `RobotRuntime` that it reads from `Core.arguments`.
+    """
+
+    reference: str
+    order: int = 1000
+    requests: tuple[str, ...] = ()
+    requests_at_boot: tuple[str, ...] = ()
+    receives: bool = False
+    needed: Callable[[Any], bool] = lambda core: False
+    on_demand: bool = True
+    standby: str = ''
+    status: Callable[[Any], dict[str, Any]] = lambda config: {}
+    arguments: tuple[str, ...] = ()
+
+
 @dataclass(frozen=True, kw_only=True)
 class Manifest:
     """
@@ -170,6 +202,7 @@ class Manifest:
     messages: tuple[MessageKind, ...] = ()
     commands: tuple[CommandKind, ...] = ()
     records: tuple[RecordKind, ...] = ()
+    runtime: tuple[RuntimePart, ...] = ()
     part: Part | None = None
     diagnostics: tuple[Diagnostic, ...] = ()
     verbs: tuple[Verb, ...] = ()
@@ -187,6 +220,10 @@ class Manifest:
         """Return the full name of one of the feature's modules."""
         parent = 'swarm_consensus' if self.name in PACKAGES else 'swarm_consensus.features'
         return f'{parent}.{self.name}.{module}'
+
+    def owns(self, kind: type[Any]) -> bool:
+        """Return whether a class is defined in this feature."""
+        return kind.__module__.startswith(self.module_name(''))
 
     def load(self, reference: str) -> Any:
         """Import `module` or `module:attribute`, where the module is relative to the feature."""

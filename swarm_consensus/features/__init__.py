@@ -1,6 +1,5 @@
 """Optional features, one directory each."""
 
-# The runtime steps the features in this order.
 FEATURES = (
     'stop',
     'keyvalue',

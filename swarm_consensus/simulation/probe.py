@@ -14,7 +14,9 @@ from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.raft.errors import InvariantError
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
+from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
 from swarm_consensus.features.shared_state.protocol.operations import SharedItem
 from swarm_consensus.features.shared_state.protocol.state import items_at
 from swarm_consensus.features.shared_state.runtime.feature import SharedFeature
@@ -24,16 +26,25 @@ from swarm_consensus.features.stop.protocol.releases import StopReleases
 class Probe:
     """A view of one boot of one robot."""
 
-    __slots__ = ('_agreed', '_agreement', '_members', '_raft', '_shared', '_state', '_work')
+    __slots__ = ('_agreed', '_features', '_members', '_raft', '_robots', '_state', '_work')
 
     def __init__(self, runtime: RobotRuntime) -> None:
         self._raft = runtime._raft
         self._members = runtime._members
         self._state = runtime._state
         self._work = runtime._work
-        self._agreed = runtime._agreed
-        self._agreement = runtime._agreed.agreement
-        self._shared = runtime.feature(SharedFeature)
+        self._robots = len(runtime._config.robots) + runtime._config.guest
+        self._features = runtime.features
+        self._agreed = runtime.features.loaded(AgreedFeature)
+
+    @property
+    def _agreement(self) -> Agreement:
+        assert self._agreed is not None, 'no subject has the level `agreed`'
+        return self._agreed.agreement
+
+    @property
+    def _shared(self) -> SharedFeature:
+        return self._features.load(SharedFeature)
 
     @property
     def name(self) -> str:
@@ -78,22 +89,23 @@ class Probe:
     @property
     def stands_still(self) -> bool:
         """Return whether any component is blocked by a full disk."""
-        return self._work.held or self._agreed.held or self._shared.held
+        shared = self._features.loaded(SharedFeature)
+        return self._work.held or self.agreed_held or (shared is not None and shared.held)
 
     @property
     def agrees(self) -> bool:
         """Return whether any subject uses the `agreed` level."""
-        return self._agreed.used
+        return self._agreed is not None and self._agreed.used
 
     @property
     def agreed_held(self) -> bool:
         """Return whether the `agreed` level is blocked by a full disk."""
-        return self._agreed.held
+        return self._agreed is not None and self._agreed.held
 
     @property
     def forgot_what_it_said(self) -> bool:
         """Return whether this robot lost its statements in agreements that may still be open."""
-        return self._agreed.used and self._agreement.recovering
+        return self.agrees and self._agreement.recovering
 
     @property
     def place(self) -> int:
@@ -103,13 +115,14 @@ class Probe:
     @property
     def standing_hash(self) -> int:
         """Return a hash of this robot's settled state at the `agreed` level."""
-        return self._agreed.standing_hash
+        return 0 if self._agreed is None else self._agreed.standing_hash
 
     @property
     def faults_max(self) -> int:
         """Return how many faulty robots the `agreed` level tolerates; all if it is unused."""
-        thresholds = self._agreement.config.thresholds
-        return thresholds.faults if self._agreed.used else thresholds.robots
+        if self.agrees:
+            return self._agreement.config.thresholds.faults
+        return self._robots
 
     @property
     def pieces(self) -> PieceRules:
@@ -118,7 +131,7 @@ class Probe:
 
     def settled(self) -> Iterator[tuple[str, int, tuple[tuple[int, bytes], ...]]]:
         """Yield (name, newest epoch, recent epochs with outcome hashes) for each subject."""
-        for subject in self._agreement._subjects:
+        for subject in () if self._agreed is None else self._agreement._subjects:
             yield subject.name, subject.settled, subject.recent
 
     @property

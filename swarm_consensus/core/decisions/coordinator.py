@@ -10,14 +10,13 @@ revision, and the log accepts only one.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, KeysView
+from collections.abc import Callable, Collection, Iterable, KeysView
 from dataclasses import dataclass
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.belief_health import BeliefHealth, evidence_of
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.subjects import EvidenceResult, Fused, RoundView, Subjects
-from swarm_consensus.core.decisions.trail import AuditTrail
 from swarm_consensus.core.decisions.types import (
     Command,
     Decision,
@@ -26,16 +25,18 @@ from swarm_consensus.core.decisions.types import (
     RobotEvidence,
     Status,
     Verdict,
+    Vote,
     no_answer,
 )
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.request_ids import RequestIds
 from swarm_consensus.core.state.replicated import ReplicatedState
-from swarm_consensus.features.event_log.trail_messages import Vote
 
 SUBJECT_CHARACTERS_MAX = 256
 # A fused answer is republished when its confidence has changed by this much.
 FUSED_CONFIDENCE_STEP = 0.01
+
+EvidenceListener = Callable[[Decision, tuple[str, ...], Iterable[Vote], bool], None]
 
 
 @dataclass(slots=True)
@@ -56,7 +57,8 @@ class DecisionCoordinator:
 
     :param request_ids: id generator for this robot's own proposals.
     :ivar sight: tracks whether this robot's beliefs are accepted, and if not, why.
-    :ivar trail: forwards the evidence behind decisions to the event log.
+    :ivar on_evidence: called with each decision, its labels, its votes and whether it was made from
+        exactly these votes; None if no feature wants them.
     :ivar partial: whether this robot receives only part of the evidence on committed subjects
         (evidence_routes.py) and therefore lets the voters propose.
     """
@@ -84,7 +86,7 @@ class DecisionCoordinator:
         self.weight = config.weight
         self.partial = False
         self.sight = BeliefHealth(config)
-        self.trail = AuditTrail(state.missions)
+        self.on_evidence: EvidenceListener | None = None
 
     # -- evidence ---------------------------------------------------------------------------
 
@@ -305,7 +307,7 @@ class DecisionCoordinator:
         if not same:
             # With averaging, each robot holds only its own evidence.
             votes = self._votes(subject, verdict.voters or (self._config.robot,), now_ns)
-            self._audit(decision, votes, exact=True)
+            self._report_evidence(decision, votes, exact=True)
 
     def _decide_committed(
         self, subject: str, verdict: Verdict, now_ns: int, leads: bool, proposals: list[Command]
@@ -397,25 +399,26 @@ class DecisionCoordinator:
         first_ns = self._subjects.first_ns(subject)
         attempt = self._attempts.pop(subject, None)
         if attempt and decision.proposer == self._config.robot and _is_of(decision, attempt):
-            self._audit(decision, attempt.votes, exact=True)
+            self._report_evidence(decision, attempt.votes, exact=True)
         elif decision.voters and (votes := self._votes(subject, decision.voters, now_ns)):
-            self._audit(decision, votes, exact=False)
+            self._report_evidence(decision, votes, exact=False)
         self._close(subject, now_ns)
         reason = decision.reason or self._doubt(subject, decision.status, decision.voters)
         latency_s = decision.latency_s if first_ns is None else (now_ns - first_ns) * 1e-9
         return replace(decision, reason=reason, latency_s=latency_s)
 
     def _votes(self, subject: str, robots: Collection[str], now_ns: int) -> tuple[Vote, ...]:
-        """Return the valid evidence of the given robots, if the event log needs it."""
-        if not self.trail.enabled:
+        """Return the valid evidence of the given robots, if `on_evidence` is set."""
+        if self.on_evidence is None:
             return ()
         held = filter(None, [self._subjects.evidence(subject, robot, now_ns) for robot in robots])
         return tuple([Vote(each.robot, each.log_likelihood, each.weight) for each, _ in held])
 
-    def _audit(self, decision: Decision, votes: tuple[Vote, ...], *, exact: bool) -> None:
+    def _report_evidence(self, decision: Decision, votes: tuple[Vote, ...], *, exact: bool) -> None:
         policy = self._subjects.policy(decision.subject)
         assert policy is not None
-        self.trail.decided(decision, policy.labels, votes, exact=exact)
+        if self.on_evidence is not None:
+            self.on_evidence(decision, policy.labels, votes, exact)
 
     def _doubt(self, subject: str, status: Status, voters: Collection[str]) -> str:
         """Describe whose evidence is missing from a low-confidence answer."""

@@ -73,6 +73,11 @@ class DecisionReadRequest(FeatureInput):
     linearizable: bool
     timeout_ns: int
 
+    def refused_without_log(self, reason: str) -> DecisionReadResponse | None:
+        """See `FeatureInput`."""
+        refused = DecisionReadResponse(self.key, Status.REFUSED, reason, 0, '', ())
+        return refused if self.linearizable else None
+
 
 @value
 class DecideRequest(FeatureInput):

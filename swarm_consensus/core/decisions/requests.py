@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.agreed_level import AgreedLevel, AgreedRequestHandler
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.messages import (
     BeliefSeen,
@@ -31,10 +32,8 @@ from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.features import NEVER, Feature
 from swarm_consensus.core.runtime.proposals import ID_USED
 from swarm_consensus.core.runtime.requests import REQUESTS_MAX
-from swarm_consensus.core.state.replicated import Outcome
+from swarm_consensus.core.state.replicated import Event, Outcome
 from swarm_consensus.core.transport.frame import TrafficClass
-from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
-from swarm_consensus.features.keyvalue.protocol.watch import Event
 
 # Limits of one log read response; the reader continues from the last index.
 READ_COUNT_MAX = 10_000
@@ -108,7 +107,7 @@ class SubjectRequests(Feature):
     """
     Runtime feature that handles a robot's beliefs and local requests about subjects.
 
-    :param agreed: the subjects at level AGREED.
+    :param agreed: the level AGREED; None if no subject has it.
     :param evidence: sends this robot's beliefs to its peers.
     :param admission: explains why this robot is not a log member.
     :param flow: belief rate controller.
@@ -120,7 +119,7 @@ class SubjectRequests(Feature):
     def __init__(
         self,
         core: Core,
-        agreed: AgreedSubjects,
+        agreed: AgreedLevel | None,
         evidence: EvidenceExchange,
         admission: Admission,
         flow: BeliefFlow,
@@ -138,10 +137,15 @@ class SubjectRequests(Feature):
         self._request_ids = core.request_ids
         self._robot_refusal_reason = core.refusal_reason
         self._touched = core.touched
-        self._agreed = agreed
+        self._agreed_level = agreed
         self._evidence = evidence
         self._admission = admission
         self._flow = flow
+
+    @property
+    def _agreed(self) -> AgreedRequestHandler:
+        assert self._agreed_level is not None, 'no feature serves the level AGREED'
+        return self._agreed_level.subjects
 
     def handle(self, request: SubjectInput, now_ns: int, outputs: list[Output]) -> None:
         """Accept a belief or request, or respond to it immediately."""
@@ -208,8 +212,8 @@ class SubjectRequests(Feature):
         if waited_for:
             has_quorum = self._raft.status().has_quorum
             for subject in waited_for.intersection(subjects):
-                if self._agreed.serves(subject):
-                    # `AgreedFeature` holds this subject's inputs and reports its progress.
+                if self._deciding.level(subject) is Level.AGREED:
+                    # `AgreedLevel` holds this subject's inputs and reports its progress.
                     continue
                 view = self._deciding.view(subject, now_ns)
                 self._requests.progress(subject, view, has_quorum, outputs)
@@ -342,11 +346,10 @@ class SubjectRequests(Feature):
         if not self._requests.any:
             return
         alive = self._members.named_alive(now_ns)
-        agreed = self._agreed
         no_log = '' if self._raft.status().has_quorum else self._admission.outside or NO_QUORUM
         no_quorum = {
             Level.FUSED: '',
-            Level.AGREED: '' if agreed.has_quorum(alive) else agreed.no_quorum(alive),
+            Level.AGREED: '' if self._agreed_level is None else self._agreed.no_quorum(alive),
             Level.COMMITTED: no_log,
         }
         missing = self._deciding.sight.missing

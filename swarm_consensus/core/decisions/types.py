@@ -153,3 +153,16 @@ class Decision:
 def no_answer(subject: str, level: Level, status: Status, reason: str) -> Decision:
     """Return a decision with a status and a reason but no answer."""
     return Decision(subject, 0, '', b'', 0.0, level, status, 0, 0, '', (), 0.0, reason)
+
+
+@value
+class Vote:
+    """
+    The evidence of one robot in a decision.
+
+    :param log_likelihood: natural log-likelihood of each label.
+    """
+
+    robot: str
+    log_likelihood: tuple[float, ...]
+    weight: float

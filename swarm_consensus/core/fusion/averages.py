@@ -44,8 +44,6 @@ class _Average:
 class Averages(FusedSubjects[_Average]):
     """One robot's averages by subject; see `FusedSubjects` for the parameters."""
 
-    gossip = Gossip.AVERAGING
-
     def __init__(
         self,
         config: RuntimeConfig,

@@ -9,13 +9,19 @@ is signed.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.subjects import EvidenceResult
 from swarm_consensus.core.decisions.types import Gossip, Level, RobotEvidence
-from swarm_consensus.core.fusion.averages import Averages
 from swarm_consensus.core.fusion.evidence_routes import EvidenceRoutes
-from swarm_consensus.core.fusion.fused_subjects import hello_ticks, ticks
+from swarm_consensus.core.fusion.fused_subjects import (
+    HEARS_TOPIC,
+    FusedSubjects,
+    hello_ticks,
+    ticks,
+)
 from swarm_consensus.core.fusion.protocol.messages import (
     BODY_BYTES_MAX,
     MESSAGE_TYPES,
@@ -27,7 +33,6 @@ from swarm_consensus.core.fusion.protocol.messages import (
 )
 from swarm_consensus.core.fusion.protocol.relay import FOR_EVER, KNOWN, REFUSED, Relay
 from swarm_consensus.core.fusion.protocol.relay_records import RelayConfig
-from swarm_consensus.core.fusion.robust_fusion import HEARS_TOPIC, RobustFusion
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Output
@@ -38,6 +43,10 @@ from swarm_consensus.core.transport.errors import EncodeError, MalformedError
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.core.transport.signing import Signer
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.fusion.averages import Averages
+    from swarm_consensus.core.fusion.robust_fusion import RobustFusion
 
 # A batch of items may fill at most 1/BATCH_SHARE of a frame.
 BATCH_SHARE = 3
@@ -132,10 +141,15 @@ class EvidenceExchange(Feature):
         self._relay = Relay(
             relay_config(config, incarnation), random, self._admit, self._vouch, self._wants
         )
-        common = (config, incarnation, deciding, self._relay.neighbours, random)
-        self._averages = Averages(*common)
-        self._robusts = RobustFusion(*common)
-        self._fusions = [each for each in (self._averages, self._robusts) if each.used]
+        self._fusion_arguments = (config, incarnation, deciding, self._relay.neighbours, random)
+        modes = {policy.gossip for policy in config.policies}
+        self._robust = Gossip.ROBUST in modes
+        # The methods that some subject uses; the others are imported only to reject a message.
+        self._fusions: list[FusedSubjects[Any]] = []
+        if Gossip.AVERAGING in modes:
+            self._fusions.append(self._averages)
+        if self._robust:
+            self._fusions.append(self._robusts)
         self._routes = EvidenceRoutes(core, self._relay, needs_range=bool(self._fusions))
         self._present: frozenset[str] = frozenset()
         # Sorted cache of `_present`, and its key: the membership and the tick.
@@ -143,12 +157,25 @@ class EvidenceExchange(Feature):
         self._present_of: tuple[Sequence[str], int] = ((), -1)
         self._named = frozenset(config.robots)
 
+    @cached_property
+    def _averages(self) -> Averages:
+        from swarm_consensus.core.fusion.averages import Averages
+
+        return Averages(*self._fusion_arguments)
+
+    @cached_property
+    def _robusts(self) -> RobustFusion:
+        from swarm_consensus.core.fusion.robust_fusion import RobustFusion
+
+        return RobustFusion(*self._fusion_arguments)
+
     # -- incoming ----------------------------------------------------------------------------------
 
     def tune(self, resend_ns: int) -> None:
         """Set the interval at which robots compare their evidence."""
-        ticks = hello_ticks(self._config, resend_ns)
-        self._relay.hello_ticks = self._averages.round_ticks = self._robusts.round_ticks = ticks
+        self._relay.hello_ticks = ticks = hello_ticks(self._config, resend_ns)
+        for fusion in self._fusions:
+            fusion.round_ticks = ticks
 
     def put(self, contribution: RobotEvidence) -> None:
         """Broadcast a belief that this robot has already accepted locally."""
@@ -220,7 +247,8 @@ class EvidenceExchange(Feature):
         if present != self._present:
             self._seat_guests(present - self._present, gone)
             self._present = present
-            self._robusts.present(present)
+            if self._robust:
+                self._robusts.present(present)
             self._relay.set_present(present)
         if gone:
             self._touched.update(self._deciding.depart(gone))
@@ -277,7 +305,7 @@ class EvidenceExchange(Feature):
             self._sequence += 1
             item = RelayItem(self._config.robot, self._incarnation, self._sequence, topic, body)
             self._relay.put(self._signed(item))
-        hearing = self._robusts.hearing() if self._robusts.used and not self._config.guest else None
+        hearing = self._robusts.hearing() if self._robust and not self._config.guest else None
         if hearing is not None:
             self._relay.put(self._signed(hearing))
         found = [self._relay.take_effects(sender.waits(TrafficClass.BELIEF))]
@@ -296,7 +324,7 @@ class EvidenceExchange(Feature):
     def _wants(self, topic: str) -> bool:
         if self._carried.taker(topic) is not None:
             return True
-        return self._robusts.used if topic == HEARS_TOPIC else self._deciding.wants(topic)
+        return self._robust if topic == HEARS_TOPIC else self._deciding.wants(topic)
 
     def _admit(self, item: RelayItem) -> int:
         taker = self._carried.taker(item.topic)
@@ -307,7 +335,7 @@ class EvidenceExchange(Feature):
         ):
             self._deciding.dropped['GUEST'] += 1
             return REFUSED
-        if item.topic == HEARS_TOPIC and self._robusts.used:
+        if item.topic == HEARS_TOPIC and self._robust:
             return FOR_EVER if self._robusts.heard(item) else KNOWN
         try:
             body = BODIES.decode(item.body)

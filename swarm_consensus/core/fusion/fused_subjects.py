@@ -7,13 +7,15 @@ from __future__ import annotations
 
 from collections import Counter
 from random import Random
-from typing import ClassVar, Generic, Protocol, TypeVar
+from typing import Generic, Protocol, TypeVar
 
 from swarm_consensus.core.decisions.coordinator import DecisionCoordinator
-from swarm_consensus.core.decisions.types import Gossip
 from swarm_consensus.core.fusion.protocol.effects import FusionEffects
 from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
 from swarm_consensus.core.runtime.config import RuntimeConfig
+
+# Topic on which robots announce their neighbours; no subject has an empty name.
+HEARS_TOPIC = ''
 
 
 class Machine(Protocol):
@@ -57,12 +59,8 @@ class FusedSubjects(Generic[WorkT]):
     The subjects of one robot that use the same fusion method.
 
     :param neighbours: the robots in range.
-    :cvar gossip: gossip mode in the policies of these subjects.
-    :ivar used: whether any subject uses this method.
     :ivar round_ticks: number of ticks between rounds.
     """
-
-    gossip: ClassVar[Gossip]
 
     def __init__(
         self,
@@ -79,7 +77,6 @@ class FusedSubjects(Generic[WorkT]):
         self._random = random
         self._works: dict[str, WorkT] = {}
         self._now = 0
-        self.used = any(policy.gossip is self.gossip for policy in config.policies)
         self.round_ticks = hello_ticks(config, config.belief_resend_ns)
 
     def pass_time(self, ticks: int) -> None:

@@ -25,7 +25,7 @@ from swarm_consensus.core.decisions.fusion import Floats, fading, normalise
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.subjects import Fused
 from swarm_consensus.core.decisions.types import Gossip
-from swarm_consensus.core.fusion.fused_subjects import FusedSubjects
+from swarm_consensus.core.fusion.fused_subjects import HEARS_TOPIC, FusedSubjects
 from swarm_consensus.core.fusion.protocol.messages import ROBOTS_MAX, Estimate, RelayItem
 from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
 from swarm_consensus.core.fusion.protocol.robust import Robust, RobustConfig
@@ -34,8 +34,6 @@ from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
 
-# Topic on which robots announce their neighbours; no subject has an empty name.
-HEARS_TOPIC = ''
 # An estimate is stable if no probability changed by more than STEADY_STEP in STEADY_ROUNDS rounds.
 STEADY_ROUNDS, STEADY_STEP = 4, 0.01
 
@@ -67,8 +65,6 @@ class _Estimate:
 
 class RobustFusion(FusedSubjects[_Estimate]):
     """One robot's robust estimates by subject; see `FusedSubjects` for the parameters."""
-
-    gossip = Gossip.ROBUST
 
     def __init__(
         self,

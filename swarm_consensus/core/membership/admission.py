@@ -14,22 +14,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.messages import DecisionReadRequest, DecisionReadResponse
-from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.log_members import LogMembers, members_command
-from swarm_consensus.core.membership.messages import (
-    TransferRequest,
-    TransferResponse,
-    VoterChangeRequest,
-    VoterChangeResponse,
-)
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.raft.raft import Raft
 from swarm_consensus.core.raft.status import RaftStatus, Role
 from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
-from swarm_consensus.core.runtime.events import Input, Notice, Output
-from swarm_consensus.features.keyvalue.messages import RangeRequest, RangeResponse
+from swarm_consensus.core.runtime.events import Notice, Output
 
 # Maximum number of unknown robots to track, since a sender can claim any name.
 STRANGERS_MAX = 16
@@ -86,20 +77,6 @@ def _named(robots: Sequence[str]) -> str:
     more = len(robots) - NAMED_MAX
     names = ', '.join(robots[:NAMED_MAX]) + (f' and {more} more' if more > 0 else '')
     return f'{names} {"is" if len(robots) == 1 else "are"}'
-
-
-def refusal(item: Input, reason: str) -> Output | None:
-    """Return a refusal if the request needs the log, otherwise None."""
-    refused = Status.REFUSED
-    if isinstance(item, DecisionReadRequest) and item.linearizable:
-        return DecisionReadResponse(item.key, refused, reason, 0, '', ())
-    if isinstance(item, RangeRequest) and item.linearizable:
-        return RangeResponse(item.key, refused, reason, 0)
-    if isinstance(item, TransferRequest):
-        return TransferResponse(item.key, refused, reason, '')
-    if isinstance(item, VoterChangeRequest):
-        return VoterChangeResponse(item.key, refused, reason, (), ())
-    return None
 
 
 class Admission:

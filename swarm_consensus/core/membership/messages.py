@@ -20,6 +20,10 @@ class TransferRequest(FeatureInput):
     target: str
     timeout_ns: int
 
+    def refused_without_log(self, reason: str) -> TransferResponse:
+        """See `FeatureInput`."""
+        return TransferResponse(self.key, Status.REFUSED, reason, '')
+
 
 @value
 class VoterChangeRequest(FeatureInput):
@@ -29,6 +33,10 @@ class VoterChangeRequest(FeatureInput):
     voters: tuple[str, ...]
     learners: tuple[str, ...]
     timeout_ns: int
+
+    def refused_without_log(self, reason: str) -> VoterChangeResponse:
+        """See `FeatureInput`."""
+        return VoterChangeResponse(self.key, Status.REFUSED, reason, (), ())
 
 
 @value

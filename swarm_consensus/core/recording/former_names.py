@@ -2,6 +2,7 @@
 
 FORMER_NAMES = {
     'ActivityBeat': 'ActivityHeartbeat',
+    'AuditRequest': 'TrailRequest',
     'ChangeAnswered': 'VoterChangeResponse',
     'ChangeAsked': 'VoterChangeRequest',
     'DecideAnswered': 'DecideResponse',

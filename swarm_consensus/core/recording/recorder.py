@@ -17,9 +17,8 @@ from swarm_consensus.core.recording.tape import Tape, TapedClock, TapedStorage, 
 from swarm_consensus.core.recording.values import ValueFormError, Values
 from swarm_consensus.core.runtime.disk_wait import AttendedStorage
 from swarm_consensus.core.runtime.events import Input, Notice, Output
-from swarm_consensus.core.runtime.feature_table import INPUT_TYPES
 from swarm_consensus.core.runtime.ports import Clock, Transport
-from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.runtime.robot import RobotRuntime, input_types
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.storage.recovery import Opened
 from swarm_consensus.core.transport.frame import TrafficClass
@@ -30,7 +29,7 @@ SEED_BITS = 256
 
 
 VALUES = Values(
-    *INPUT_TYPES, Restored, Record, TrafficClass, former=FORMER_NAMES | FORMER_QUALIFIED_NAMES
+    *input_types(), Restored, Record, TrafficClass, former=FORMER_NAMES | FORMER_QUALIFIED_NAMES
 )
 
 

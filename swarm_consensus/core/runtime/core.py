@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from random import Random
+from typing import Any, TypeVar
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.decisions.coordinator import DecisionCoordinator
@@ -13,22 +14,38 @@ from swarm_consensus.core.membership.log_members import LogMembers
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.raft import Raft
 from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.lease_clock import LeaseClock
 from swarm_consensus.core.runtime.proposals import Proposals
 from swarm_consensus.core.runtime.request_ids import RequestIds
 from swarm_consensus.core.runtime.requests import Requests
 from swarm_consensus.core.runtime.sender import Sender
 from swarm_consensus.core.state.commands import AnyCommand
 from swarm_consensus.core.state.replicated import ReplicatedState
-from swarm_consensus.core.storage.chunks import Chunks
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.core.transport.signing import Verifier
-from swarm_consensus.features.missions.engine.registry import Registry
-from swarm_consensus.features.models.runtime.setup import ModelSetup
-from swarm_consensus.features.stop.runtime.interlock import StepInterlock
-from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
+
+SharedT = TypeVar('SharedT')
+
+
+@dataclass(slots=True)
+class StepInterlock:
+    """
+    Interlock between the feature that stops the robot and the features that move it.
+
+    :param stopped: names of the stops active on this robot; '' if there are none.
+    :param may_start: given the time, returns whether a step that is not harmless may start.
+    :param on_change: called as soon as `stopped` has changed.
+    :param busy: returns whether a step that is not harmless, or its orphaned goal, may be running.
+    """
+
+    stopped: str = ''
+    may_start: Callable[[int], bool] = lambda now_ns: True
+    on_change: Callable[[list[Output]], None] = lambda outputs: None
+    busy: Callable[[], bool] = lambda: False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -44,10 +61,8 @@ class Core:
     :param records_lost: whether some of the records were lost.
     :param keys: this robot's keys; None if the swarm has no keys.
     :param verifier: signature verifier; None if the swarm has no keys.
-    :param chunks: store of model chunks.
-    :param missions: mission and activity code available on this robot.
+    :param arguments: the keyword arguments of `RobotRuntime` that are meant for features.
     :param carried: feature items carried by the evidence relay.
-    :param searches: searches by missions that need a robot.
     :param interlock: keeps mission steps from running during a stop.
     :param commands: codec for the commands in the log.
     :param touched: subjects that have changed since the last step.
@@ -66,9 +81,7 @@ class Core:
     records_lost: bool
     keys: Keys | None
     verifier: Verifier | None
-    models: Sequence[ModelSetup]
-    chunks: Chunks
-    missions: Registry
+    arguments: Mapping[str, Any]
     raft: Raft
     state: ReplicatedState
     members: PeerTracker
@@ -79,12 +92,18 @@ class Core:
     request_ids: RequestIds
     proposals: Proposals
     carried: CarriedItems
-    searches: RobotSearches = field(default_factory=RobotSearches)
+    lease_clock: LeaseClock
     interlock: StepInterlock = field(default_factory=StepInterlock)
     commands: Codec[AnyCommand]
     touched: set[str]
     log_held: Callable[[], bool]
     refusal_reason: Callable[[TrafficClass], str]
+    _shared: dict[type[Any], Any] = field(default_factory=dict)
+
+    def shared(self, kind: type[SharedT]) -> SharedT:
+        """Return this robot's only instance of a class through which features cooperate."""
+        found: SharedT = self._shared.setdefault(kind, kind())
+        return found
 
     def random_for(self, feature: str) -> Random:
         """Return a random generator that is independent of other features."""

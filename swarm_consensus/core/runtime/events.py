@@ -9,7 +9,6 @@ from swarm_consensus.core.membership.protocol.messages import MemberState
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.core.transport.frame import ClassTraffic, FrameCounters, FrameHeader
-from swarm_consensus.features.keyvalue.protocol.watch import WatchEnded
 
 
 @value
@@ -269,6 +268,5 @@ Output = (
     | NameTaken
     | Outdated
     | BeginAgain
-    | WatchEnded
     | FeatureOutput
 )

@@ -8,6 +8,10 @@ class FeatureInput:
 
     __slots__ = ()
 
+    def refused_without_log(self, reason: str) -> FeatureOutput | None:
+        """Return the response of a robot that is cut off from the log; None to handle it anyway."""
+        return None
+
 
 class FeatureOutput:
     """

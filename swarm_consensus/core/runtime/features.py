@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Output
-from swarm_consensus.core.state.replicated import Applied
+from swarm_consensus.core.state.replicated import Applied, Event
 from swarm_consensus.core.transport.guard import Receipt
-from swarm_consensus.features.keyvalue.protocol.watch import Event
 
 # More ticks than any feature sleeps.
 NEVER = 1 << 62
@@ -20,10 +19,9 @@ class Feature:
     """
     Base class of a feature; subclasses override only the hooks they need.
 
-    :cvar requests: request types handled once the robot has joined its swarm.
-    :cvar requests_at_boot: request types handled even while the robot is still checking for a
-        duplicate name.
-    :cvar messages: peer message types that the feature handles.
+    Only the core's own features set `requests`, `requests_at_boot` and `messages`. The others
+    declare them in a `RuntimePart`, which explains them.
+
     :cvar needs_disk: whether the feature receives no messages while the log is paused by a full
         disk.
     :cvar rounds_max: maximum number of repeated calls in one step when its proposals commit
@@ -39,13 +37,11 @@ class Feature:
     rounds_max: ClassVar[int] = 1
     dormant = False
 
-    @classmethod
-    def is_wanted(cls, core: Core) -> bool:
-        """Return whether a robot has this feature."""
-        return True
-
     def __init__(self, core: Core) -> None:
-        """Initialize the feature from the restored storage."""
+        """Initialize the feature, at boot or at its first use."""
+
+    def booted(self) -> None:
+        """Take over the restored replicated state; called only if the feature is loaded at boot."""
 
     def handle(self, request: Any, now_ns: int, outputs: list[Output]) -> None:
         """Accept a local request, or respond to it immediately."""
@@ -73,6 +69,9 @@ class Feature:
 
         :param ticked: whether time has passed since the last step.
         """
+
+    def propose_format(self, format_: int, now_ns: int, outputs: list[Output]) -> None:
+        """Propose a format that all members support, if this feature stores the format in use."""
 
     def needs_time(self) -> bool:
         """Return whether committed time must advance because replicated state can expire."""
@@ -112,11 +111,6 @@ class Feature:
     def idle_ticks(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until a timer may be due."""
         return NEVER
-
-
-def with_own(hook: str, features: Iterable[Feature]) -> list[Feature]:
-    """Return the features that override the given hook; most override only a few."""
-    return [each for each in features if getattr(type(each), hook) is not getattr(Feature, hook)]
 
 
 def ticks_until(due_ns: int | None, now_ns: int, tick_ns: int) -> int:

@@ -20,14 +20,10 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
-from swarm_consensus.core.state.replicated import FORMAT_KEY, ReplicatedState
-from swarm_consensus.features.keyvalue.messages import KeyValueRequest
-from swarm_consensus.features.keyvalue.protocol.operations import Expected, Put
+from swarm_consensus.core.state.replicated import ReplicatedState
 
 # The first release has format 1. Later types declare their format in wire.py or a manifest.
 NEWEST_FORMAT = 15
-# Request key of this robot's format proposal; user request keys are never negative.
-PROPOSAL = -2
 
 # Rate limit: a new peer is notified immediately, but peers that join together share one
 # announcement.
@@ -142,10 +138,8 @@ class Formats:
         self._lagging = since
         return tuple(robot for robot, (_, at_ns) in since.items() if now_ns - at_ns > SILENT_NS)
 
-    def proposal(
-        self, membership: Membership, peers: PeerTracker, now_ns: int
-    ) -> KeyValueRequest | None:
-        """Return the leader's upgrade request if all members support a newer format."""
+    def upgrade(self, membership: Membership, peers: PeerTracker, now_ns: int) -> int | None:
+        """Return the format that the leader should propose, if all members support a newer one."""
         if self.allows(self.known) or now_ns - self._proposed_ns < PROPOSAL_TIMEOUT_NS:
             return None
         members = {*membership.voters, *membership.learners, *self._robots}
@@ -153,7 +147,4 @@ class Formats:
         if newest <= self.in_force:
             return None
         self._proposed_ns = now_ns
-        item = self._state.keyvalue.get(FORMAT_KEY)
-        expected = Expected(version=0 if item is None else item.version)
-        put = Put(FORMAT_KEY, str(newest).encode(), expected=expected)
-        return KeyValueRequest(PROPOSAL, put, '', PROPOSAL_TIMEOUT_NS)
+        return newest

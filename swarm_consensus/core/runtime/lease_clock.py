@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.runtime.config import MILLISECOND
-from swarm_consensus.features.keyvalue.protocol.operations import ELAPSED_MS_MAX
+from swarm_consensus.core.state.commands import ELAPSED_MS_MAX
 
 
 class LeaseClock:
@@ -15,13 +15,17 @@ class LeaseClock:
     continues from the end of that interval instead.
 
     :param period_ns: interval between time advances.
+    :param time_ms: committed time at boot.
+    :ivar advanced_ns: local time at which committed time last changed; 0 if it has not.
     :ivar _term: term in which the clock runs; 0 if it is stopped.
     :ivar _previous: log index of the time advance from which it measures.
     :ivar _under_way: request id of the in-flight time advance; '' if there is none.
     :ivar _counted_to_ns: end of the interval that the in-flight advance covers.
     """
 
-    def __init__(self, period_ns: int) -> None:
+    def __init__(self, period_ns: int, time_ms: int = 0) -> None:
+        self.advanced_ns = 0
+        self._time_ms = time_ms
         self._period_ns = period_ns
         self._term = 0
         self._previous = 0
@@ -67,6 +71,11 @@ class LeaseClock:
             self._previous = index
             self._since_ns = self._counted_to_ns
             self._under_way = ''
+
+    def observe(self, time_ms: int, now_ns: int) -> None:
+        """Record the committed time; followers call this too."""
+        if time_ms != self._time_ms:
+            self._time_ms, self.advanced_ns = time_ms, now_ns
 
     def ended(self, request_id: str) -> None:
         """Record that a proposal has finished; uncommitted time carries over."""

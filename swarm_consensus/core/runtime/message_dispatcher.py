@@ -6,9 +6,10 @@ The dispatcher does not act on messages itself, and replies only to a robot with
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any
 
+from swarm_consensus.core.decisions.agreed_level import AgreedLevel
 from swarm_consensus.core.decisions.belief_health import NoEvidence
 from swarm_consensus.core.membership.admission import Admission, NotNamed
 from swarm_consensus.core.membership.overlay import Reachability
@@ -26,7 +27,7 @@ from swarm_consensus.core.runtime.events import (
     Notice,
     Output,
 )
-from swarm_consensus.core.runtime.features import Feature
+from swarm_consensus.core.runtime.feature_loader import FeatureSet
 from swarm_consensus.core.runtime.formats import Formats, KnownFormat
 from swarm_consensus.core.runtime.raft_driver import RaftDriver
 from swarm_consensus.core.runtime.wire import KINDS
@@ -45,7 +46,6 @@ from swarm_consensus.core.transport.guard import (
     Guard,
     Receipt,
 )
-from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
 
 # Enum member lookup is slow, and this code runs for every frame.
 _ACCEPTED, _NOT_FOR_US, _REBOOTED = FrameVerdict.ACCEPTED, FrameVerdict.NOT_FOR_US, Contact.REBOOTED
@@ -70,8 +70,8 @@ class MessageDispatcher:
         past: Past,
         swim: MembershipService,
         reach: Reach,
-        agreed: AgreedFeature,
-        features: Sequence[Feature],
+        agreed: AgreedLevel | None,
+        features: FeatureSet,
         work: RaftDriver,
         formats: Formats,
         admission: Admission,
@@ -94,7 +94,7 @@ class MessageDispatcher:
         self._formats = formats
         self._admission = admission
         self.name_taken = False
-        self._handlers: dict[type[Any], Handler] = {
+        always: dict[type[Any], Handler] = {
             **dict.fromkeys(SWIM_TYPES, self._on_swim),
             KnownFormat: self._on_known_format,
             NotNamed: self._on_not_named,
@@ -102,14 +102,12 @@ class MessageDispatcher:
             Reachability: self._on_reachability,
             Unknown: self._on_unknown,
         }
-        # These message types are dropped while this robot's disk is full.
-        self._with_disk: dict[type[Any], Handler] = {
-            **dict.fromkeys(MESSAGE_TYPES, self._on_raft),
-            Presence: self._on_presence,
+        # The handler of each message type, and whether it is skipped while the disk is full.
+        self._routes: dict[type[Any], tuple[Handler | None, bool]] = {
+            **{kind: (handler, False) for kind, handler in always.items()},
+            **dict.fromkeys(MESSAGE_TYPES, (self._on_raft, True)),
+            Presence: (self._on_presence, True),
         }
-        for feature in features:
-            handlers = self._with_disk if feature.needs_disk else self._handlers
-            handlers.update(dict.fromkeys(feature.messages, feature.receive))
 
     def frame(self, frame: FrameArrived, now_ns: int, outputs: list[Output]) -> bool:
         """Process a received frame and return whether it may require further work."""
@@ -128,7 +126,7 @@ class MessageDispatcher:
             outputs.append(Notice(f'{receipt.sender} is there'))
             self._swim.heard(receipt.sender, receipt.incarnation, now_ns)
             self._formats.heard(now_ns)
-            for feature in self._features:
+            for feature in self._features.all:
                 feature.look_around()
         elif receipt.contact is _REBOOTED:
             outputs.append(Notice(f'{receipt.sender} has rebooted', warning=True))
@@ -234,12 +232,16 @@ class MessageDispatcher:
         if self._config.open_membership and self._bars(receipt, message):
             self._deciding.dropped['GUEST'] += 1
             return
-        handler = self._handlers.get(kind)
-        if handler is None and not self._work.held:
-            # No handler: the message was for the link layer, or this robot lacks the feature.
-            handler = self._with_disk.get(kind)
-        if handler is not None:
+        handler, needs_disk = self._routes.get(kind) or self._add_route(kind)
+        if handler is not None and not (needs_disk and self._work.held):
             handler(receipt, message, now_ns, outputs)
+
+    def _add_route(self, kind: type[Any]) -> tuple[Handler | None, bool]:
+        """Route the first message of a type, which may load its feature."""
+        feature = self._features.for_message(kind)
+        # No feature: the message was for the link layer, or this robot lacks the feature.
+        route = (None, False) if feature is None else (feature.receive, feature.needs_disk)
+        return self._routes.setdefault(kind, route)
 
     def _bars(self, receipt: Receipt[object], message: object) -> bool:
         """Return whether to drop the message because the sender or this robot is a guest."""
@@ -284,7 +286,8 @@ class MessageDispatcher:
     def _on_presence(
         self, receipt: Receipt[object], message: Presence, _: int, __: list[Output]
     ) -> None:
-        self._agreed.compare(receipt.sender, message.standing)
+        if self._agreed is not None:
+            self._agreed.compare(receipt.sender, message.standing)
 
     def _on_raft(self, receipt: Receipt[object], message: Any, _: int, __: list[Output]) -> None:
         if not self._forged(receipt, message):

@@ -7,7 +7,6 @@ The order is defined in core/raft/effects.py. The log is paused while the disk i
 from __future__ import annotations
 
 from collections.abc import Sequence
-from operator import call
 
 from swarm_consensus.core.base.reasons import TOO_LARGE
 from swarm_consensus.core.decisions.messages import DecisionMade
@@ -25,18 +24,15 @@ from swarm_consensus.core.raft.entry import Entry, EntryKind, Snapshot
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Notice, Output
-from swarm_consensus.core.runtime.features import Feature, with_own
+from swarm_consensus.core.runtime.feature_loader import FeatureSet
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, Formats
-from swarm_consensus.core.runtime.lease_clock import LeaseClock
 from swarm_consensus.core.runtime.raft_settings import SNAPSHOT_BYTES_MAX
-from swarm_consensus.core.state.commands import AnyCommand, TimeCommand, format_of
-from swarm_consensus.core.state.replicated import Applied, ReplicatedState
+from swarm_consensus.core.state.commands import AnyCommand, KeyValueCommand, TimeCommand, format_of
+from swarm_consensus.core.state.replicated import Applied, Event, ReplicatedState
 from swarm_consensus.core.state.snapshots import continues, encode_state, restore_state
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.core.transport.frame import TrafficClass
-from swarm_consensus.features.keyvalue.protocol.operations import Result
-from swarm_consensus.features.keyvalue.protocol.watch import Event
 
 # Enum member lookup is relatively slow, and this code runs for every entry.
 _COMMAND = EntryKind.COMMAND
@@ -65,11 +61,10 @@ class RaftDriver:
         self,
         core: Core,
         *,
-        lease_clock: LeaseClock,
         formats: Formats,
         transfers: LeadershipTransfers,
         voter_changes: VoterChanges,
-        features: Sequence[Feature],
+        features: FeatureSet,
     ) -> None:
         self._config = core.config
         self._raft = core.raft
@@ -90,12 +85,12 @@ class RaftDriver:
         self._codec = core.commands
         self._transfers = transfers
         self._voter_changes = voter_changes
-        self._lease_clock = lease_clock
-        self._features = features
-        self._needs_time = [each.needs_time for each in with_own('needs_time', features)]
+        self._lease_clock = core.lease_clock
+        self._features = features.all
+        self._needs_time = features.having('needs_time')
         self._asked_index, self._time_needed = -1, False
-        self._applied = [feature.applied for feature in with_own('applied', features)]
-        self._caught_up = [feature.caught_up for feature in with_own('caught_up', features)]
+        self._applied = features.having('applied')
+        self._caught_up = features.having('caught_up')
         self._formats = formats
         self.outdated = formats.outdated
         # Live views of the pending requests. Most entries have no local caller, so a lookup is
@@ -158,7 +153,7 @@ class RaftDriver:
         """Return whether replicated state can expire; only a log entry can change that."""
         if self._asked_index != self._state.index:
             self._asked_index = self._state.index
-            self._time_needed = any(map(call, self._needs_time))
+            self._time_needed = any(each.needs_time() for each in self._needs_time)
         return self._time_needed
 
     def carry_out(self, now_ns: int, outputs: list[Output]) -> None:
@@ -209,8 +204,8 @@ class RaftDriver:
                 self._voter_changes.ended(change, outputs)
             for transfer in effects.transfers:
                 self._transfers.ended(transfer, outputs)
-            for note in self._caught_up:
-                note(changed, outputs)
+            for feature in self._caught_up:
+                feature.caught_up(changed, outputs)
 
     def _read_ended(self, read: ReadResult, outputs: list[Output]) -> None:
         """Notify all features of the result of a log read."""
@@ -251,6 +246,7 @@ class RaftDriver:
                 if request_id in self._in_flight:
                     self._deciding.settled(request_id)
         self._proposals.installed(now_ns, outputs)
+        self._lease_clock.observe(self._state.keyvalue.leases.time_ms, now_ns)
         for feature in self._features:
             feature.installed(now_ns, outputs)
         for subject, decision in self._state.ledger.in_force.items():
@@ -293,6 +289,9 @@ class RaftDriver:
             if applied is not None:
                 changed += applied.events
                 self._tell(entry, applied, now_ns, outputs)
+                if type(command) is not KeyValueCommand:
+                    for feature in self._applied:
+                        feature.applied(applied, now_ns, outputs)
             if state.format != in_force:
                 self.outdated = self._formats.outdated
             if self.outdated:
@@ -302,7 +301,7 @@ class RaftDriver:
         return changed
 
     def _tell(self, entry: Entry, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
-        """Report the outcome of an entry to its callers and to the features."""
+        """Report the outcome of an entry to its callers."""
         request_id, outcome = applied.request_id, applied.outcome
         if request_id in self._under_way:
             self._raft.settle(request_id, entry.index, entry.term)
@@ -316,9 +315,7 @@ class RaftDriver:
         elif applied.fresh:
             # The entry advanced committed time.
             self._lease_clock.applied(request_id, entry.index, entry.term)
-        if not isinstance(outcome, Result):
-            for note in self._applied:
-                note(applied, now_ns, outputs)
+            self._lease_clock.observe(self._state.keyvalue.leases.time_ms, now_ns)
 
     def _decided(self, decision: Decision, now_ns: int, outputs: list[Output]) -> None:
         """Publish a decision from the log, with the locally measured latency."""

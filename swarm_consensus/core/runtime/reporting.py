@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Any
-
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.coordinator import SUBJECT_CHARACTERS_MAX
 from swarm_consensus.core.membership.admission import Admission
@@ -23,7 +20,7 @@ from swarm_consensus.core.runtime.events import (
     RobotStatus,
     StatusReport,
 )
-from swarm_consensus.core.runtime.features import Feature
+from swarm_consensus.core.runtime.feature_loader import FeatureSet
 from swarm_consensus.core.runtime.formats import Formats
 from swarm_consensus.core.transport.frame import FrameCounters, TrafficClass
 
@@ -42,7 +39,7 @@ class Reporter:
         flow: BeliefFlow,
         counters: FrameCounters,
         swim: MembershipService,
-        features: Sequence[Feature],
+        features: FeatureSet,
         formats: Formats,
         admission: Admission,
     ) -> None:
@@ -132,8 +129,8 @@ class Reporter:
             if robot != self._config.robot
         )
         of_features: dict[str, int] = {}
-        fields: dict[str, Any] = {}
-        for feature in self._features:
+        fields = dict(self._features.idle_status)
+        for feature in self._features.all:
             of_features.update(feature.dropped())
             fields.update(feature.status())
         outputs.append(

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
-from swarm_consensus.core.membership.admission import Admission, refusal
+from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.runtime.events import Input, Output
-from swarm_consensus.core.runtime.features import Feature
+from swarm_consensus.core.runtime.feature_loader import FeatureSet
+from swarm_consensus.core.runtime.feature_values import FeatureInput
 
 # Arguments: the request, the time in ns, and the list for immediate outputs.
 Handler = Callable[[Any, int, list[Output]], None]
@@ -26,7 +27,7 @@ class RequestDispatcher:
     def __init__(
         self,
         own: Mapping[type[Any], Handler],
-        features: Iterable[Feature],
+        features: FeatureSet,
         admission: Admission,
         members: PeerTracker,
     ) -> None:
@@ -34,20 +35,34 @@ class RequestDispatcher:
         self._members = members
         self._handlers = dict(own)
         self._at_boot = set(own)
-        for feature in features:
-            taken = (*feature.requests, *feature.requests_at_boot)
-            self._handlers.update(dict.fromkeys(taken, feature.handle))
-            self._at_boot.update(feature.requests_at_boot)
+        self._features = features
         self._waiting: list[Input] = []
 
     def take(self, request: Input, now_ns: int, outputs: list[Output]) -> None:
         """Dispatch, refuse or queue a request."""
-        if self._admission.outside and (refused := refusal(request, self._admission.outside)):
+        kind = type(request)
+        handle = self._handlers.get(kind) or self._find(kind)
+        reason = self._admission.outside
+        if (
+            reason
+            and isinstance(request, FeatureInput)
+            and (refused := request.refused_without_log(reason))
+        ):
             outputs.append(refused)
-        elif self._members.probing and type(request) not in self._at_boot:
+        elif self._members.probing and kind not in self._at_boot:
             self._waiting.append(request)
-        elif (handle := self._handlers.get(type(request))) is not None:
+        elif handle is not None:
             handle(request, now_ns, outputs)
+
+    def _find(self, kind: type[Any]) -> Handler | None:
+        """Find the handler for the first request of a type; None if this robot has none."""
+        found = self._features.for_request(kind)
+        if found is None:
+            return None
+        feature, at_boot = found
+        if at_boot:
+            self._at_boot.add(kind)
+        return self._handlers.setdefault(kind, feature.handle)
 
     def take_waiting(self, now_ns: int, outputs: list[Output]) -> None:
         """Dispatch the requests queued during the name probe."""

@@ -12,12 +12,14 @@ from random import Random
 from typing import Any, TypeVar
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
+from swarm_consensus.core.decisions.agreed_level import AgreedLevel
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.belief_health import NoEvidence
 from swarm_consensus.core.decisions.coordinator import DecisionCoordinator
 from swarm_consensus.core.decisions.requests import SubjectRequests
 from swarm_consensus.core.fusion.carried_items import CarriedItems
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
+from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.membership.leadership_transfers import LeadershipTransfers
 from swarm_consensus.core.membership.log_members import LogMembers
@@ -41,8 +43,8 @@ from swarm_consensus.core.runtime.events import (
     Output,
     Tuned,
 )
-from swarm_consensus.core.runtime.feature_table import FEATURES
-from swarm_consensus.core.runtime.features import Feature, with_own
+from swarm_consensus.core.runtime.feature_loader import FeatureSet, request_types
+from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, Formats, known_format
 from swarm_consensus.core.runtime.lease_clock import LeaseClock
 from swarm_consensus.core.runtime.message_dispatcher import MessageDispatcher
@@ -59,7 +61,6 @@ from swarm_consensus.core.runtime.wire import KINDS, MESSAGES
 from swarm_consensus.core.state.commands import COMMANDS
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import restore_state
-from swarm_consensus.core.storage.chunks import Chunks, MemoryChunks
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import (
@@ -72,15 +73,23 @@ from swarm_consensus.core.transport.guard import Guard
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.core.transport.signing import Signer, Verifier
-from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
-from swarm_consensus.features.keyvalue.runtime import KEY_VALUE
-from swarm_consensus.features.missions.engine.registry import Registry
-from swarm_consensus.features.models.runtime.setup import ModelSetup
-from swarm_consensus.features.tasks.protocol.book import TaskBook
 
 FeatureT = TypeVar('FeatureT', bound=Feature)
 # Enum member lookup is slow, and this code runs for every request.
 _AGREEMENT = TrafficClass.AGREEMENT
+# Places of the core's own features in the step order (`RuntimePart.order`).
+SUBJECTS_ORDER, MEMBERSHIP_ORDER = 0, 20
+
+
+def input_types() -> list[type[Any]]:
+    """Import and return all input types of the runtime."""
+    found: list[type[Any]] = [FrameArrived, FrameUnreadable, FramesOutOfReach, Tuned]
+    for own in (SubjectRequests, VoterChanges, LeadershipTransfers):
+        found += own.requests + own.requests_at_boot
+    for manifest in manifests():
+        for part in manifest.runtime:
+            found += request_types(manifest, part.requests + part.requests_at_boot)
+    return found
 
 
 class RobotRuntime:
@@ -95,10 +104,9 @@ class RobotRuntime:
     :param records: restored records of this robot's agreement messages and of the shared state.
     :param records_lost: whether some of the records were lost.
     :param keys: this robot's keys; None if the swarm has no keys, so nothing is signed.
-    :param models: models that this robot shares with its peers.
-    :param chunks: chunk store of the models; None keeps the chunks in memory.
-    :param missions: mission and activity code of this robot; None if there is none.
     :param codec: codec for the message batches in frames.
+    :param arguments: arguments for features, as their manifests declare them.
+    :ivar features: the robot's features.
     :ivar disk: the storage, which signals when it is writing.
     """
 
@@ -116,10 +124,8 @@ class RobotRuntime:
         records_lost: bool = False,
         before: int | None = None,
         keys: Keys | None = None,
-        models: Sequence[ModelSetup] = (),
-        chunks: Chunks | None = None,
-        missions: Registry | None = None,
         codec: Codec[Any] = MESSAGES,
+        **arguments: Any,
     ) -> None:
         now_ns = clock.now_ns()
         self._config = config
@@ -196,6 +202,7 @@ class RobotRuntime:
         self._proposals = Proposals(
             config, self._raft, self._state, self._request_ids, self._refusal_reason, COMMANDS
         )
+        self._lease_clock = LeaseClock(config.time_period_ns, self._state.keyvalue.leases.time_ms)
         core = Core(
             config=config,
             incarnation=incarnation,
@@ -207,9 +214,7 @@ class RobotRuntime:
             records_lost=records_lost,
             keys=keys,
             verifier=verifier,
-            models=models,
-            chunks=MemoryChunks() if chunks is None else chunks,
-            missions=missions or Registry(),
+            arguments=arguments,
             raft=self._raft,
             state=self._state,
             members=self._members,
@@ -220,42 +225,40 @@ class RobotRuntime:
             request_ids=self._request_ids,
             proposals=self._proposals,
             commands=COMMANDS,
+            lease_clock=self._lease_clock,
             carried=CarriedItems(),
             touched=self._touched,
             log_held=lambda: self._work.held,
             refusal_reason=self._refusal_reason,
         )
         self._evidence = EvidenceExchange(core, swarm=swarm, signer=signer)
-        self._features = tuple([kind(core) for kind in FEATURES if kind.is_wanted(core)])
-        self._agreed = self.feature(AgreedFeature)
+        self.features = features = FeatureSet(core)
+        self._agreed = features.loaded(AgreedLevel)
         self._admission = Admission(config, self._raft, self._members, self._log_members)
         flow = BeliefFlow(now_ns)
-        self._subjects = SubjectRequests(
-            core, self._agreed.subjects, self._evidence, self._admission, flow
-        )
-        self._transfers = self.feature(LeadershipTransfers)
-        self._features = (self._subjects, self._evidence, *self._features)
-        self._stepping = with_own('step', self._features)
-        self._timed = with_own('pass_time', self._features)
-        self._on_ticks = with_own('on_tick', self._features)
-        self._expiring = with_own('expire', self._features)
-        self._waking = with_own('idle_ticks', self._features)
-        self._lease_clock = LeaseClock(config.time_period_ns)
+        self._subjects = SubjectRequests(core, self._agreed, self._evidence, self._admission, flow)
+        self._transfers, voter_changes = LeadershipTransfers(core), VoterChanges(core)
+        features.add(SUBJECTS_ORDER, self._subjects, self._evidence)
+        features.add(MEMBERSHIP_ORDER, voter_changes, self._transfers)
+        self._stepping = features.having('step')
+        self._timed = features.having('pass_time')
+        self._on_ticks = features.having('on_tick')
+        self._expiring = features.having('expire')
+        self._waking = features.having('idle_ticks')
         self._reach = Reach(config, self._raft, self._members, nonce, self._sender.offer)
         self._work = RaftDriver(
             core,
-            lease_clock=self._lease_clock,
             formats=self._formats,
             transfers=self._transfers,
-            voter_changes=self.feature(VoterChanges),
-            features=self._features,
+            voter_changes=voter_changes,
+            features=features,
         )
         self._reporter = Reporter(
             core,
             flow=flow,
             counters=counters,
             swim=self._swim,
-            features=self._features,
+            features=features,
             formats=self._formats,
             admission=self._admission,
         )
@@ -266,7 +269,7 @@ class RobotRuntime:
             swim=self._swim,
             reach=self._reach,
             agreed=self._agreed,
-            features=self._features,
+            features=features,
             work=self._work,
             formats=self._formats,
             admission=self._admission,
@@ -274,7 +277,7 @@ class RobotRuntime:
         count = self._message_dispatcher.count
         self._request_dispatcher = RequestDispatcher(
             {Tuned: self._tune, FrameUnreadable: count, FramesOutOfReach: count},
-            self._features,
+            features,
             self._admission,
             self._members,
         )
@@ -291,13 +294,13 @@ class RobotRuntime:
         return self._state.format
 
     @property
-    def tasks(self) -> TaskBook:
-        """Return the task book as applied locally, for reading only."""
-        return self._state.tasks
+    def state(self) -> ReplicatedState:
+        """Return the replicated state as applied locally, for reading only."""
+        return self._state
 
     def feature(self, kind: type[FeatureT]) -> FeatureT:
-        """Return a feature that every robot has."""
-        return next(feature for feature in self._features if isinstance(feature, kind))
+        """Return a feature, which is loaded if necessary."""
+        return self.features.load(kind)
 
     # -- the loop -----------------------------------------------------------------------------
 
@@ -381,7 +384,7 @@ class RobotRuntime:
         """Return the next wake-up time if no input arrives."""
         self._planned_ticks = self._idle_ticks(now_ns)
         wake_ns = self._origin_ns + (self._ticks_done + self._planned_ticks) * self._config.tick_ns
-        for due_ns in (self._agreed.due_ns, self._sender.due_ns):
+        for due_ns in (self._agreed.due_ns if self._agreed else None, self._sender.due_ns):
             if due_ns is not None and due_ns < wake_ns:
                 wake_ns = due_ns
         return wake_ns
@@ -475,15 +478,16 @@ class RobotRuntime:
                 if not feature.dormant:
                     feature.on_tick(now_ns, outputs)
             if self._raft.role is Role.LEADER:
-                request = self._formats.proposal(self._raft.membership, self._members, now_ns)
-                if request is not None:
-                    self._proposals.request(KEY_VALUE, request, now_ns, outputs)
+                newer = self._formats.upgrade(self._raft.membership, self._members, now_ns)
+                if newer is not None:
+                    for feature in self.features.all:
+                        feature.propose_format(newer, now_ns, outputs)
 
     def _present(self, now_ns: int) -> None:
         """Send the heartbeat, if it is due."""
         if now_ns < self._members.presence_due_ns:
             return
-        standing = self._agreed.standing_hash
+        standing = self._agreed.standing_hash if self._agreed else 0
         pressure = self._sender.pressure(TrafficClass.BELIEF)
         presence = self._members.presence_due(now_ns, standing, pressure)
         if presence is not None:
@@ -505,7 +509,7 @@ class RobotRuntime:
         agreed = of_class is _AGREEMENT
         if not agreed and (reason := self._log_members.guest_reason or self._admission.outside):
             return reason
-        if self._agreed.held if agreed else self._work.held:
+        if (self._agreed and self._agreed.held) if agreed else self._work.held:
             return 'the disk of this robot is full'
         return self._sender.overloaded(of_class)
 

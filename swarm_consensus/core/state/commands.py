@@ -16,8 +16,8 @@ from swarm_consensus.core.decisions.types import Command
 from swarm_consensus.core.manifest import Manifest, check_unique, manifests
 from swarm_consensus.core.state.replicated_type import OperationCommand, ReplicatedType
 from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.features.keyvalue.protocol.operations import ELAPSED_MS_MAX as ELAPSED_MS_MAX
 from swarm_consensus.features.keyvalue.protocol.operations import (
-    ELAPSED_MS_MAX,
     Delete,
     Grant,
     KeepAlive,

@@ -56,7 +56,7 @@ from swarm_consensus.core.state.replicated_type import (
 from swarm_consensus.core.state.sessions import SessionAdmission, Sessions, parse_request_id
 from swarm_consensus.features.keyvalue.protocol.operations import Result, ResultStatus
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
-from swarm_consensus.features.keyvalue.protocol.watch import Event
+from swarm_consensus.features.keyvalue.protocol.watch import Event as Event
 from swarm_consensus.features.missions.protocol.operations import MissionResult, MissionResultStatus
 from swarm_consensus.features.missions.protocol.table import Missions
 from swarm_consensus.features.tasks.protocol.book import TaskBook

@@ -2,7 +2,7 @@
 
 from functools import partial
 
-from swarm_consensus.core.manifest import Diagnostic, Manifest, MessageKind, RecordKind
+from swarm_consensus.core.manifest import Diagnostic, Manifest, MessageKind, RecordKind, RuntimePart
 from swarm_consensus.core.transport.frame import TrafficClass
 
 # Frames of the class AGREEMENT are small enough for a proof to hold two; catching up is not urgent.
@@ -12,6 +12,20 @@ _bulk = partial(MessageKind, traffic_class=TrafficClass.BULK, named_only=True)
 
 MANIFEST = Manifest(
     name='agreed',
+    runtime=(
+        RuntimePart(
+            'runtime.feature:AgreedFeature',
+            order=60,
+            receives=True,
+            needed=lambda core: any(each.level.name == 'AGREED' for each in core.config.policies),
+            on_demand=False,
+            status=lambda config: {
+                'agreed_quorum_size': len(config.robots) + config.guest - config.agreed_faults,
+                'agreed_open': 0,
+                'accused': (),
+            },
+        ),
+    ),
     messages=(
         _vote(64, 'protocol.messages:Piece', coalescing=('subject', 'epoch', 'proposer', 'index')),
         _vote(65, 'protocol.messages:PiecesWanted', coalescing=('subject', 'epoch', 'proposer')),

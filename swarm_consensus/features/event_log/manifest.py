@@ -3,7 +3,14 @@
 from functools import partial
 
 from swarm_consensus.core.graph.name import service
-from swarm_consensus.core.manifest import ClientAttribute, Manifest, MessageKind, Part, Verb
+from swarm_consensus.core.manifest import (
+    ClientAttribute,
+    Manifest,
+    MessageKind,
+    Part,
+    RuntimePart,
+    Verb,
+)
 from swarm_consensus.core.transport.frame import TrafficClass
 
 _message = partial(MessageKind, traffic_class=TrafficClass.BULK, format=12)
@@ -11,6 +18,23 @@ _message = partial(MessageKind, traffic_class=TrafficClass.BULK, format=12)
 
 MANIFEST = Manifest(
     name='event_log',
+    runtime=(
+        RuntimePart(
+            'runtime.feature:EventLogFeature',
+            order=120,
+            requests=('messages:StreamLetters',),
+            receives=True,
+            needed=lambda core: core.config.copies,
+            on_demand=False,
+        ),
+        RuntimePart(
+            'runtime.trail:EventLogTrail',
+            order=130,
+            requests_at_boot=('messages:TrailRequest',),
+            # It must know which missions were already closed at boot.
+            needed=lambda core: core.state.missions.used,
+        ),
+    ),
     messages=(
         _message(88, 'protocol.messages:StreamHoldings'),
         _message(89, 'protocol.messages:StreamFetch'),

@@ -1,11 +1,13 @@
-"""Runtime inputs and outputs of replicated streams."""
+"""Runtime inputs and outputs of the event log."""
 
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Decision, Vote
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.event_log.protocol.holders import SwarmView
 from swarm_consensus.features.event_log.protocol.messages import Letter, StreamMessage
+from swarm_consensus.features.missions.protocol.events import Recorded
 
 
 @value
@@ -28,3 +30,39 @@ class SwarmSeen(FeatureOutput):
     """Notification that the set of live robots or possible replica holders has changed."""
 
     view: SwarmView
+
+
+@value
+class TrailRequest(FeatureInput):
+    """Request from the event log to start reporting evidence and mission steps."""
+
+
+@value
+class EvidenceNotification(FeatureOutput):
+    """
+    A decision with the voters' evidence as known to this robot.
+
+    :param exact: whether the decision was made from exactly these votes. Otherwise another robot
+        made it, possibly from older or newer votes.
+    """
+
+    decision: Decision
+    labels: tuple[str, ...]
+    votes: tuple[Vote, ...]
+    exact: bool
+
+
+@value
+class StepsNotification(FeatureOutput):
+    """
+    New events in the history of a mission.
+
+    :param serial: swarm-wide sequence number of the mission, since names can be reused.
+    :param first: number of the first event within its run, starting at 1.
+    """
+
+    mission: str
+    serial: int
+    run: int
+    first: int
+    events: tuple[Recorded, ...]

@@ -1,10 +1,19 @@
 """Manifest of the key-value store."""
 
 from swarm_consensus.core.graph.name import OUT, service, topic
-from swarm_consensus.core.manifest import Manifest, Part, Verb
+from swarm_consensus.core.manifest import Manifest, Part, RuntimePart, Verb
 
 MANIFEST = Manifest(
     name='keyvalue',
+    runtime=(
+        RuntimePart(
+            'runtime:KeyValueRequests',
+            order=30,
+            requests=('messages:KeyValueInput',),
+            # It commits the format, and buffers changes for watches that start in the past.
+            needed=lambda core: True,
+        ),
+    ),
     verbs=(Verb('kv', 'cli'),),
     part=Part('node.services:KeyValueServices'),
     names=(

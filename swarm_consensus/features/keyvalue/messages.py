@@ -49,6 +49,10 @@ class RangeRequest(FeatureInput):
     linearizable: bool
     timeout_ns: int
 
+    def refused_without_log(self, reason: str) -> RangeResponse | None:
+        """See `FeatureInput`."""
+        return RangeResponse(self.key, Status.REFUSED, reason, 0) if self.linearizable else None
+
 
 @value
 class WatchRequest(FeatureInput):

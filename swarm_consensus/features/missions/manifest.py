@@ -1,10 +1,22 @@
 """Manifest of missions."""
 
 from swarm_consensus.core.graph.name import OUT, action, service, topic
-from swarm_consensus.core.manifest import Manifest, Part, Verb
+from swarm_consensus.core.manifest import Manifest, Part, RuntimePart, Verb
 
 MANIFEST = Manifest(
     name='missions',
+    runtime=(
+        RuntimePart(
+            'runtime.feature:MissionFeature',
+            order=40,
+            requests=('messages:MissionInput',),
+            requests_at_boot=('messages:OrphanGoals',),
+            needed=lambda core: (
+                core.arguments.get('missions') is not None or core.state.missions.used
+            ),
+            arguments=('missions',),
+        ),
+    ),
     verbs=(Verb('missions', 'cli.missions'),),
     part=Part('node.interface:MissionInterface', replay='node.recording:replay_arguments'),
     schema='checks:SCHEMA',

@@ -3,7 +3,7 @@
 from functools import partial
 
 from swarm_consensus.core.graph.name import IN, OUT, service, topic
-from swarm_consensus.core.manifest import Manifest, MessageKind, Part
+from swarm_consensus.core.manifest import Manifest, MessageKind, Part, RuntimePart
 from swarm_consensus.core.transport.frame import TrafficClass
 
 _message = partial(MessageKind, traffic_class=TrafficClass.BULK, named_only=True, log_guests=True)
@@ -11,6 +11,17 @@ _message = partial(MessageKind, traffic_class=TrafficClass.BULK, named_only=True
 
 MANIFEST = Manifest(
     name='models',
+    runtime=(
+        RuntimePart(
+            'runtime.feature:ModelFeature',
+            order=80,
+            requests=('messages:ModelInput',),
+            receives=True,
+            needed=lambda core: bool(core.arguments.get('models')),
+            on_demand=False,
+            arguments=('models', 'chunks'),
+        ),
+    ),
     messages=(
         _message(104, 'protocol.messages:ChunksWanted'),
         _message(105, 'protocol.messages:Chunk'),

@@ -1,10 +1,19 @@
 """Manifest of the object map."""
 
 from swarm_consensus.core.graph.name import BOTH, IN, OUT, topic
-from swarm_consensus.core.manifest import ClientAttribute, Manifest, Part, Verb
+from swarm_consensus.core.manifest import ClientAttribute, Manifest, Part, RuntimePart, Verb
 
 MANIFEST = Manifest(
     name='objects',
+    runtime=(
+        RuntimePart(
+            'runtime.feature:ObjectFeature',
+            order=90,
+            requests=('messages:ObjectPagesUpdate',),
+            needed=lambda core: core.config.objects,
+            on_demand=False,
+        ),
+    ),
     verbs=(Verb('objects', 'cli.objects'),),
     client=ClientAttribute('objects', 'client:Objects', 'client:AsyncioObjects'),
     part=Part(

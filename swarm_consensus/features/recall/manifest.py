@@ -3,7 +3,14 @@
 from functools import partial
 
 from swarm_consensus.core.graph.name import service
-from swarm_consensus.core.manifest import ClientAttribute, Manifest, MessageKind, Part, Verb
+from swarm_consensus.core.manifest import (
+    ClientAttribute,
+    Manifest,
+    MessageKind,
+    Part,
+    RuntimePart,
+    Verb,
+)
 from swarm_consensus.core.transport.frame import TrafficClass
 
 _message = partial(MessageKind, traffic_class=TrafficClass.BULK, format=11, named_only=True)
@@ -11,6 +18,15 @@ _message = partial(MessageKind, traffic_class=TrafficClass.BULK, format=11, name
 
 MANIFEST = Manifest(
     name='recall',
+    runtime=(
+        RuntimePart(
+            'runtime:RecallFeature',
+            order=110,
+            requests=('messages:RecallInput',),
+            receives=True,
+            needed=lambda core: core.config.memory,
+        ),
+    ),
     messages=(
         _message(120, 'protocol.messages:RecallQuestion'),
         _message(121, 'protocol.messages:RecallReply'),

@@ -114,3 +114,13 @@ class SketchSyncResponse(FeatureOutput):
     """Response sent when the wait of a `SketchSyncRequest` is over."""
 
     key: int
+
+
+RecallInput = (
+    RecallRequest
+    | SketchSyncRequest
+    | MemorySearched
+    | MemoryFetched
+    | MemoryChecked
+    | SketchUpdate
+)

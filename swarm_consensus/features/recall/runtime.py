@@ -21,6 +21,7 @@ from swarm_consensus.features.recall.messages import (
     MemoryFetched,
     MemorySearch,
     MemorySearched,
+    RecallInput,
     RecallRequest,
     RecallResponse,
     SketchSyncRequest,
@@ -34,12 +35,7 @@ from swarm_consensus.features.recall.protocol.effects import (
     RecallSend,
     VerifyScores,
 )
-from swarm_consensus.features.recall.protocol.messages import (
-    MESSAGE_TYPES,
-    Message,
-    RecallQuestion,
-    RecallReply,
-)
+from swarm_consensus.features.recall.protocol.messages import Message, RecallQuestion, RecallReply
 from swarm_consensus.features.recall.protocol.team import TeamRecall
 from swarm_consensus.features.recall.protocol.words import analyzer_for
 
@@ -47,17 +43,10 @@ from swarm_consensus.features.recall.protocol.words import analyzer_for
 REPEAT_NS = SECOND // 10
 NO_MEMORY = 'this robot has no memories; set consensus: {memory: true} in swarm.yaml'
 
-MemoryUpdate = MemorySearched | MemoryFetched | MemoryChecked | SketchUpdate
-
 
 class RecallFeature(Feature):
     """Runtime feature for recall."""
 
-    requests = (
-        *(RecallRequest, MemorySearched, MemoryFetched, MemoryChecked),
-        *(SketchUpdate, SketchSyncRequest),
-    )
-    messages = MESSAGE_TYPES
     needs_disk = False
     dormant = True
 
@@ -77,12 +66,7 @@ class RecallFeature(Feature):
             *(config.robot, core.nonce >> 24 << 24, max(1, REPEAT_NS // config.tick_ns))
         )
 
-    def handle(
-        self,
-        request: RecallRequest | SketchSyncRequest | MemoryUpdate,
-        now_ns: int,
-        outputs: list[Output],
-    ) -> None:
+    def handle(self, request: RecallInput, now_ns: int, outputs: list[Output]) -> None:
         """Query all robots, or process a result from the local memory store."""
         self.dormant = False
         if isinstance(request, MemorySearched):

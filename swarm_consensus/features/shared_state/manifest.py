@@ -7,12 +7,22 @@ from swarm_consensus.core.manifest import (
     MessageKind,
     Part,
     RecordKind,
+    RuntimePart,
     Verb,
 )
 from swarm_consensus.core.transport.frame import TrafficClass
 
 MANIFEST = Manifest(
     name='shared_state',
+    runtime=(
+        RuntimePart(
+            'runtime.feature:SharedFeature',
+            order=70,
+            requests=('messages:SharedInput',),
+            receives=True,
+            standby='runtime.standby:SharedStandby',
+        ),
+    ),
     messages=(
         MessageKind(96, 'protocol.messages:Delta', TrafficClass.BELIEF),
         MessageKind(97, 'protocol.messages:StateDigest', TrafficClass.BELIEF, coalescing=()),

@@ -9,6 +9,7 @@ from swarm_consensus.core.manifest import (
     MessageKind,
     Part,
     RecordKind,
+    RuntimePart,
     Verb,
 )
 from swarm_consensus.core.transport.frame import TrafficClass
@@ -17,6 +18,21 @@ VELOCITY_GATE = 'velocity_gate'
 
 MANIFEST = Manifest(
     name='stop',
+    runtime=(
+        RuntimePart(
+            'runtime.feature:StopFeature',
+            order=10,
+            requests=('messages:ReleaseRequest',),
+            requests_at_boot=(
+                'messages:StopRequest',
+                'messages:GateUpdate',
+                'messages:ButtonUpdate',
+            ),
+            receives=True,
+            # Every robot passes on stops, and no import may delay one.
+            needed=lambda core: True,
+        ),
+    ),
     messages=(
         MessageKind(80, 'protocol.messages:StopNews', TrafficClass.ELECTION, format=7),
         MessageKind(81, 'protocol.messages:HoldNews', TrafficClass.ELECTION, format=13),

@@ -10,6 +10,7 @@ from swarm_consensus.core.manifest import (
     Manifest,
     MessageKind,
     Part,
+    RuntimePart,
     Verb,
 )
 from swarm_consensus.core.transport.frame import TrafficClass
@@ -20,6 +21,24 @@ NAV_WORKER = 'nav_worker'
 
 MANIFEST = Manifest(
     name='tasks',
+    runtime=(
+        RuntimePart(
+            'runtime.feature:TaskFeature',
+            order=50,
+            requests=('messages:TaskInput',),
+            requests_at_boot=('messages:DrainRequest',),
+            receives=True,
+            needed=lambda core: core.state.tasks.needs_time or bool(core.state.tasks.records()),
+            status=lambda config: {'task_problems': (), 'bids_bent': 0},
+        ),
+        RuntimePart(
+            'runtime.objects:TaskObjectFeature',
+            order=100,
+            requests=('object_messages:ObjectPlacesUpdate', 'object_messages:TaskAtObjectRequest'),
+            needed=lambda core: core.config.objects,
+            on_demand=False,
+        ),
+    ),
     messages=(
         _message(112, 'protocol.allocation.messages:Bids'),
         _message(113, 'protocol.allocation.messages:BidsHash'),

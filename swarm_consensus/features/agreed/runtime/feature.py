@@ -13,12 +13,13 @@ from dataclasses import dataclass
 from typing import Any
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
+from swarm_consensus.core.decisions.agreed_level import AgreedLevel
 from swarm_consensus.core.decisions.messages import DecisionMade
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Notice, Output
-from swarm_consensus.core.runtime.features import NEVER, Feature
+from swarm_consensus.core.runtime.features import NEVER
 from swarm_consensus.core.runtime.wire import MESSAGES, record_codec
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.transport.frame import Frame, TrafficClass, batch_bytes_max
@@ -34,12 +35,7 @@ from swarm_consensus.features.agreed.protocol.effects import (
     AgreementSend,
     Kept,
 )
-from swarm_consensus.features.agreed.protocol.messages import (
-    MESSAGE_TYPES,
-    Message,
-    Piece,
-    Statement,
-)
+from swarm_consensus.features.agreed.protocol.messages import Message, Piece, Statement
 from swarm_consensus.features.agreed.runtime.accusations import Accusation, Accusations
 from swarm_consensus.features.agreed.runtime.outcomes import (
     BALLOT_OVERHEAD_BYTES,
@@ -63,7 +59,6 @@ WAITING_TICKS = 32
 PATIENCE_MAX = 16
 
 RECORDS = record_codec(MANIFEST)
-AGREEMENT_MESSAGES = (*MESSAGE_TYPES, Accusation)
 
 
 def agreement_config(config: RuntimeConfig, lost: bool) -> AgreementConfig:
@@ -105,14 +100,14 @@ class _Differing:
     patience: int = 2
 
 
-class AgreedFeature(Feature):
+class AgreedFeature(AgreedLevel):
     """
     Runtime feature that runs level AGREED on one robot.
 
     :ivar used: whether any subject is decided at this level.
     """
 
-    messages = AGREEMENT_MESSAGES
+    subjects: AgreedSubjects
     needs_disk = False
 
     def __init__(self, core: Core) -> None:

@@ -6,12 +6,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decisions.types import Status, Vote
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 from swarm_consensus.features.agreed.protocol.rules import has_evidence, judge
 from swarm_consensus.features.agreed.runtime.outcomes import ballot_of
-from swarm_consensus.features.event_log.trail_messages import Vote
 
 
 class BallotJudge:

@@ -75,7 +75,7 @@ class AgreedSubjects:
         self._agreement = agreement
         self.dropped = deciding.dropped
         self._sight = deciding.sight
-        self._trail = deciding.trail
+        self._deciding = deciding
         self._subjects: dict[str, AgreedSubject] = {}
         self._outcomes: dict[str, EpochOutcome] = {}
         self._beliefs = Beliefs(config.subjects_open_max)
@@ -127,7 +127,9 @@ class AgreedSubjects:
         return self._agreement.heard_of(alive) >= self._agreement.config.thresholds.heard
 
     def no_quorum(self, alive: Collection[str]) -> str:
-        """Return a message that explains why an epoch cannot finish."""
+        """Return why an epoch cannot finish, or '' if it can."""
+        if self.has_quorum(alive):
+            return ''
         thresholds = self._agreement.config.thresholds
         return (
             f'{self._agreement.heard_of(alive)} of {thresholds.robots} robots are heard, '
@@ -355,10 +357,10 @@ class AgreedSubjects:
         included = ended.vector[self._robots.index(self._config.robot)] is not None
         self._apply(ended.subject, OUTCOMES.decode(data), included, now_ns, outputs)
         self._note_evidence(ended.subject, policy, ballots, now_ns)
-        if self._trail.enabled and outcome.decided_epoch > before.decided_epoch:
+        if (report := self._deciding.on_evidence) and outcome.decided_epoch > before.decided_epoch:
             decision = in_force(ended.subject, outcome)
             if decision and (votes := self._judge.votes(policy, ballots)):
-                self._trail.decided(decision, policy.labels, votes, exact=True)
+                report(decision, policy.labels, votes, True)
         belief = self._beliefs.get(ended.subject)
         if belief is not None:
             belief.met = self._judge.met(policy, ballots, before, outcome)

@@ -24,17 +24,15 @@ from swarm_consensus.core.ros.offered_qos import qos_text
 from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.event_log.messages import (
+    EvidenceNotification,
+    StepsNotification,
     StreamLetters,
     StreamMessageReceived,
     SwarmSeen,
+    TrailRequest,
 )
 from swarm_consensus.features.event_log.node.capture import POLL_S, Capture
 from swarm_consensus.features.event_log.settings import stream_settings
-from swarm_consensus.features.event_log.trail_messages import (
-    AuditRequest,
-    EvidenceNotification,
-    StepsNotification,
-)
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
 if TYPE_CHECKING:
@@ -75,8 +73,8 @@ class StreamServices(NodePart):
         # The QoS of the node's own publishers, by topic.
         self._qos: dict[str, str] = {}
         self._played = self._resolved('play')
-        self._audits = bool(context.values['event_streams'])
-        self._sees = self._audits and self._config.objects
+        self._keeps_trail = bool(context.values['event_streams'])
+        self._sees = self._keeps_trail and self._config.objects
         self._newest_map: deque[tuple[bytes, int]] = deque(maxlen=1)
         self._taps = context.taps
         if self._sees:
@@ -106,8 +104,8 @@ class StreamServices(NodePart):
             if each.topic_name in self._topics
         }
         super().begin(driver)
-        if self._audits:
-            driver.put(AuditRequest())
+        if self._keeps_trail:
+            driver.put(TrailRequest())
         others = self._taps.left
         if others:
             self._capture = Capture(self._node, others, self._keep_captured)
@@ -221,7 +219,7 @@ class StreamServices(NodePart):
         """Forward records to write, peer messages about copies, and membership updates."""
         if isinstance(output, EvidenceNotification | StepsNotification):
             time_ns = time.time_ns()
-            self._hand_over(lambda store: store.keep_audit(output, time_ns))
+            self._hand_over(lambda store: store.keep_trail(output, time_ns))
             return
         self._news.append(output)
         store = self._store

@@ -18,6 +18,8 @@ from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.features.event_log.messages import (
+    EvidenceNotification,
+    StepsNotification,
     StreamLetters,
     StreamMessageReceived,
     SwarmSeen,
@@ -49,10 +51,6 @@ from swarm_consensus.features.event_log.store.worker import (
     StreamRefusal,
     StreamReport,
     StreamWorker,
-)
-from swarm_consensus.features.event_log.trail_messages import (
-    EvidenceNotification,
-    StepsNotification,
 )
 from swarm_consensus.msg import Decision, StreamState, TaskState
 from swarm_consensus.srv import AppendRecords, ReadRecords
@@ -166,7 +164,7 @@ class StreamStore:
             for some in [messages] if together else [[each] for each in messages]:
                 self._worker.keep(stream, partial(make, some))
 
-    def keep_audit(self, news: EvidenceNotification | StepsNotification, time_ns: int) -> None:
+    def keep_trail(self, news: EvidenceNotification | StepsNotification, time_ns: int) -> None:
         """Queue evidence or mission steps for writing."""
         if isinstance(news, StepsNotification):
             self._worker.keep('mission_steps', partial(steps_append, news, time_ns))

@@ -8,13 +8,9 @@ from typing import Any
 import msgspec
 
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.decisions.types import Decision, Level, Status
+from swarm_consensus.core.decisions.types import Decision, Level, Status, Vote
+from swarm_consensus.features.event_log.messages import EvidenceNotification, StepsNotification
 from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend
-from swarm_consensus.features.event_log.trail_messages import (
-    EvidenceNotification,
-    StepsNotification,
-    Vote,
-)
 from swarm_consensus.features.missions.engine.texts import describe
 from swarm_consensus.features.missions.protocol.events import Event
 

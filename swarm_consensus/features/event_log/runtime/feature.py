@@ -22,7 +22,6 @@ from swarm_consensus.features.event_log.messages import (
 from swarm_consensus.features.event_log.protocol.holders import SwarmView
 from swarm_consensus.features.event_log.protocol.messages import (
     FORMAT,
-    MESSAGE_TYPES,
     Letter,
     StreamMessage,
     StreamPiece,
@@ -52,17 +51,10 @@ def copy_sizes(config: RuntimeConfig) -> tuple[int, int]:
     return min(PIECE_BYTES_MAX, frame_bytes - OVERHEAD_BYTES), min(BATCH_BYTES_MAX, rate or NEVER)
 
 
-class StreamFeature(Feature):
-    """Runtime feature for replicated streams."""
+class EventLogFeature(Feature):
+    """Runtime feature that replicates the streams of the event log."""
 
-    requests = (StreamLetters,)
-    messages = MESSAGE_TYPES
     needs_disk = False
-
-    @classmethod
-    def is_wanted(cls, core: Core) -> bool:
-        """Return whether any stream is replicated."""
-        return core.config.copies
 
     def __init__(self, core: Core) -> None:
         self._robot = core.config.robot

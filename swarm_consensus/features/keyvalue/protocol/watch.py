@@ -14,6 +14,7 @@ from enum import Enum, IntEnum
 import itertools
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.runtime.feature_values import FeatureOutput
 
 EVENTS_MAX = 10_000
 EVENT_BYTES_MAX = 16 << 20
@@ -57,7 +58,7 @@ class WatchEnd(Enum):
 
 
 @value
-class WatchEnded:
+class WatchEnded(FeatureOutput):
     """
     Notification that a watch has ended.
 

@@ -14,6 +14,7 @@ from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Notice, Output
 from swarm_consensus.core.state.replicated import Outcome
+from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.missions.engine.texts import short
 from swarm_consensus.features.missions.messages import (
     ActivityEnded,
@@ -90,10 +91,10 @@ class ActivityHost:
     A stop interrupts an attempt without ending it in the log, so it does not use up a retry.
     """
 
-    def __init__(self, core: Core, lease: MissionLease) -> None:
+    def __init__(self, core: Core, registry: Registry, lease: MissionLease) -> None:
         self._robot = core.config.robot
         self._state = core.state
-        self._registry = core.missions
+        self._registry = registry
         self._lease = lease
         self._proposals = core.proposals
         self._parallel_max = core.config.mission_activities_max

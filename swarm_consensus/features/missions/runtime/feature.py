@@ -11,7 +11,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 import hashlib
-from typing import get_args
 
 from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime.core import Core
@@ -21,7 +20,7 @@ from swarm_consensus.core.state.replicated import Applied, Outcome
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.features.missions.engine.errors import NonDeterminismError
 from swarm_consensus.features.missions.engine.interpreter import Interpreter
-from swarm_consensus.features.missions.engine.registry import MissionCode
+from swarm_consensus.features.missions.engine.registry import MissionCode, Registry
 from swarm_consensus.features.missions.messages import (
     ActivityEnded,
     ActivityHeartbeat,
@@ -47,9 +46,11 @@ from swarm_consensus.features.missions.protocol.operations import (
 from swarm_consensus.features.missions.protocol.rows import ActivityState, MissionRow
 from swarm_consensus.features.missions.runtime.activities import ActivityHost
 from swarm_consensus.features.missions.runtime.lease import MissionLease
+from swarm_consensus.features.missions.runtime.observer import MissionObserver
 from swarm_consensus.features.missions.runtime.pauses import MissionPauses
 from swarm_consensus.features.missions.runtime.requests import MISSIONS, MissionRequests
 from swarm_consensus.features.missions.runtime.robots import MissionRobots
+from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 
 # Limits of one append to a mission, which must fit into a frame.
 BATCH_EVENTS_MAX = 64
@@ -83,29 +84,28 @@ class _Local:
 class MissionFeature(Feature):
     """Runtime feature for missions; without mission code it only serves local requests."""
 
-    requests = get_args(MissionInput)
-    requests_at_boot = (OrphanGoals,)
     rounds_max = 16
 
     def __init__(self, core: Core) -> None:
         config, state, proposals = core.config, core.state, core.proposals
-        registry = core.missions
+        registry = core.arguments.get('missions') or Registry()
         self._robot = config.robot
         self._tick_ns = config.tick_ns
         self._state = state
         self._registry = registry
-        self._trail = core.deciding.trail
+        self._observer = core.shared(MissionObserver)
         self._members = core.members
         self._log_members = core.log_members
         self._proposals = proposals
         self._lease = MissionLease(proposals, config.mission_lease_ns)
-        self._activities = ActivityHost(core, self._lease)
+        self._activities = ActivityHost(core, registry, self._lease)
         self._pauses = MissionPauses(core, self._interpreter)
         self._orphan_goals = 0
         self._interlock = core.interlock
         core.interlock.on_change = self._activities.stop_changed
         core.interlock.busy = lambda: bool(self._orphan_goals or self._activities.moving())
-        self._robots = MissionRobots(config.robot, core.searches, self._lease, proposals)
+        searches = core.shared(RobotSearches)
+        self._robots = MissionRobots(config.robot, searches, self._lease, proposals)
         self._requests = MissionRequests(
             config,
             state,
@@ -190,7 +190,7 @@ class MissionFeature(Feature):
         touched = missions.take_touched()
         if touched:
             self._requests.touched(touched, outputs)
-            self._trail.touched(missions, touched)
+            self._observer.touched(touched)
         if not self._works:
             return
         if not (missions.running or touched or self._locals or self._activities.any):

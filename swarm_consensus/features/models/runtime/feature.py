@@ -9,13 +9,13 @@ it, takes effect. Contributions are never relayed, so with signed frames they ca
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import get_args
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Notice, Output
 from swarm_consensus.core.runtime.features import Feature, ticks_until
+from swarm_consensus.core.storage.chunks import Chunks, MemoryChunks
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.models.messages import (
@@ -48,11 +48,7 @@ from swarm_consensus.features.models.protocol.exchange import (
 )
 from swarm_consensus.features.models.protocol.messages import Chunk
 from swarm_consensus.features.models.protocol.transfer import BlobTransfer, TransferConfig
-from swarm_consensus.features.models.protocol.wire import (
-    MODEL_MESSAGES,
-    ContributionNotification,
-    ModelMessage,
-)
+from swarm_consensus.features.models.protocol.wire import ContributionNotification, ModelMessage
 from swarm_consensus.features.models.runtime.cleanup import ModelCleanup
 from swarm_consensus.features.models.runtime.setup import ModelSetup
 
@@ -88,17 +84,10 @@ class _Model:
 class ModelFeature(Feature):
     """Runtime feature for one robot's shared models."""
 
-    requests = get_args(ModelInput)
-    messages = MODEL_MESSAGES
-
-    @classmethod
-    def is_wanted(cls, core: Core) -> bool:
-        """Return whether this robot shares any model."""
-        return bool(core.models)
-
     def __init__(self, core: Core) -> None:
         self._config = config = core.config
-        self._chunks = chunks = core.chunks
+        stored: Chunks | None = core.arguments.get('chunks')
+        self._chunks = chunks = MemoryChunks() if stored is None else stored
         self._state = core.state
         self._raft = core.raft
         self._members = core.members
@@ -128,7 +117,7 @@ class ModelFeature(Feature):
                     self._here,
                 ),
             )
-            for setup in core.models
+            for setup in core.arguments['models']
         }
 
     def idle_ticks(self, now_ns: int) -> int:

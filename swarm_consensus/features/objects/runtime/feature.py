@@ -31,13 +31,6 @@ WIDE_PREFIX = bytes((0x92, WIDE_PAGE_KIND))
 class ObjectFeature(Feature):
     """Runtime feature that exchanges object map pages."""
 
-    requests = (ObjectPagesUpdate,)
-
-    @classmethod
-    def is_wanted(cls, core: Core) -> bool:
-        """Return whether this robot has the shared map."""
-        return core.config.objects
-
     def __init__(self, core: Core) -> None:
         self._state = core.state
         self._carried = core.carried

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from random import Random
 
-from swarm_consensus.features.shared_state.protocol.config import ReplicaConfig
+from swarm_consensus.features.shared_state.protocol.config import BACKOFF_MAX, ReplicaConfig
 from swarm_consensus.features.shared_state.protocol.context import Context
 from swarm_consensus.features.shared_state.protocol.deltas import SPAN_WIRE_BYTES
 from swarm_consensus.features.shared_state.protocol.effects import ReplicaSend
@@ -28,8 +28,6 @@ from swarm_consensus.features.shared_state.protocol.messages import (
 )
 from swarm_consensus.features.shared_state.protocol.state import ReplicaState
 
-# Maximum factor by which an idle replica's digest interval grows.
-BACKOFF_MAX = 8
 # Maximum number of pulls answered per tick; the rest are retried by their senders.
 ANSWERS_PER_TICK_MAX = 8
 _NUMBER_MAX = 2**31

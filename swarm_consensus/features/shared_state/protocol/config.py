@@ -21,6 +21,9 @@ _FROM_1 = (
     'requests_max',
 )
 
+# Maximum factor by which an idle replica's digest interval grows.
+BACKOFF_MAX = 8
+
 
 @value
 class ReplicaConfig:

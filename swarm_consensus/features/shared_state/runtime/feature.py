@@ -14,11 +14,10 @@ no robot is settled, but nothing else is blocked.
 from __future__ import annotations
 
 from collections import deque
-from typing import get_args
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime.config import MILLISECOND
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Notice, Output
 from swarm_consensus.core.runtime.features import Feature
@@ -38,70 +37,34 @@ from swarm_consensus.features.shared_state.messages import (
     SharedWatchAck,
     SharedWatchRequest,
 )
-from swarm_consensus.features.shared_state.protocol.config import ReplicaConfig
 from swarm_consensus.features.shared_state.protocol.effects import ReplicaEffects
 from swarm_consensus.features.shared_state.protocol.kinds import Write as CrdtWrite
 from swarm_consensus.features.shared_state.protocol.local_writes import WriteRefusedError
-from swarm_consensus.features.shared_state.protocol.messages import (
-    MESSAGE_TYPES as CRDT_MESSAGE_TYPES,
-)
 from swarm_consensus.features.shared_state.protocol.messages import Message, Pull, StateDigest
 from swarm_consensus.features.shared_state.protocol.replica import Replica
 from swarm_consensus.features.shared_state.protocol.settlement import Settlement
 from swarm_consensus.features.shared_state.protocol.state import items_at, page
 from swarm_consensus.features.shared_state.runtime.records import SETTLEMENTS, records_of, restored
+from swarm_consensus.features.shared_state.runtime.standby import SETTLED_KEY, replica_config
 from swarm_consensus.features.shared_state.runtime.watches import SharedWatches
 
-SHARED_MESSAGES = CRDT_MESSAGE_TYPES
-# Key of the latest settlement record in the committed key-value store; its version is the level.
-SETTLED_KEY = 'swarm_consensus/shared_state/settled'
 # Request key of this robot's settlement proposal; user request keys are never negative.
 PROPOSAL = -1
 REQUEST_ID_CHARACTERS_MAX = 256
-# From this format on, robots exchange the ids of completed counter requests, up to REQUESTS_MAX per
-# swarm.
+# From this format on, robots exchange the ids of completed counter requests.
 REQUESTS_FORMAT = 9
-REQUESTS_MAX = 2048
 # Maximum number of pending writes; further writes are refused.
 WAITING_MAX = 4096
 # Limits of one read response; the reader continues after the last key.
 READ_COUNT_MAX = 10_000
 READ_BYTES_MAX = 1_000_000
-# Timeout for the complete answer to a pull; at least one digest interval is used.
-PULL_TIMEOUT_NS = SECOND // 2
-# Bytes of a frame reserved for message overhead.
-FRAME_OVERHEAD_BYTES = 2_000
-# Digest intervals between checks. A departed robot is settled if nothing new arrived from it
-# between two checks.
-LOOK_DIGESTS = 20
 # Maximum number of keys listed in a notice.
 NAMED_MAX = 10
-
-
-def replica_config(config: RuntimeConfig) -> ReplicaConfig:
-    """Return the settings of the replica."""
-    digest_ticks = max(1, config.shared_digest_ns // config.tick_ns)
-    return ReplicaConfig(
-        robot=config.robot,
-        others=tuple(robot for robot in config.robots if robot != config.robot),
-        digest_ticks=digest_ticks,
-        pull_ticks=max(1, digest_ticks // 5),
-        pull_timeout_ticks=max(digest_ticks, PULL_TIMEOUT_NS // config.tick_ns),
-        flush_ticks=max(1, digest_ticks // 2),
-        listen_ticks=2 * digest_ticks,
-        value_bytes_max=config.value_bytes_max,
-        bytes_max=config.shared_bytes_max,
-        message_bytes_max=config.frame_bytes_max - FRAME_OVERHEAD_BYTES,
-        ahead_ms_max=max(1, config.shared_ahead_ns // MILLISECOND),
-        requests_max=max(1, REQUESTS_MAX // len(config.robots)),
-    )
 
 
 class SharedFeature(Feature):
     """Runtime feature for the shared state."""
 
-    requests = get_args(SharedInput)
-    messages = SHARED_MESSAGES
     needs_disk = False
 
     def __init__(self, core: Core) -> None:
@@ -128,9 +91,13 @@ class SharedFeature(Feature):
         # Whether anything has happened since the effects were last taken.
         self._stirred = True
         self._version = 0
-        self._look_period_ns = LOOK_DIGESTS * config.shared_digest_ns
-        self._look_ns = core.now_ns + self._look_period_ns
+        self._look_ns = self._look_period_ns = 0
         self._looked: Settlement | None = None
+
+    def resume(self, ticks: int, look_ns: int, look_period_ns: int) -> None:
+        """Take over the timers that `SharedStandby` has kept since boot."""
+        self.replica.pass_time(ticks)
+        self._look_ns, self._look_period_ns = look_ns, look_period_ns
 
     @property
     def held(self) -> bool:

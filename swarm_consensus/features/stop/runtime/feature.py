@@ -92,9 +92,6 @@ RELEASE = OperationKind(
 class StopFeature(Feature):
     """Runtime feature for the fleet stop."""
 
-    requests = (ReleaseRequest,)
-    requests_at_boot = (StopRequest, GateUpdate, ButtonUpdate)
-    messages = (StopNews, HoldNews)
     needs_disk = False
 
     def __init__(self, core: Core) -> None:

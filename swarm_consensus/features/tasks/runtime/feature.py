@@ -16,7 +16,7 @@ their outcomes.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, get_args
+from typing import Any
 
 from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime.core import Core
@@ -38,12 +38,7 @@ from swarm_consensus.features.tasks.messages import (
 )
 from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.tasks.protocol.allocation.errors import ScoringError
-from swarm_consensus.features.tasks.protocol.allocation.messages import (
-    MESSAGE_TYPES,
-    Bids,
-    BidsHash,
-    Message,
-)
+from swarm_consensus.features.tasks.protocol.allocation.messages import Bids, BidsHash, Message
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import AddTaskWithData
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
@@ -53,6 +48,7 @@ from swarm_consensus.features.tasks.runtime.duty import TaskDuty
 from swarm_consensus.features.tasks.runtime.held_tasks import worker_to_come
 from swarm_consensus.features.tasks.runtime.late_reports import LateReports
 from swarm_consensus.features.tasks.runtime.reports import TaskReports
+from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.features.tasks.runtime.work import TaskWork
 
 # Maximum number of tasks per page.
@@ -71,9 +67,6 @@ class TaskFeature(Feature):
     :ivar bidder: the bidding protocol.
     """
 
-    requests = get_args(TaskInput)
-    requests_at_boot = (DrainRequest,)
-    messages = MESSAGE_TYPES
     dormant = True
 
     def __init__(self, core: Core) -> None:
@@ -89,9 +82,9 @@ class TaskFeature(Feature):
         bidder_config = settings.bidder(config.robot, core.incarnation, config.tick_ns)
         self.bidder = Bidder(bidder_config, settings.scoring, core.random_for('tasks'))
         self._reports = TaskReports(self.bidder, settings.scoring)
-        self._searches = core.searches
+        self._searches = core.shared(RobotSearches)
         self._claims = TaskClaims(
-            config.robot, settings, state, core.proposals, self.bidder, core.searches
+            config.robot, settings, state, core.proposals, self.bidder, self._searches
         )
         boot = config.robot, core.incarnation
         self._duty = TaskDuty(*boot, settings, core.proposals)
@@ -107,10 +100,11 @@ class TaskFeature(Feature):
         # Time at which shutdown was requested; None if it was not.
         self._departing_ns: int | None = None
         self._handed_back = False
-        # Committed time, and the local time at which it was observed.
-        self._time_ms = state.keyvalue.leases.time_ms
-        self._time_seen_ns = 0
+        self._lease_clock = core.lease_clock
         self._guest_told = False
+
+    def booted(self) -> None:
+        """Take over the tasks of the restored book."""
         self._take_over_book([])
 
     # -- inputs ------------------------------------------------------------------------------------
@@ -211,20 +205,12 @@ class TaskFeature(Feature):
         return self._state.tasks.needs_time
 
     def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
-        """Process the task changes or the time advance of a log entry."""
-        if applied.outcome is None:
-            self._look_at_time(now_ns)
+        """Process the task changes of a log entry."""
         if applied.tasks:
             self._changed(applied.tasks, outputs)
 
-    def _look_at_time(self, now_ns: int) -> None:
-        time_ms = self._state.keyvalue.leases.time_ms
-        if time_ms != self._time_ms:
-            self._time_ms, self._time_seen_ns = time_ms, now_ns
-
     def installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Handle the installation of a snapshot."""
-        self._look_at_time(now_ns)
         self._take_over_book(outputs)
 
     def _take_over_book(self, outputs: list[Output]) -> None:
@@ -409,5 +395,5 @@ class TaskFeature(Feature):
     def _task_clock_s(self, now_ns: int) -> float:
         """Return the task clock: committed time plus the time elapsed since it advanced."""
         period_ns = 2 * self._config.time_period_ns
-        since_ns = min(max(0, now_ns - self._time_seen_ns), period_ns)
-        return (self._time_ms * MILLISECOND + since_ns) / SECOND
+        since_ns = min(max(0, now_ns - self._lease_clock.advanced_ns), period_ns)
+        return (self._state.keyvalue.leases.time_ms * MILLISECOND + since_ns) / SECOND

@@ -43,13 +43,6 @@ NAMED_MAX = 5
 class TaskObjectFeature(Feature):
     """Runtime feature for tasks attached to objects."""
 
-    requests = (ObjectPlacesUpdate, TaskAtObjectRequest)
-
-    @classmethod
-    def is_wanted(cls, core: Core) -> bool:
-        """Return whether this robot has an object map."""
-        return core.config.objects
-
     def __init__(self, core: Core) -> None:
         self._config = core.config
         self._state = core.state

@@ -19,6 +19,7 @@ from swarm_consensus.features.tasks.runtime.commands import TASKS
 from swarm_consensus.features.tasks.runtime.duty import TaskDuty
 from swarm_consensus.features.tasks.runtime.held_tasks import HeldTask, needs_s
 from swarm_consensus.features.tasks.runtime.late_reports import LateReports
+from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 
 # Delay before retrying a report that was not committed.
 RETRY_NS = SECOND // 4
@@ -37,7 +38,7 @@ class TaskWork:
         self._incarnation = core.incarnation
         self._settings = core.config.tasks
         self._proposals = core.proposals
-        self._searches = core.searches
+        self._searches = core.shared(RobotSearches)
         self._duty = duty
         self._late = late
         self.held: dict[str, HeldTask] = {}

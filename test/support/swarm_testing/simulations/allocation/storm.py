@@ -200,7 +200,7 @@ class Storm:
             runtime = self.world.runtime(robot)
             if runtime is None:
                 return f'{robot} is down'
-            books.append(runtime.tasks)
+            books.append(runtime.state.tasks)
         live = sorted({name for book in books for name in book.live})
         if live:
             return f'{[books[0].record(name) for name in live[:3]]} of {len(live)}'
@@ -219,13 +219,13 @@ class Storm:
         runtime = self.world.runtime(self._robots[0])
         assert runtime is not None
         ended: dict[str, int] = {}
-        for record in runtime.tasks.records():
+        for record in runtime.state.tasks.records():
             ended[record.status.name] = ended.get(record.status.name, 0) + 1
             done = self.crew.finished[record.name]
             if record.status is TaskStatus.DONE and done < record.task.robots:
                 raise InvariantBroken('tasks', f'{record.name} is DONE, and nobody did it')
         again = 0
-        for record in runtime.tasks.records():
+        for record in runtime.state.tasks.records():
             again += self.crew.finished[record.name] > record.task.robots
         return Report(
             len(self._robots),

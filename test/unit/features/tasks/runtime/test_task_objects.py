@@ -54,7 +54,7 @@ def add(swarm: Swarm, name: str, at: str, request_id: str = '', data: bytes = b'
 def record(swarm: Swarm, name: str) -> TaskRecord:
     """Return a task as all robots have it."""
     runtimes = [swarm.world.runtime(robot) for robot in swarm.robots]
-    found = {runtime.tasks.record(name) for runtime in runtimes if runtime is not None}
+    found = {runtime.state.tasks.record(name) for runtime in runtimes if runtime is not None}
     (one,) = found
     assert one is not None
     return one
