@@ -67,7 +67,7 @@ class Probe:
         from rclpy.node import Node
         from rclpy.qos import DurabilityPolicy, QoSProfile
 
-        from swarm_consensus.core.ros.executor import make_executor
+        from swarm_consensus.core.ros.context import make_executor
         from swarm_consensus.core.transport.hashes import labels_hash
         from swarm_consensus.msg import Belief, Decision, SwarmStatus
 
@@ -192,7 +192,7 @@ def ping_pong(size: int = 200) -> tuple[float, float]:
     import rclpy
     from rclpy.node import Node
 
-    from swarm_consensus.core.ros.executor import make_executor
+    from swarm_consensus.core.ros.context import make_executor
     from swarm_consensus.msg import Frame
 
     echo = subprocess.Popen([sys.executable, '-m', 'bench.echo'], stdin=subprocess.PIPE)

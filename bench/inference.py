@@ -210,7 +210,7 @@ class _Probe:
         from rclpy.qos import QoSProfile, ReliabilityPolicy
         from sensor_msgs.msg import Image
 
-        from swarm_consensus.core.ros.executor import make_executor
+        from swarm_consensus.core.ros.context import make_executor
         from swarm_consensus.msg import Belief
 
         self._message = message

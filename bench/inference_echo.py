@@ -14,7 +14,7 @@ from rclpy.node import Node
 from rclpy.qos import QoSProfile, ReliabilityPolicy
 from sensor_msgs.msg import Image
 
-from swarm_consensus.core.ros.executor import make_executor
+from swarm_consensus.core.ros.context import make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.msg import Belief
 

@@ -14,7 +14,7 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.ros.executor import make_context
+from swarm_consensus.core.ros.context import make_context
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.msg import SwarmStatus
 

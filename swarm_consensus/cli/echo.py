@@ -168,8 +168,8 @@ def run(arguments: argparse.Namespace) -> int:
     from rclpy.node import Node
     from rclpy.qos import QoSProfile, ReliabilityPolicy
 
+    from swarm_consensus.core.ros.context import init_ros, make_executor
     from swarm_consensus.core.ros.convert import FRAME_TOPICS, frame_from_message
-    from swarm_consensus.core.ros.executor import begin, make_executor
     from swarm_consensus.core.ros.participant import destroy_last_node
     from swarm_consensus.msg import Frame
 
@@ -200,7 +200,7 @@ def run(arguments: argparse.Namespace) -> int:
         if arguments.count and seen >= arguments.count:
             done.set()
 
-    begin(args=[])
+    init_ros(args=[])
     try:
         node = Node('swarm_echo', start_parameter_services=False, enable_rosout=False)
         qos = QoSProfile(depth=200, reliability=ReliabilityPolicy.BEST_EFFORT)

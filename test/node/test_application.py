@@ -22,7 +22,7 @@ from swarm_consensus.client import (
     SwarmClient,
     TaskStatus,
 )
-from swarm_consensus.core.ros.executor import make_context
+from swarm_consensus.core.ros.context import make_context
 from swarm_consensus.core.ros.participant import destroy_last_node
 
 MODULE = 'swarm_consensus.examples.fetch_mission'

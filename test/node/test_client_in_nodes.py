@@ -22,7 +22,7 @@ from swarm_consensus.client import (
     Status,
     SwarmClient,
 )
-from swarm_consensus.core.ros.executor import make_executor
+from swarm_consensus.core.ros.context import make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 
 YAML = """

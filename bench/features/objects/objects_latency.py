@@ -76,7 +76,7 @@ class Camera:
         from tf2_msgs.msg import TFMessage
         from vision_msgs.msg import Detection3DArray
 
-        from swarm_consensus.core.ros.executor import make_context, make_executor
+        from swarm_consensus.core.ros.context import make_context, make_executor
 
         self._context = make_context()
         self._node = node = Node('camera', context=self._context, enable_rosout=False)

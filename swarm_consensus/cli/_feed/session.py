@@ -8,7 +8,7 @@ from typing import Self
 
 from rclpy.node import Node
 
-from swarm_consensus.core.ros.executor import make_context, make_executor
+from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 
 NODE = 'swarm_feed'

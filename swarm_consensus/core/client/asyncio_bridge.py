@@ -21,7 +21,7 @@ from rclpy.node import Node
 from swarm_consensus.core.client.errors import ClientClosedError
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.watches import BACKLOG_MAX, WatchIterator, overrun
-from swarm_consensus.core.ros.executor import SPIN_PERIOD, make_context, make_executor
+from swarm_consensus.core.ros.context import SPIN_PERIOD, make_context, make_executor
 from swarm_consensus.core.ros.ordered_tasks import OrderedTasks
 from swarm_consensus.core.ros.participant import destroy_last_node
 

@@ -14,7 +14,6 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import closing
 from functools import partial
 import gc
-from importlib.metadata import version
 import os
 import signal
 import sys
@@ -22,18 +21,16 @@ import threading
 from typing import TYPE_CHECKING, Any, NoReturn
 
 import rclpy
-from rclpy.context import Context
 from rclpy.exceptions import NameValidationException
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.signals import SignalHandlerOptions
 
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
-from swarm_consensus.core.processes import middleware
-from swarm_consensus.core.processes.ros_home import NoLogFolderError, use_home
+from swarm_consensus.core.processes.ros_home import NoLogFolderError
+from swarm_consensus.core.ros.context import SPIN_PERIOD, init_ros, make_executor
 from swarm_consensus.core.ros.exit_deadline import ExitDeadline
 from swarm_consensus.core.ros.host_addresses import loopback_too
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION, ManagedNode, StartError
-from swarm_consensus.core.ros.parking import parking_events_executor, parking_single_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.ros.stall_watch import StallWatch
 from swarm_consensus.core.ros.usage import usage, wants_help
@@ -43,72 +40,24 @@ from swarm_consensus.core.settings.parameter import Parameter
 if TYPE_CHECKING:
     from rclpy.executors import Executor
 
-# Maximum wait of the loop. EventsExecutor needs a timeout; without one it busy-loops and its timers
-# never fire.
-SPIN_PERIOD = 1.0  # s
 # Polling period while a node finishes its pending work before exiting.
 LEAVE_PERIOD = 0.05  # s
-KILTED_RCLPY = 9  # major version
 # Errors that a restart does not fix.
 NO_STARTS = (StartError, NameValidationException, NoLogFolderError)
 
 
 def begin(**options: Any) -> None:
     """
-    Prepare the environment and call rclpy.init with these options.
+    Call `init_ros` for a node, whose arguments may name parameter files.
 
-    :raises NoLogFolderError: there is no log directory; the message says what to set.
     :raises StartError: a parameter file cannot be read; the message says where and why.
     """
-    middleware.use_profile()
-    use_home()
     try:
-        rclpy.init(**options)
+        init_ros(**options)
     except rclpy_implementation.RCLError as error:
-        if 'parse params file' in str(error):
-            raise StartError(why_unreadable(str(error))) from None
-        if 'initialize logging' not in str(error):
+        if 'parse params file' not in str(error):
             raise
-        raise NoLogFolderError(str(error).partition(', at ')[0]) from None
-
-
-def make_context() -> Context:
-    """
-    Return a new initialized context, for a non-node program that handles its own signals.
-
-    The domain and the middleware come from the environment.
-    """
-    context = Context()
-    begin(args=[], context=context, signal_handler_options=SignalHandlerOptions.NO)
-    return context
-
-
-def make_executor(context: Context | None = None) -> Executor:
-    """
-    Return the best available executor: EventsExecutor from Kilted on, else single-threaded.
-
-    EventsExecutor costs about a sixth as much per message. It does not support guard conditions;
-    use `create_task` to wake either kind from another thread. Jazzy has it since rclpy 7.1.5, but
-    that version does not await service and subscription coroutines. Both kinds park coroutines
-    passed to `create_task` (parking.py).
-
-    :param context: ROS context; None uses the default.
-    """
-    major = int(version('rclpy').partition('.')[0])
-    if major < KILTED_RCLPY:
-        return parking_single_executor(context)
-    executor = parking_events_executor(rclpy.get_default_context() if context is None else context)
-    # With exactly one node, EventsExecutor crashes in native code when a task raises, losing the
-    # error. Add two placeholders, since some executors get no real node.
-    for _ in range(2):
-        executor.add_node(_NoNode())
-    return executor
-
-
-class _NoNode:
-    """Placeholder node for EventsExecutor, with no entities."""
-
-    subscriptions = timers = clients = services = waitables = guards = ()
+        raise StartError(why_unreadable(str(error))) from None
 
 
 def spin(executor: Executor, stop: threading.Event) -> None:

@@ -23,13 +23,13 @@ from visualization_msgs.msg import MarkerArray
 
 from swarm_consensus import msg
 from swarm_consensus.core.recording.growing_file import GrowingFile
+from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.definitions import definition
-from swarm_consensus.core.ros.executor import make_context, make_executor
 from swarm_consensus.core.ros.offered_qos import qos_text
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.ros.serialized import frame_from_serialized
 from swarm_consensus.core.runtime.events import FrameArrived
-from swarm_consensus.features.event_log.protocol.mcap import QOS_KEY
+from swarm_consensus.features.event_log.protocol.records import QOS_KEY
 from swarm_consensus.views.live.graph import BELIEF, MARKERS, MESSAGES, WORKER, pictures, topics_of
 
 LOOK_AROUND_S = 0.5

@@ -9,7 +9,7 @@ from typing import Self
 
 from rclpy.node import Node
 
-from swarm_consensus.core.ros.executor import SPIN_PERIOD, make_context, make_executor
+from swarm_consensus.core.ros.context import SPIN_PERIOD, make_context, make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.views.live.swarm_observer import SwarmObserver
 from swarm_consensus.views.picture import Picture

@@ -15,8 +15,8 @@ from rclpy.action import ActionClient, ActionServer
 from rclpy.context import Context
 from rclpy.parameter import Parameter
 
+from swarm_consensus.core.ros.context import make_executor
 from swarm_consensus.core.ros.dds_writes import retry_writes
-from swarm_consensus.core.ros.executor import make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_testing.patience import WAIT_S
 

@@ -9,7 +9,7 @@ from rclpy.executors import MultiThreadedExecutor
 from rclpy.node import Node
 from swarm_testing.executors import shut_down
 
-from swarm_consensus.core.ros.executor import make_context
+from swarm_consensus.core.ros.context import make_context
 from swarm_consensus.core.ros.participant import destroy_last_node
 
 

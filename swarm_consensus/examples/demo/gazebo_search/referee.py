@@ -23,7 +23,8 @@ from rich.console import Console
 from sensor_msgs.msg import Image
 
 from swarm_consensus.client import AsyncioSwarmClient, MapObject, SwarmClient, TaskStatus
-from swarm_consensus.core.ros.executor import make_executor, spin
+from swarm_consensus.core.ros.context import make_executor
+from swarm_consensus.core.ros.executor import spin
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.storage.folder import holder_of, robot_folder

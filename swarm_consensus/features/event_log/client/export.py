@@ -12,9 +12,9 @@ from rclpy.node import Node
 
 from swarm_consensus.core.base.json_text import valid_json
 from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.ros.context import make_context
 from swarm_consensus.core.ros.dds_writes import retrying
 from swarm_consensus.core.ros.definitions import message_type
-from swarm_consensus.core.ros.executor import make_context
 from swarm_consensus.core.ros.offered_qos import playback_qos
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.features.event_log.client.methods import AsyncioEventLog

@@ -8,7 +8,6 @@ from itertools import accumulate
 
 from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.ros.definitions import definition
-from swarm_consensus.features.event_log.protocol.mcap import join_qos, split_qos
 from swarm_consensus.features.event_log.protocol.records import (
     Channel,
     Missing,
@@ -17,6 +16,8 @@ from swarm_consensus.features.event_log.protocol.records import (
     RecordAppend,
     StreamPage,
     StreamRecord,
+    join_qos,
+    split_qos,
 )
 from swarm_consensus.msg import MissingRecords, StreamChannel
 from swarm_consensus.srv import AppendRecords, ReadRecords

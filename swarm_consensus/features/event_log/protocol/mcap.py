@@ -12,12 +12,14 @@ from enum import IntEnum
 import struct
 import zlib
 
-from swarm_consensus.features.event_log.protocol.records import Channel
+from swarm_consensus.features.event_log.protocol.records import (
+    QOS_KEY,
+    Channel,
+    join_qos,
+    split_qos,
+)
 
 MAGIC = b'\x89MCAP0\r\n'
-# Key in a channel's metadata.
-QOS_KEY = 'offered_qos_profiles'
-_QOS_COMMENT = f'# {QOS_KEY}: '.encode()
 # Foxglove accepts only this kind of schema for JSON.
 _ANY_JSON = ('jsonschema', b'{"type": "object", "properties": {}}')
 
@@ -85,25 +87,6 @@ def metadata_index(data: bytes) -> bytes:
     name = _Fields(data, at + PREFIX.size)
     place = _PLACE.pack(at, PREFIX.size + size)
     return record(Opcode.METADATA_INDEX, place + text(name.text()))
-
-
-def join_qos(channel: Channel) -> bytes:
-    """
-    Return the schema of a channel, with its QoS as a comment in the first line.
-
-    Release 0.2.0 drops the metadata of a channel, and its message StreamChannel has no field for
-    it. Both keep the comment.
-    """
-    comment = _QOS_COMMENT + channel.qos.encode() + b'\n' if channel.qos else b''
-    return comment + channel.schema
-
-
-def split_qos(data: bytes) -> tuple[bytes, str]:
-    """Return the schema and the QoS in the result of `join_qos`."""
-    if not data.startswith(_QOS_COMMENT):
-        return data, ''
-    qos, _, rest = data.removeprefix(_QOS_COMMENT).partition(b'\n')
-    return rest, qos.decode()
 
 
 def schema(number: int, channel: Channel) -> bytes:

@@ -9,6 +9,9 @@ from swarm_consensus.core.base.values import value
 KEY_BYTES_MAX = 500
 PRODUCER_CHARACTERS_MAX = 100
 NUMBER_MAX = 2**63 - 1
+# Key in a channel's metadata.
+QOS_KEY = 'offered_qos_profiles'
+_QOS_COMMENT = f'# {QOS_KEY}: '.encode()
 
 
 @value
@@ -198,3 +201,22 @@ def refusal_reason(append: RecordAppend, settings: StreamSettings) -> str:
                 'key; give it one'
             )
     return ''
+
+
+def join_qos(channel: Channel) -> bytes:
+    """
+    Return the schema of a channel, with its QoS as a comment in the first line.
+
+    Release 0.2.0 drops the metadata of a channel, and its message StreamChannel has no field for
+    it. Both keep the comment.
+    """
+    comment = _QOS_COMMENT + channel.qos.encode() + b'\n' if channel.qos else b''
+    return comment + channel.schema
+
+
+def split_qos(data: bytes) -> tuple[bytes, str]:
+    """Return the schema and the QoS in the result of `join_qos`."""
+    if not data.startswith(_QOS_COMMENT):
+        return data, ''
+    qos, _, rest = data.removeprefix(_QOS_COMMENT).partition(b'\n')
+    return rest, qos.decode()

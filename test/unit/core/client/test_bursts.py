@@ -12,7 +12,7 @@ from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.client import SwarmClient
 from swarm_consensus.core.client import calls
-from swarm_consensus.core.ros.executor import make_executor
+from swarm_consensus.core.ros.context import make_executor
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.msg import Decision

@@ -13,7 +13,7 @@ from swarm_consensus.client import ClientClosedError, RobotNotFoundError, Shared
 from swarm_consensus.core.client import asyncio_bridge
 from swarm_consensus.core.client.asyncio_bridge import Bridge
 from swarm_consensus.core.client.polling_future import PollingFuture
-from swarm_consensus.core.ros.executor import make_context, make_executor
+from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 
 

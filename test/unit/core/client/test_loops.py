@@ -16,7 +16,7 @@ from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.core.client.loops import Deadline, NodeJob, NodeLoop, ended, first_ended
 from swarm_consensus.core.client.open_calls import OpenCalls
-from swarm_consensus.core.ros.executor import make_context, make_executor
+from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 
 EXECUTORS: dict[str, Callable[[Any], Any]] = {

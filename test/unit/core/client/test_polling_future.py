@@ -17,7 +17,7 @@ from swarm_testing.resumed import Counted
 from swarm_consensus.client import RobotNotFoundError, SwarmClient
 from swarm_consensus.core.client import polling_future
 from swarm_consensus.core.client.polling_future import REST_MAX_S, PollingFuture
-from swarm_consensus.core.ros.executor import make_executor
+from swarm_consensus.core.ros.context import make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 
 # Whether the executors of rclpy park coroutines, as they do from 7.1.9 and 9.1.4 on.

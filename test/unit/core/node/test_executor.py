@@ -8,7 +8,7 @@ import pwd
 import pytest
 
 from swarm_consensus.core.processes.ros_home import NoLogFolderError, use_home
-from swarm_consensus.core.ros.executor import make_context
+from swarm_consensus.core.ros.context import make_context
 
 
 @pytest.mark.parametrize('given', [{}, {'HOME': ''}])

@@ -19,7 +19,7 @@ from swarm_testing.patience import WAIT_S as LIMIT_S
 from swarm_testing.resumed import Counted
 
 from swarm_consensus.action import Decide
-from swarm_consensus.core.ros import executor as executors
+from swarm_consensus.core.ros import context as executors
 from swarm_consensus.core.ros import parking
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.parking import ImmediateFuture, YieldingFuture
@@ -81,7 +81,7 @@ def await_once(future):
     return future.result()
 
 rclpy.Future.__await__ = await_once
-from swarm_consensus.core.ros.executor import make_context, make_executor
+from swarm_consensus.core.ros.context import make_context, make_executor
 
 async def fail(future):
     raise KeyError(await future)

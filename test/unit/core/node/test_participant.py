@@ -9,7 +9,7 @@ from rclpy.utilities import get_rmw_implementation_identifier
 PROGRAM = """
 import ctypes, gc, threading, time
 from rclpy.node import Node
-from swarm_consensus.core.ros.executor import make_context
+from swarm_consensus.core.ros.context import make_context
 from swarm_consensus.core.ros.participant import destroy_last_node, set_listener
 
 running, returned = threading.Event(), threading.Event()

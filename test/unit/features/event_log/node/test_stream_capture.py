@@ -11,7 +11,7 @@ from rclpy.serialization import deserialize_message
 from std_msgs.msg import Int32, String
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.core.ros.executor import make_context
+from swarm_consensus.core.ros.context import make_context
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.features.event_log.node.capture import Capture
 

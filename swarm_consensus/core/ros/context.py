@@ -1,0 +1,78 @@
+"""Creates ROS contexts and executors, for nodes and for programs that are not nodes."""
+
+from __future__ import annotations
+
+from importlib.metadata import version
+from typing import TYPE_CHECKING, Any
+
+import rclpy
+from rclpy.context import Context
+from rclpy.impl.implementation_singleton import rclpy_implementation
+from rclpy.signals import SignalHandlerOptions
+
+from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.processes.ros_home import NoLogFolderError, use_home
+from swarm_consensus.core.ros.parking import parking_events_executor, parking_single_executor
+
+if TYPE_CHECKING:
+    from rclpy.executors import Executor
+
+# Maximum wait of the loop. EventsExecutor needs a timeout; without one it busy-loops and its timers
+# never fire.
+SPIN_PERIOD = 1.0  # s
+KILTED_RCLPY = 9  # major version
+
+
+def init_ros(**options: Any) -> None:
+    """
+    Prepare the environment and call rclpy.init with these options.
+
+    :raises NoLogFolderError: there is no log directory; the message says what to set.
+    """
+    middleware.use_profile()
+    use_home()
+    try:
+        rclpy.init(**options)
+    except rclpy_implementation.RCLError as error:
+        if 'initialize logging' not in str(error):
+            raise
+        raise NoLogFolderError(str(error).partition(', at ')[0]) from None
+
+
+def make_context() -> Context:
+    """
+    Return a new initialized context, for a non-node program that handles its own signals.
+
+    The domain and the middleware come from the environment.
+    """
+    context = Context()
+    init_ros(args=[], context=context, signal_handler_options=SignalHandlerOptions.NO)
+    return context
+
+
+def make_executor(context: Context | None = None) -> Executor:
+    """
+    Return the best available executor: EventsExecutor from Kilted on, else single-threaded.
+
+    EventsExecutor costs about a sixth as much per message. It does not support guard conditions;
+    use `create_task` to wake either kind from another thread. Jazzy has it since rclpy 7.1.5, but
+    that version does not await service and subscription coroutines. Both kinds park coroutines
+    passed to `create_task` (parking.py).
+
+    :param context: ROS context; None uses the default.
+    """
+    major = int(version('rclpy').partition('.')[0])
+    if major < KILTED_RCLPY:
+        return parking_single_executor(context)
+    executor = parking_events_executor(rclpy.get_default_context() if context is None else context)
+    # With exactly one node, EventsExecutor crashes in native code when a task raises, losing the
+    # error. Add two placeholders, since some executors get no real node.
+    for _ in range(2):
+        executor.add_node(_NoNode())
+    return executor
+
+
+class _NoNode:
+    """Placeholder node for EventsExecutor, with no entities."""
+
+    subscriptions = timers = clients = services = waitables = guards = ()
