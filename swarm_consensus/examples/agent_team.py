@@ -26,13 +26,11 @@ from rclpy.qos import qos_profile_sensor_data
 from rclpy.wait_for_message import wait_for_message
 from sensor_msgs.msg import Image
 
-from swarm_consensus.client import SwarmClient
-from swarm_consensus.core.ros.participant import destroy_last_node
+from swarm_consensus.client import SwarmClient, destroy_last_node
 from swarm_consensus.examples.agents.team import LEAD, REVIEW, Team
 from swarm_consensus.examples.agents.tools import Function
 from swarm_consensus.examples.patterns.driving import drive
-from swarm_consensus.features.missions.node.activities import ActivityContext
-from swarm_consensus.missions import Mission
+from swarm_consensus.missions import ActivityContext, Mission
 
 COLOURS = ('red', 'yellow', 'green', 'turquoise', 'blue', 'purple')
 # From this far west of an object, a robot has it in the centre of its image.

@@ -23,8 +23,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from swarm_consensus.client import SwarmClient
-from swarm_consensus.features.missions.node.activities import ActivityContext
-from swarm_consensus.missions import Delivery, Mission, TimedOutError
+from swarm_consensus.missions import ActivityContext, Delivery, Mission, TimedOutError
 
 SPEED_M_S = 1.0
 PATIENCE_S = 60.0

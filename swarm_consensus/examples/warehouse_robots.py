@@ -20,7 +20,7 @@ import time
 from typing import Any
 
 from swarm_consensus.client import AssignedTask, SwarmClient
-from swarm_consensus.features.missions.node.activities import ActivityContext
+from swarm_consensus.missions import ActivityContext
 
 SPEED_M_S = 4.0
 PERIOD_S = 0.1

@@ -2,8 +2,8 @@
 Durable workflows of a swarm, written as ordinary `async def` functions.
 
 A mission's history is stored in the committed log. The robot that runs its code is only its current
-worker; if it fails, another robot replays the history and continues. This package runs the code and
-has no clock, threads or I/O. Histories and their operations are in features/missions/protocol.
+worker; if it fails, another robot replays the history and continues. This package exports what
+missions and their activities need; the implementation is in features/missions.
 """
 
 from swarm_consensus.features.missions.engine.context import Mission
@@ -23,9 +23,14 @@ from swarm_consensus.features.missions.engine.interpreter import Interpreter, Mi
 from swarm_consensus.features.missions.engine.registry import MissionCode, Registry, RegistryError
 from swarm_consensus.features.missions.engine.robots import HeldRobot
 from swarm_consensus.features.missions.protocol.activity_policy import ANY_ROBOT, Delivery, Retry
+from swarm_consensus.features.missions.runtime.activity_context import (
+    ActivityContext,
+    OutcomeUnknown,
+)
 
 __all__ = [
     'ANY_ROBOT',
+    'ActivityContext',
     'ActivityError',
     'ActivityTimedOutError',
     'ActivityUnknownError',
@@ -40,6 +45,7 @@ __all__ = [
     'MissionError',
     'MissionFunction',
     'NonDeterminismError',
+    'OutcomeUnknown',
     'Registry',
     'RegistryError',
     'Retry',

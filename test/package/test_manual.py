@@ -31,8 +31,18 @@ from swarm_consensus.core.transport.key_files import write_keys
 from swarm_consensus.features.agents.judge.examples import read_examples
 
 ROOT = Path(__file__).resolve().parents[2]
+EXAMPLES = ROOT / 'swarm_consensus' / 'examples'
 MANUAL = sorted((ROOT / 'docs').glob('*.md'))
 PAGES = [ROOT / 'README.md', *MANUAL, *sorted((ROOT / 'models').glob('*.md'))]
+# The guide for contributors describes the internals.
+USER_PAGES = [page for page in PAGES if page.name != 'development.md']
+EXAMPLE_PROGRAMS = [
+    path for path in sorted(EXAMPLES.rglob('*.py')) if not path.is_relative_to(EXAMPLES / 'demo')
+]
+PUBLIC = re.compile(
+    r'client|missions|(msg|srv|action|simulation|examples)(\.\w+)*'
+    r'|event_log(\.files|\.reading)?|composition\.swarm_file|runtime\.\w+_events'
+)
 
 LINK = re.compile(r'\[[^\]]*\]\(([^)\s]+)\)')
 SPAN = re.compile(r'`([^`\n]+)`')
@@ -40,6 +50,10 @@ SPAN = re.compile(r'`([^`\n]+)`')
 # Options that belong to ROS, and names that come from elsewhere or that an example makes up.
 OPTIONS_OF_OTHERS = {'--ros-args', '--disable-rosout-logs', '--clock'}
 MADE_UP = {'foxglove_bridge', 'my_package', 'red_team', 'robot_state_publisher', 'search_team'}
+
+
+def benches() -> set[str]:
+    return {path.stem for path in (ROOT / 'bench').rglob('*.py')}
 
 
 def name_of(page: Path) -> str:
@@ -178,7 +192,7 @@ def test_make_launch_and_run_find_what_is_named(page: Path) -> None:
     for module in re.findall(r'python -m (swarm_consensus[\w.]*)', code):
         assert importlib.util.find_spec(module) is not None
     for name in re.findall(r'\bONLY=(\w+)', code):
-        assert name == 'name' or (ROOT / 'bench' / f'{name}.py').is_file(), name
+        assert name == 'name' or name in benches(), name
 
 
 @pytest.mark.parametrize('page', PAGES, ids=name_of)
@@ -220,7 +234,7 @@ def words_of_the_source() -> set[str]:
 
 def test_names_in_the_text_are_those_of_the_source() -> None:
     """A parameter, field or counter that was renamed is renamed in the manual, too."""
-    known = words_of_the_source() | MADE_UP | {path.stem for path in (ROOT / 'bench').iterdir()}
+    known = words_of_the_source() | MADE_UP | benches()
     wrong = {
         f'{name_of(page)}: {word}'
         for page in PAGES
@@ -246,6 +260,32 @@ def test_python_examples_compile_and_call_what_is_there(page: Path) -> None:
                         importlib.import_module(f'{module.__name__}.{name.name}')
             elif isinstance(node, ast.Call):
                 check_call(node)
+
+
+def private_names(text: str) -> set[str]:
+    """Return the dotted names of this package in a text that are outside of its public modules."""
+    named = re.findall(r'\bswarm_consensus\.([a-z]\w*(?:\.\w+)*)', text)
+    for imported in re.findall(r'\bfrom swarm_consensus import ([\w, ]+)', text):
+        named += [name.split()[0] for name in imported.split(',')]
+    return {name for name in named if not PUBLIC.fullmatch(name)}
+
+
+@pytest.mark.parametrize('path', USER_PAGES + EXAMPLE_PROGRAMS, ids=name_of)
+def test_only_public_modules_are_imported(path: Path) -> None:
+    assert private_names(path.read_text()) == set()
+
+
+@pytest.mark.parametrize(
+    'line',
+    [
+        'from swarm_consensus.core.settings.swarm_file import load_swarm',
+        'from swarm_consensus.client.robot_client import RobotClient',
+        'from swarm_consensus import client, features',
+        "activities: ['swarm_consensus.features.missions.node:drive']",
+    ],
+)
+def test_a_private_module_is_noticed(line: str) -> None:
+    assert len(private_names(line)) == 1
 
 
 def check_call(call: ast.Call) -> None:

@@ -20,7 +20,7 @@ import urllib.request
 
 from swarm_consensus.client import SwarmClient, SwarmClientError
 from swarm_consensus.examples.agents.tools import cut
-from swarm_consensus.features.missions.node.activities import ActivityContext, OutcomeUnknown
+from swarm_consensus.missions import ActivityContext, OutcomeUnknown
 
 STREAM = 'transcript'
 REPLY_TOKENS_MAX = 1000
