@@ -22,10 +22,10 @@ def add_robot_arguments(parser: argparse.ArgumentParser, timeout: float) -> None
 
     :param timeout: default of --timeout, s.
     """
-    parser.add_argument('--robot', required=True, help='the robot to ask; any one will do')
-    parser.add_argument('--namespace', help='its namespace, if that is not its name')
+    parser.add_argument('--robot', required=True, help='robot to connect to; any robot can answer')
+    parser.add_argument('--namespace', help="the robot's namespace, if it differs from its name")
     parser.add_argument(
-        '--timeout', type=seconds, default=timeout, help='how long to wait, s (default %(default)s)'
+        '--timeout', type=seconds, default=timeout, help='timeout in seconds (default: %(default)s)'
     )
 
 

@@ -26,15 +26,15 @@ from swarm_consensus.simulation.node.simulated import simulated
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    parser.add_argument('file', type=file_name, help='the swarm.yaml')
+    parser.add_argument('file', type=file_name, help='path of the swarm.yaml')
     parser.add_argument(
-        '--robot', help='check only this robot; the models of others may be missing'
+        '--robot', help="check only this robot; other robots' model files need not exist"
     )
     parser.add_argument(
         '--picture',
         type=file_name,
         metavar='FILE',
-        help='a JPEG or PNG; say what the models see in it',
+        help='run the models on this JPEG or PNG and print the results',
     )
     parser.add_argument('--nodes', action='store_true', help='print all settings of each node')
 

@@ -22,24 +22,27 @@ TOKEN_VARIABLE = 'SWARM_DASHBOARD_TOKEN'
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     parser.add_argument(
-        '--swarm', default='', help='name of the swarm (default: the first one that is heard)'
+        '--swarm', default='', help='name of the swarm (default: the first one discovered)'
     )
     parser.add_argument(
         '--host',
         default='127.0.0.1',
-        help='address to serve at (default %(default)s); 0.0.0.0: the whole network',
+        help='address to listen on (default: %(default)s); 0.0.0.0 listens on all interfaces',
     )
     parser.add_argument(
-        '--port', type=int, default=PORT, help='default %(default)s; 0: any free port'
+        '--port',
+        type=int,
+        default=PORT,
+        help='port to listen on (default: %(default)s); 0 picks a free port',
     )
     parser.add_argument(
         '--token-file',
         type=Path,
-        help='file with the token for the buttons, made if it is missing; '
+        help='file with the token for the buttons, created if missing; '
         f'or set {TOKEN_VARIABLE}. Without a token: read only',
     )
-    parser.add_argument('--certificate', type=Path, help='PEM file, to serve by TLS')
-    parser.add_argument('--key', type=Path, help='PEM file with the key of the certificate')
+    parser.add_argument('--certificate', type=Path, help='PEM certificate file; enables TLS')
+    parser.add_argument('--key', type=Path, help="PEM file with the certificate's private key")
 
 
 def is_loopback(host: str) -> bool:

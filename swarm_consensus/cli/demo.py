@@ -13,19 +13,21 @@ from swarm_consensus.core.cli.arguments import seconds
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    parser.add_argument('--robots', type=int, default=5, help='3 to 20 (default: 5)')
-    parser.add_argument('--signs', type=int, default=200, help='8 or more (default: 200)')
     parser.add_argument(
-        '--pace', type=seconds, default=0.1, help='pause between two signs, s (default: 0.1)'
+        '--robots', type=int, default=5, help='number of robots, 3 to 20 (default: 5)'
     )
     parser.add_argument(
-        '--seed', type=int, default=1, help='seed of all random numbers (default: 1)'
+        '--signs', type=int, default=200, help='number of signs, at least 8 (default: 200)'
     )
+    parser.add_argument(
+        '--pace', type=seconds, default=0.1, help='seconds between two signs (default: 0.1)'
+    )
+    parser.add_argument('--seed', type=int, default=1, help='random seed (default: 1)')
     parser.add_argument(
         '--output',
         type=Path,
         default=Path('build/demo'),
-        help='folder for model, swarm.yaml, logs and plot (default: build/demo)',
+        help='directory for the model, swarm.yaml, logs and plot (default: build/demo)',
     )
 
 

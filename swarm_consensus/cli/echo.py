@@ -47,15 +47,15 @@ class _Envelope(msgspec.Struct, array_like=True):
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    parser.add_argument('--swarm', help='only frames of the swarm of this name')
-    parser.add_argument('--sender', help='only frames of this robot')
+    parser.add_argument('--swarm', help='only frames of this swarm')
+    parser.add_argument('--sender', help='only frames sent by this robot')
     parser.add_argument(
         '--class',
         dest='traffic_class',
         choices=[c.name.lower() for c in TrafficClass],
         help='only frames of this traffic class',
     )
-    parser.add_argument('--count', type=int, default=0, help='end after this many frames')
+    parser.add_argument('--count', type=int, default=0, help='exit after this many frames')
 
 
 def describe(

@@ -34,9 +34,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         'webcam such as /dev/video0',
     )
     who = parser.add_mutually_exclusive_group()
-    who.add_argument('--robots', help='feed only these robots, joined by commas (default: all)')
+    who.add_argument('--robots', help='comma-separated list of robots to feed (default: all)')
     who.add_argument(
-        '--model', type=Path, metavar='FILE', help='start a robot with this ONNX detector to feed'
+        '--model',
+        type=Path,
+        metavar='FILE',
+        help='start a robot with this ONNX detector, and feed it',
     )
     parser.add_argument(
         '-o',
@@ -54,8 +57,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         action='append',
         default=[],
         metavar='FROM[:=TO]',
-        help='use this topic of the recording where several fit, or play it on the topic TO of '
-        'each robot; may be repeated',
+        help="select this recorded topic if several match, or publish it on each robot's topic TO; "
+        'may be repeated',
     )
     parser.add_argument('--loop', action='store_true', help='repeat the source until Ctrl-C')
     for name, default, unit, metavar, text in (
@@ -69,7 +72,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
             type=_positive(unit),
             default=default,
             metavar=metavar,
-            help=f'{text} ({default:g})',
+            help=f'{text} (default: {default:g})',
         )
 
 

@@ -15,8 +15,10 @@ from swarm_consensus.views.foxglove import foxglove_json
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    parser.add_argument('file', type=file_name, help='the swarm.yaml')
-    parser.add_argument('-o', '--output', type=Path, help='a .json file (default: print it)')
+    parser.add_argument('file', type=file_name, help='path of the swarm.yaml')
+    parser.add_argument(
+        '-o', '--output', type=Path, help='output .json file (default: standard output)'
+    )
 
 
 def run(arguments: argparse.Namespace) -> int:

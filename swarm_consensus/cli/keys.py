@@ -26,12 +26,12 @@ DEFAULT_FOLDER = 'keys'
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    parser.add_argument('file', type=file_name, help='the swarm.yaml')
+    parser.add_argument('file', type=file_name, help='path of the swarm.yaml')
     parser.add_argument(
         '--out',
         type=file_name,
         metavar='DIR',
-        help='folder for the files (default: `keys: {folder: ...}` of the swarm.yaml, or '
+        help='output directory (default: `keys: {folder: ...}` of the swarm.yaml, or '
         f'{DEFAULT_FOLDER}/ beside it)',
     )
     parser.add_argument(
@@ -39,7 +39,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         nargs='+',
         default=[],
         metavar='NAME',
-        help='also make keys for these guests (`membership: open`)',
+        help='also generate keys for these guests (`membership: open`)',
     )
     parser.add_argument(
         '--force', action='store_true', help='replace the existing keys of all robots'

@@ -29,12 +29,12 @@ LISTEN_S = 3.0
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     add_robot_arguments(parser, timeout=15.0)
-    parser.add_argument('--promote', nargs='+', default=[], help='make these learners voters')
-    parser.add_argument('--demote', nargs='+', default=[], help='make these voters learners')
+    parser.add_argument('--promote', nargs='+', default=[], help='promote these learners to voters')
+    parser.add_argument('--demote', nargs='+', default=[], help='demote these voters to learners')
+    parser.add_argument('--add', nargs='+', default=[], help='add these robots as learners')
     parser.add_argument(
-        '--add', nargs='+', default=[], help='add these robots to the log, as learners'
+        '--remove', nargs='+', default=[], help='remove these robots from the voters and learners'
     )
-    parser.add_argument('--remove', nargs='+', default=[], help='remove these robots from the log')
 
 
 def changed(

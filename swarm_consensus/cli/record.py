@@ -15,15 +15,18 @@ from swarm_consensus.core.cli.arguments import seconds
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     what = parser.add_mutually_exclusive_group(required=True)
-    what.add_argument('-o', '--output', type=Path, help='a new .mcap file')
+    what.add_argument('-o', '--output', type=Path, help='output .mcap file, which must not exist')
     what.add_argument(
         '--mend',
         type=Path,
         metavar='FILE',
-        help='record nothing; repair a file that a power failure cut off',
+        help='instead of recording, repair a file truncated by a power failure',
     )
     parser.add_argument(
-        '--seconds', type=seconds, default=0.0, help='end after this time; 0: on Ctrl-C'
+        '--seconds',
+        type=seconds,
+        default=0.0,
+        help='duration of the recording; 0 records until Ctrl-C',
     )
 
 

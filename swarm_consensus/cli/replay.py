@@ -24,16 +24,16 @@ CONTEXT_CHARACTERS = 100
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     parser.add_argument(
-        'file', nargs='+', type=Path, help='recording of a robot, or a folder of recordings'
+        'file', nargs='+', type=Path, help="a robot's recording, or a directory of recordings"
     )
     parser.add_argument(
         '--mission',
         metavar='NAME',
-        help='say who decided what in this mission, and from which evidence; give the folders of '
-        'robots in place of recordings',
+        help="explain this mission's decisions and their evidence; pass the robots' directories "
+        'instead of recordings',
     )
     parser.add_argument(
-        '--keys', type=file_name, help='folder with the keys of the robot, if it has moved'
+        '--keys', type=file_name, help="directory with the robot's keys, if they have moved"
     )
     parser.add_argument('--quiet', action='store_true', help='do not print the decisions')
 

@@ -34,7 +34,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--gazebo',
         action='store_true',
-        help='as --ros, in Gazebo; without a file, three robots search and the leader is killed',
+        help='like --ros, but in Gazebo; without a file, three robots search and the leader is '
+        'killed',
     )
     parser.add_argument('--gui', action='store_true', help="with --gazebo: open Gazebo's window")
     for name, what in (('world', 'SDF world'), ('model', 'SDF robot'), ('bridge', 'bridge YAML')):
@@ -47,33 +48,32 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--factor',
         type=float,
-        help='with --ros or --gazebo: how much faster than real time (default: as in the file)',
+        help='with --ros or --gazebo: real-time factor (default: as in the file)',
     )
     parser.add_argument(
         '--tasks',
         action='store_true',
         help='with --ros or --gazebo: the robots find objects, share a map, and drive to each',
     )
-    parser.add_argument('--loss', type=float, help='share of frames lost, 0..1 (default: 0)')
+    parser.add_argument('--loss', type=float, help='fraction of frames lost, 0..1 (default: 0)')
     parser.add_argument(
-        '--split', action='store_true', help='cut the swarm in two halves for a while'
+        '--split', action='store_true', help='temporarily partition the swarm into two halves'
     )
-    parser.add_argument('--seed', type=int, help='seed of all random numbers (default: 1)')
+    parser.add_argument('--seed', type=int, help='random seed (default: 1)')
     parser.add_argument(
         '--seconds',
         type=seconds,
-        help='virtual time to run with a file (default: 30), or after which a search is given up '
-        '(default: 240)',
+        help='virtual run time with a file (default: 30), or time limit of a search (default: 240)',
     )
     parser.add_argument('--objects', type=int, help='number of objects (default: 8)')
     parser.add_argument(
-        '--moving', type=int, help='how many of them are taken elsewhere now and then (default: 0)'
+        '--moving', type=int, help='number of objects that are moved occasionally (default: 0)'
     )
     parser.add_argument(
         '--output',
         type=Path,
         default=Path('build/sim'),
-        help='folder for the picture of a search (default: build/sim)',
+        help='directory for the image of a search (default: build/sim)',
     )
     parser.add_argument(
         '--headless', action='store_true', help='no effect: there is no window without --gui'

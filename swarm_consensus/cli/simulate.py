@@ -48,14 +48,17 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--agreed', action='store_true', help='test the leaderless agreement instead of the log'
     )
-    parser.add_argument('--seed', type=int, help='run only this seed; it always gives the same run')
+    parser.add_argument('--seed', type=int, help='run only this seed; the run is reproducible')
+    parser.add_argument('--trace', action='store_true', help='with --seed: print every event')
     parser.add_argument(
-        '--trace', action='store_true', help='with --seed: print everything that happens'
+        '--seeds', type=int, default=300, help='number of seeds to run (default: 300)'
     )
-    parser.add_argument('--seeds', type=int, default=300, help='how many seeds to run (300)')
-    parser.add_argument('--base', type=int, default=1, help='the first seed (1)')
+    parser.add_argument('--base', type=int, default=1, help='first seed (default: 1)')
     parser.add_argument(
-        '--jobs', type=int, default=os.cpu_count() or 1, help='number of processes (all cores)'
+        '--jobs',
+        type=int,
+        default=os.cpu_count() or 1,
+        help='number of processes (default: one per core)',
     )
 
 

@@ -26,19 +26,19 @@ WIDTH = 140
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     parser.add_argument(
-        '--swarm', default='', help='name of the swarm (default: the first one that is heard)'
+        '--swarm', default='', help='name of the swarm (default: the first one discovered)'
     )
     parser.add_argument(
         '--period',
         type=seconds,
         default=0.5,
-        help='time between two pictures, s (default %(default)s)',
+        help='refresh period in seconds (default: %(default)s)',
     )
     parser.add_argument(
         '--once',
         action='store_true',
         help=f'listen for {LISTEN_S:g} s ({LISTEN_MAX_S:g} s if a robot is missing), print once '
-        'and end; the default if the output is no terminal',
+        'and exit; the default if the output is not a terminal',
     )
 
 

@@ -53,12 +53,12 @@ _OVER = (Phase.DOWN, Phase.ENDED, Phase.FAILED)
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    parser.add_argument('file', type=file_name, help='the swarm.yaml')
-    parser.add_argument('--robots', help='run only these robots, joined by commas (default: all)')
+    parser.add_argument('file', type=file_name, help='path of the swarm.yaml')
+    parser.add_argument('--robots', help='comma-separated list of robots to run (default: all)')
     parser.add_argument(
         '--guests',
-        help='run these guests, which the file does not name, joined by commas (needs `membership: '
-        'open`); without --robots only them',
+        help='comma-separated list of guests (robots not in the file; needs `membership: open`); '
+        'without --robots, only the guests run',
     )
     parser.add_argument(
         '--view', action='store_true', help='also run view_node, for RViz and Foxglove'
@@ -73,21 +73,21 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help='restart nodes that die, after at most 10 s (default: yes)',
     )
     parser.add_argument(
-        '--use-sim-time', action='store_true', help='the nodes take their time from /clock'
+        '--use-sim-time', action='store_true', help='use simulated time from /clock'
     )
     parser.add_argument(
         '--ready-timeout',
         metavar='SECONDS',
         type=seconds,
         default=READY_TIMEOUT_S,
-        help='say who is not ready after this time (default: 30; 0: do not wait)',
+        help='report robots that are not ready after this time (default: 30; 0: do not wait)',
     )
     parser.add_argument(
         '--stop-timeout',
         metavar='SECONDS',
         type=seconds,
         default=STOP_TIMEOUT_S,
-        help='at the end, kill nodes that still run after this time; raise it for slow disks '
+        help='on shutdown, kill nodes that still run after this time; raise it for slow disks '
         f'(default: {STOP_TIMEOUT_S:g})',
     )
 

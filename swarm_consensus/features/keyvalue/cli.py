@@ -22,13 +22,15 @@ PAGE = 1000
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     action = robot_actions(parser, timeout=5.0)
-    get = action('get', 'Print the value of a key; exit code 1 if there is none.')
+    get = action('get', 'Print the value of a key; exit code 1 if the key does not exist.')
     get.add_argument('key')
     put = action('put', 'Set a key.')
     put.add_argument('key')
-    put.add_argument('value', nargs='?', help='text; `-`: standard input, byte by byte')
-    put.add_argument('--file', type=Path, help='take the value from this file')
-    put.add_argument('--lease', type=int, default=0, help='remove the key when this lease ends')
+    put.add_argument(
+        'value', nargs='?', help='the value as text; `-` reads raw bytes from standard input'
+    )
+    put.add_argument('--file', type=Path, help='read the value from this file')
+    put.add_argument('--lease', type=int, default=0, help='delete the key when this lease ends')
     delete = action('delete', 'Delete a key.')
     delete.add_argument('key')
     for below in (put, delete):
@@ -37,25 +39,27 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
             type=int,
             default=-1,
             metavar='N',
-            help='only if the key has this version; 0: only if there is no such key',
+            help='only if the key has this version; 0: only if the key does not exist',
         )
         below.add_argument(
             '--if-value', metavar='TEXT', help='only if the value of the key is this text'
         )
-    listing = action('list', 'Print version, lease, key and value, in order of the keys.')
-    watch = action('watch', 'Print changes as they come, until Ctrl-C.')
+    listing = action('list', 'Print version, lease, key and value, sorted by key.')
+    watch = action('watch', 'Print changes as they arrive, until Ctrl-C.')
     for below in (listing, watch):
         below.add_argument('prefix', nargs='?', default='', help='only keys with this prefix')
     for below in (get, listing):
         below.add_argument(
             '--local',
             action='store_true',
-            help='print what this robot knows, even without a quorum',
+            help="read this robot's local copy, which works without a quorum",
         )
     watch.add_argument(
-        '--past', action='store_true', help='begin with past changes that the robot still has'
+        '--past',
+        action='store_true',
+        help='start with the past changes that the robot still stores',
     )
-    watch.add_argument('--count', type=int, default=0, help='end after so many changes')
+    watch.add_argument('--count', type=int, default=0, help='exit after this many changes')
 
 
 def value_of(arguments: argparse.Namespace) -> bytes:

@@ -21,15 +21,15 @@ PAGE = 1000
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     action = robot_actions(parser, timeout=5.0)
-    get = action('get', 'Print the content of a key; exit code 1 if there is none.')
+    get = action('get', 'Print the content of a key; exit code 1 if the key does not exist.')
     get.add_argument('--raw', action='store_true', help='print only the bytes of the register')
-    put = action('put', 'Set a register; of concurrent values the last one wins.')
+    put = action('put', 'Set a register; the latest of concurrent writes wins.')
     put.add_argument(
         '--all',
         action='store_true',
         help='set a multi-value register, which keeps all concurrent values',
     )
-    add = action('add', 'Put an element into a set.')
+    add = action('add', 'Add an element to a set.')
     add.add_argument('--grow-only', action='store_true', help='use the grow-only set of the key')
     remove = action(
         'remove', 'Remove a key, all keys below a prefix that ends with /, or an element.'
@@ -38,15 +38,19 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     increment = action('increment', 'Add to a counter.')
     for below in (get, put, add, remove, increment):
         below.add_argument('key')
-    put.add_argument('value', nargs='?', help='text; `-`: standard input, byte by byte')
-    put.add_argument('--file', type=Path, help='take the value from this file')
+    put.add_argument(
+        'value', nargs='?', help='the value as text; `-` reads raw bytes from standard input'
+    )
+    put.add_argument('--file', type=Path, help='read the value from this file')
     add.add_argument('element')
-    increment.add_argument('amount', nargs='?', type=int, default=1, help='default 1')
-    listing = action('list', 'Print the content of keys, in their order.')
+    increment.add_argument(
+        'amount', nargs='?', type=int, default=1, help='amount to add (default: 1)'
+    )
+    listing = action('list', 'Print keys and their content, sorted by key.')
     watch = action('watch', 'Print keys that change, until Ctrl-C.')
     for below in (listing, watch):
         below.add_argument('prefix', nargs='?', default='', help='only keys with this prefix')
-    watch.add_argument('--count', type=int, default=0, help='end after so many changes')
+    watch.add_argument('--count', type=int, default=0, help='exit after this many changes')
 
 
 def row(item: SharedItem) -> str:

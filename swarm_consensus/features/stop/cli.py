@@ -23,20 +23,20 @@ LOOK_S = 1.0
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     parser.add_argument(
-        '--robot', nargs='+', help='the robots to tell it (default: all that are found)'
+        '--robot', nargs='+', help='robots to send the request to (default: all discovered robots)'
     )
     parser.add_argument(
-        '--timeout', type=seconds, default=5.0, help='how long to wait, s (default %(default)s)'
+        '--timeout', type=seconds, default=5.0, help='timeout in seconds (default: %(default)s)'
     )
     action = parser.add_mutually_exclusive_group()
     action.add_argument('--release', action='store_true', help='let the robots move again')
     action.add_argument(
         '--release-alone',
         action='store_true',
-        help='let only the robot of --robot move, which hears no majority',
+        help='release only the robot given by --robot, while it is cut off from the majority',
     )
     action.add_argument(
-        '--look', action='store_true', help='stop nobody, only say how the robots move'
+        '--look', action='store_true', help="only report the robots' motion, without stopping them"
     )
 
 

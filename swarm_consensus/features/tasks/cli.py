@@ -19,37 +19,49 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     action = robot_actions(parser, timeout=5.0)
     add = action('add', 'Add a task at a place, or at an object.')
-    cancel = action('cancel', 'Cancel a task; robots that work on it stop first.')
-    listing = action('list', 'Print tasks in order of their names.')
+    cancel = action('cancel', 'Cancel a task; its assigned robots stop first.')
+    listing = action('list', 'Print tasks, sorted by name.')
     add.add_argument('task', help='name of the task')
-    add.add_argument('x', type=metres, nargs='?', help='m')
-    add.add_argument('y', type=metres, nargs='?', help='m')
-    add.add_argument('z', type=metres, nargs='?', default=0.0, help='m')
+    add.add_argument('x', type=metres, nargs='?', help='coordinate in metres')
+    add.add_argument('y', type=metres, nargs='?', help='coordinate in metres')
+    add.add_argument('z', type=metres, nargs='?', default=0.0, help='coordinate in metres')
     add.add_argument(
         '--at',
         metavar='OBJECT',
         default='',
-        help='id of an object in the map, such as object_17, in place of x and y; the task follows '
-        'the object',
+        help='id of a map object, such as object_17, instead of x and y; the task follows the '
+        'object',
     )
     add.add_argument('--work', type=float, default=0.0, help='amount of work')
-    add.add_argument('--worth', type=float, default=1.0, help='default 1')
-    add.add_argument('--payload', type=quantity('kg'), default=0.0, help='kg')
-    add.add_argument('--capability', action='append', default=[], help='may be given several times')
-    add.add_argument('--robots', type=int, default=1, help='robots that it takes; default 1')
-    add.add_argument('--opens-in', type=seconds, default=0.0, help='do not begin earlier, s')
-    add.add_argument('--closes-in', type=seconds, default=0.0, help='do not begin later, s')
-    add.add_argument('--deadline-in', type=seconds, default=0.0, help='must end by then, s')
-    add.add_argument('--group', default='', help='tasks of a group run by their order')
-    add.add_argument('--order', type=int, default=0, help='within the group')
-    add.add_argument('--data', default='', help='what else the robot has to know')
     add.add_argument(
-        '--attempts', type=int, default=3, help='give up after so many failures; default 3'
+        '--worth', type=float, default=1.0, help='value of completing the task (default: 1)'
+    )
+    add.add_argument('--payload', type=quantity('kg'), default=0.0, help='payload in kg')
+    add.add_argument(
+        '--capability', action='append', default=[], help='required capability; may be repeated'
+    )
+    add.add_argument('--robots', type=int, default=1, help='number of robots required (default: 1)')
+    add.add_argument(
+        '--opens-in', type=seconds, default=0.0, help='earliest start, in seconds from now'
+    )
+    add.add_argument(
+        '--closes-in', type=seconds, default=0.0, help='latest start, in seconds from now'
+    )
+    add.add_argument(
+        '--deadline-in', type=seconds, default=0.0, help='latest end, in seconds from now'
+    )
+    add.add_argument(
+        '--group', default='', help='group whose tasks run in the order given by --order'
+    )
+    add.add_argument('--order', type=int, default=0, help='position of the task within its group')
+    add.add_argument('--data', default='', help='additional data for the assigned robot')
+    add.add_argument(
+        '--attempts', type=int, default=3, help='maximum number of failed attempts (default: 3)'
     )
     cancel.add_argument('task')
-    cancel.add_argument('why', nargs='?', default='', help='recorded as the reason')
-    listing.add_argument('task', nargs='?', default='', help='only this one')
-    listing.add_argument('--ended', action='store_true', help='also tasks that have ended')
+    cancel.add_argument('why', nargs='?', default='', help='reason to record for the cancellation')
+    listing.add_argument('task', nargs='?', default='', help='only this task')
+    listing.add_argument('--ended', action='store_true', help='include tasks that have ended')
     listing.add_argument('--prefix', default='', help='only names with this prefix')
 
 

@@ -79,8 +79,8 @@ class SwarmTools:
         Read the swarm's decisions and the robots that supported them.
 
         Args:
-            subject: what it is about, such as `sign`; empty: all decisions in force.
-            cursor: from the last answer, to read on.
+            subject: subject to read, such as `sign`; empty reads all current decisions.
+            cursor: cursor from the previous result, to read the next page.
         """
         after = position_of('decisions', cursor, '')
         if subject:
@@ -112,7 +112,7 @@ class SwarmTools:
         Read the object map: each object's label, position, and the robots that saw it.
 
         Args:
-            cursor: from the last answer, to read on.
+            cursor: cursor from the previous result, to read the next page.
         """
         after = position_of('objects', cursor, '')
         found = await answered(self._swarm.objects())
@@ -124,8 +124,8 @@ class SwarmTools:
         Read the robots' tasks: which are open, who is assigned, and why any failed.
 
         Args:
-            ended: also those that have ended.
-            cursor: from the last answer, to read on.
+            ended: whether to include tasks that have ended.
+            cursor: cursor from the previous result, to read the next page.
         """
         after = position_of('tasks', cursor, '')
         found = await answered(self._swarm.tasks.list(ended=ended, after=after))
@@ -136,7 +136,7 @@ class SwarmTools:
         Read the state of the missions (multi-step procedures) and the reasons for it.
 
         Args:
-            cursor: from the last answer, to read on.
+            cursor: cursor from the previous result, to read the next page.
         """
         pages = MissionPages(lambda first: answered(self._swarm.missions(first=first)))
         found = await pages.read(position_of('missions', cursor, ''))
@@ -162,19 +162,19 @@ class SwarmTools:
         Search all robots' memories of what they have seen, done and been told.
 
         Args:
-            text: what to look for, in words; those in double quotes must occur; empty: the newest.
-            near: only near something of this name, or that these words describe.
-            minutes: only what happened in the last so many minutes; 0: ever.
-            kinds: only these: note, object, decision, task, mission.
-            about: only the history of the thing of this name, such as object_17.
-            robots: only what these robots remember.
-            steps: relations to follow: ["near(object_17)", "on"] is what is on the things near
-                object_17. There are on, in, near, carried_by, part_of, seen_by, same_as, under,
+            text: search text; words in double quotes are required; empty finds the newest.
+            near: only memories near the entity with this name or description.
+            minutes: maximum age of the memories in minutes; 0 for no limit.
+            kinds: only memories of these kinds: note, object, decision, task, mission.
+            about: only memories about the entity with this name, such as object_17.
+            robots: only the memories of these robots.
+            steps: relations to follow: ["near(object_17)", "on"] finds what is on the entities near
+                object_17. Relations: on, in, near, carried_by, part_of, seen_by, same_as, under,
                 contains, carries, has_part, saw, seen_after, seen_before.
-            within: what near means, m.
-            latest: each thing once, as it was last remembered, and nothing that is gone.
-            count: most memories, up to 100.
-            cursor: from the last answer, to read on.
+            within: radius for `near`, in metres.
+            latest: only the newest memory of each entity, omitting entities that are gone.
+            count: maximum number of memories, up to 100.
+            cursor: cursor from the previous result, to read the next page.
         """
         skipped = position_of('memories', cursor, 0)
         since = time.time() - 60.0 * minutes if minutes > 0.0 else 0.0
@@ -210,10 +210,10 @@ class SwarmTools:
         Read the newest events in the robot's event log.
 
         Args:
-            stream: decisions, evidence, objects, tasks, missions, mission_steps, members, or one
-                that the swarm has of its own.
-            last: how many, up to 100.
-            cursor: from the last answer, to read older events.
+            stream: decisions, evidence, objects, tasks, missions, mission_steps, members, or the
+                name of a user-defined stream.
+            last: number of events, up to 100.
+            cursor: cursor from the previous result, to read older events.
         """
         oldest = await answered(self._swarm.log.read(stream, count_max=1))
         first = oldest.records[0].offset if oldest.records else oldest.end
@@ -243,8 +243,8 @@ class SwarmTools:
         Get the current image from a robot's camera.
 
         Args:
-            robot: its name; empty: the robot that you speak to.
-            camera: its name, where the robot has several; empty: the first.
+            robot: name of the robot; empty uses the robot that you are connected to.
+            camera: name of the camera, if the robot has several; empty uses the first.
         """
         try:
             shot = await answered(self._cameras.look(robot, camera, PICTURE_S))
@@ -271,7 +271,7 @@ class SwarmTools:
         Propose a value for the swarm to decide on, such as `night` for the subject `mode`.
 
         Args:
-            subject: what is decided.
+            subject: the subject to decide on.
             choice: the value that you propose.
         """
         return await done(self._swarm.propose(subject, choice))
@@ -283,11 +283,11 @@ class SwarmTools:
         Store a memory on the robot.
 
         Args:
-            text: what, in words.
-            about: name of what it is about, such as an object; may be empty.
-            kind: of memory.
-            relation: of that thing to another one: on, in, near, carried_by, part_of, seen_by.
-            target: name of the other one.
+            text: text of the memory.
+            about: name of the entity that the memory is about, such as an object; may be empty.
+            kind: kind of memory, such as note.
+            relation: its relation to `target`: on, in, near, carried_by, part_of, seen_by.
+            target: name of the related entity.
         """
         edges = [(relation, target)] if relation or target else []
         await answered(self._swarm.memory.remember(text, about=about, kind=kind, relations=edges))
@@ -306,12 +306,12 @@ class SwarmTools:
         Add a task at a location; the best-placed robot performs it once.
 
         Args:
-            task: a new name for it.
-            x: of the place in the map, m.
-            y: of the place in the map, m.
-            at: id of an object, such as object_17, in place of x and y.
-            needs: what the robot must be able to do.
-            data: what else it has to know.
+            task: a unique name for the task.
+            x: x coordinate in the map, in metres.
+            y: y coordinate in the map, in metres.
+            at: id of an object, such as object_17, instead of x and y.
+            needs: capabilities that the robot must have.
+            data: additional data for the robot.
         """
         place = {'at': at} if at else {'x': x, 'y': y}
         asked = self._swarm.tasks.add(task, **place, capabilities=needs or (), data=data)
@@ -326,9 +326,9 @@ class SwarmTools:
         Start a mission.
 
         Args:
-            mission: a new name for it.
-            name: of its code.
-            given: what its code is given, as JSON.
+            mission: a unique name for this run of the mission.
+            name: name of the mission function.
+            given: input of the mission function, as JSON.
         """
         return await done(self._swarm.begin_mission(mission, name, given))
 

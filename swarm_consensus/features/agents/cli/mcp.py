@@ -20,11 +20,14 @@ MISSING = 'swarm mcp needs the MCP SDK: pip install mcp~=2.4'
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     parser.add_argument(
-        'file', type=Path, nargs='?', help='swarm.yaml with what is granted; default: only reading'
+        'file',
+        type=Path,
+        nargs='?',
+        help='swarm.yaml that grants changes (default: read-only access)',
     )
     add_robot_arguments(parser, timeout=30.0)
     parser.add_argument(
-        '--port', type=int, help='serve http://127.0.0.1:PORT/mcp, in place of stdin and stdout'
+        '--port', type=int, help='serve http://127.0.0.1:PORT/mcp instead of using stdin and stdout'
     )
 
 

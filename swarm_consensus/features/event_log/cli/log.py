@@ -32,31 +32,37 @@ if TYPE_CHECKING:
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     action = robot_actions(parser, timeout=5.0)
-    action('list', 'Print the streams: records, size and name.')
-    tail = action('tail', 'Print new records as they come, until Ctrl-C.')
-    read = action('read', 'Print the records that are there.')
-    export = action('export', 'Write records into an MCAP file, or hand them on to Kafka.')
+    action('list', 'List the streams with their record count, size and name.')
+    tail = action('tail', 'Print new records as they arrive, until Ctrl-C.')
+    read = action('read', 'Print the stored records.')
+    export = action('export', 'Export records to an MCAP file or to Kafka.')
     export.set_defaults(timeout=30.0)
     play = action('play', 'Publish the ROS messages of a stream on a topic.')
-    append = action('append', 'Write a text as a record.')
+    append = action('append', 'Append text as a record.')
     for below in (tail, read, export, play, append):
         below.add_argument('stream')
         below.add_argument(
-            '--shared', metavar='ROBOTS', help='the one stream that these robots share, as a,b,c'
+            '--shared',
+            metavar='ROBOTS',
+            help='use the stream shared by these robots, given as a,b,c',
         )
     append.add_argument('text')
-    append.add_argument('--key', default='', help='what the record is about')
+    append.add_argument('--key', default='', help='key of the record')
     for below in (read, export, play):
-        below.add_argument('--offset', type=int, help='begin with this record; default: the oldest')
         below.add_argument(
-            '--since', metavar='TIME', help='begin here: 10min (ago), 07:00 or 2026-05-01T12:00'
+            '--offset', type=int, help='offset of the first record (default: the oldest)'
         )
-    tail.add_argument('--last', type=int, default=0, metavar='N', help='begin with the last N')
+        below.add_argument(
+            '--since', metavar='TIME', help='start time: 10min (ago), 07:00 or 2026-05-01T12:00'
+        )
+    tail.add_argument(
+        '--last', type=int, default=0, metavar='N', help='start with the last N records'
+    )
     for below in (tail, read):
-        below.add_argument('--count', type=int, default=0, help='end after so many records')
+        below.add_argument('--count', type=int, default=0, help='exit after this many records')
         below.add_argument('--json', action='store_true', help='print each record as JSON')
     export.add_argument('target', type=file_name, help='a new file, or kafka://HOST:PORT/TOPIC')
-    export.add_argument('--follow', action='store_true', help='Kafka: go on with new records')
+    export.add_argument('--follow', action='store_true', help='Kafka: keep exporting new records')
     export.add_argument('--json', action='store_true', help='Kafka: send each record as JSON')
     for below in (tail, read, export):
         below.add_argument(
@@ -68,11 +74,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help='Kafka: skip records that the broker refuses permanently, such as too large ones',
     )
     export.add_argument(
-        '--kafka-config', type=Path, metavar='FILE', help='settings of librdkafka, as name=value'
+        '--kafka-config', type=Path, metavar='FILE', help='librdkafka settings, as name=value'
     )
-    play.add_argument('--topic', default='', help='default: the one from which they were captured')
     play.add_argument(
-        '--speed', type=float, default=1.0, help='times the pace of the original; 0: at once'
+        '--topic', default='', help='topic to publish on (default: the captured topic)'
+    )
+    play.add_argument(
+        '--speed', type=float, default=1.0, help='playback speed factor; 0 publishes without delay'
     )
 
 

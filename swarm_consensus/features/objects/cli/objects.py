@@ -21,13 +21,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     add_robot_arguments(parser, timeout=5.0)
     parser.add_argument(
-        '--follow', action='store_true', help='print each change as it comes, until Ctrl-C'
+        '--follow', action='store_true', help='print changes as they arrive, until Ctrl-C'
     )
     parser.add_argument(
         '--moved',
         type=metres,
         default=0.1,
-        help='with --follow: tell of an object again when it has moved so far, m (default 0.1)',
+        help='with --follow: report an object again after it moves this many metres (default: 0.1)',
     )
 
 

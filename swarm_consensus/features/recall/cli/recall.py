@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     parser.add_argument(
-        'text', nargs='?', default='', help='what to look for, in words; default: the newest'
+        'text', nargs='?', default='', help='search text (default: list the newest memories)'
     )
     add_robot_arguments(parser, timeout=5.0)
     parser.add_argument(
@@ -31,40 +31,49 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar='PLACE',
         type=place_or_name,
         default='',
-        help='only near this place: x,y in m, or a name or words for something that has a place',
+        help='only memories near this place: x,y in metres, or the name or description of '
+        'something with a position',
     )
-    parser.add_argument('--within', type=metres, default=5.0, help='how near, m (default 5)')
-    parser.add_argument('--about', default='', help='only what is about this, such as object_17')
     parser.add_argument(
-        '--kind', action='append', default=[], help='only this kind; may be given several times'
+        '--within', type=metres, default=5.0, help='radius of --near in metres (default: 5)'
     )
-    parser.add_argument('--since', metavar='TIME', help='such as 10min (ago), 07:00 or 2026-05-01')
-    parser.add_argument('--until', metavar='TIME', help='likewise')
+    parser.add_argument(
+        '--about', default='', help='only memories about this entity, such as object_17'
+    )
+    parser.add_argument(
+        '--kind', action='append', default=[], help='only memories of this kind; may be repeated'
+    )
+    parser.add_argument(
+        '--since', metavar='TIME', help='start time, such as 10min (ago), 07:00 or 2026-05-01'
+    )
+    parser.add_argument('--until', metavar='TIME', help='end time, in the same format as --since')
     parser.add_argument(
         '--from',
         dest='robots',
         metavar='ROBOT',
         action='append',
         default=[],
-        help='only what this robot remembers; may be given several times',
+        help="only this robot's memories; may be repeated",
     )
     parser.add_argument(
         '--step',
         action='append',
         default=[],
-        help='follow a relation, such as "near(object_17)"; a further one, such as "on", goes on '
-        'from there',
+        help='follow a relation, such as "near(object_17)"; each further step, such as "on", '
+        'starts from the previous results',
     )
     parser.add_argument(
         '--latest',
         action='store_true',
-        help='only the newest memory of each thing counts, and nothing that is gone',
+        help='use only the newest memory of each entity, and omit entities that are gone',
+    )
+    parser.add_argument('--confidence', type=float, default=0.0, help='minimum confidence, 0 to 1')
+    parser.add_argument(
+        '--pictures', metavar='FOLDER', type=Path, help='save the images in this directory'
     )
     parser.add_argument(
-        '--confidence', type=float, default=0.0, help='only what a robot was so sure of, 0 to 1'
+        '--count', type=int, default=10, help='maximum number of memories (default: 10)'
     )
-    parser.add_argument('--pictures', metavar='FOLDER', type=Path, help='save the pictures there')
-    parser.add_argument('--count', type=int, default=10, help='most memories (default 10)')
 
 
 def line(found: RecalledMemory) -> str:

@@ -44,21 +44,23 @@ def _picture(file: str) -> bytes:
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    parser.add_argument('text', help='what to remember, in words')
+    parser.add_argument('text', help='text of the memory')
     add_robot_arguments(parser, timeout=5.0)
-    parser.add_argument('--at', metavar='X,Y', type=place_or_name, help='where it is, m')
-    parser.add_argument('--about', default='', help='name of what it is about, such as object_17')
-    parser.add_argument('--kind', default='note', help='default: note')
+    parser.add_argument('--at', metavar='X,Y', type=place_or_name, help='position in metres')
+    parser.add_argument(
+        '--about', default='', help='entity that the memory is about, such as object_17'
+    )
+    parser.add_argument('--kind', default='note', help='kind of memory (default: note)')
     parser.add_argument(
         '--relation',
         type=_relation,
         action='append',
         default=[],
-        help='of what it is about, such as "on(shelf_2)"; may be given several times',
+        help='relation of that entity to another, such as "on(shelf_2)"; may be repeated',
     )
-    parser.add_argument('--confidence', type=float, default=1.0, help='how sure it is, 0 to 1')
+    parser.add_argument('--confidence', type=float, default=1.0, help='confidence, 0 to 1')
     parser.add_argument(
-        '--picture', metavar='FILE', type=_picture, help='JPEG or PNG; a small copy is kept'
+        '--picture', metavar='FILE', type=_picture, help='JPEG or PNG image; a thumbnail is stored'
     )
 
 
