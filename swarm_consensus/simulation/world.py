@@ -13,7 +13,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 import heapq
 from random import Random
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.events import BeginAgain, FrameArrived, Input, Output
@@ -27,12 +27,14 @@ from swarm_consensus.core.transport.budget import wire_bytes
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import FORMAT_MARK, Frame, direct_receiver
 from swarm_consensus.core.transport.keys import Keys
-from swarm_consensus.features.missions.engine.registry import Registry
-from swarm_consensus.features.models.runtime.setup import ModelSetup
 from swarm_consensus.simulation.fuse import Fuse
 from swarm_consensus.simulation.host import Host
 from swarm_consensus.simulation.network import Faults, Network
 from swarm_consensus.simulation.observer import Observer
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.missions.engine.registry import Registry
+    from swarm_consensus.features.models.runtime.setup import ModelSetup
 
 # Minimum sleep, so that a robot whose tick is due now is not woken forever at the same instant.
 SLEEP_NS_MIN = 1_000

@@ -2,7 +2,6 @@
 
 FORMER_NAMES = {
     'ActivityBeat': 'ActivityHeartbeat',
-    'AuditRequest': 'TrailRequest',
     'ChangeAnswered': 'VoterChangeResponse',
     'ChangeAsked': 'VoterChangeRequest',
     'DecideAnswered': 'DecideResponse',
@@ -53,6 +52,8 @@ FORMER_NAMES = {
 
 # Older recordings prefix a name with its module. These names were ambiguous without it.
 FORMER_QUALIFIED_NAMES = {
+    # Never had a public import path.
+    'AuditRequest': 'TrailRequest',
     'protocols.missions.operations:Begin': 'BeginMission',
     'protocols.missions.operations:Cancel': 'CancelMission',
     'protocols.missions.operations:Forget': 'ForgetMission',
