@@ -13,9 +13,9 @@ from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.transport.dealing import deal
+from swarm_consensus.core.transport.errors import KeysError
 from swarm_consensus.core.transport.key_files import (
     PUBLIC_FILE,
-    KeysError,
     existing_files,
     key_file,
     write_keys,

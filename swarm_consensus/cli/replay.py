@@ -52,10 +52,10 @@ def describe(found: Replayed, quiet: bool = False) -> list[str]:
             f'{f" at {each.index}" if each.index else ""}'
             for each in found.decisions
         ]
-        if found.object_pages:
+        if found.extracted:
             from swarm_consensus.features.objects.cli.replay import last_map
 
-            lines += ['  its map of objects in the end:', *last_map(found.object_pages)]
+            lines += ['  its map of objects in the end:', *last_map(found.extracted)]
     if found.other_release:
         damage = [f'  DAMAGED behind that: {found.damage}'] if found.damage else []
         return [*lines, *damage, '  READ, NOT RUN AGAIN: only the release that recorded it can']
@@ -124,13 +124,14 @@ def run(arguments: argparse.Namespace) -> int:
         return 2
     from swarm_consensus.core.node.recording import runtime_maker
     from swarm_consensus.core.recording.replay import replay
-    from swarm_consensus.core.transport.key_files import KeysError
+    from swarm_consensus.core.transport.errors import KeysError
+    from swarm_consensus.features.objects.cli.replay import pages_in
 
     worst = 0
     for path in _files(arguments.file):
         try:
             _refuse_sensor_data(path)
-            found = replay(path, lambda begun: runtime_maker(begun, arguments.keys))
+            found = replay(path, lambda begun: runtime_maker(begun, arguments.keys), pages_in)
         except (ValueError, KeysError, OSError) as error:
             text = str(error)
             print(text if str(path) in text else f'{path}: {text}', file=sys.stderr)

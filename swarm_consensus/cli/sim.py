@@ -83,7 +83,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb; return 0 unless the robots contradict each other or fail to finish."""
     from swarm_consensus.core.settings.problems import SwarmFileError
-    from swarm_consensus.core.transport.key_files import KeysError
+    from swarm_consensus.core.transport.errors import KeysError
 
     limit_s = arguments.seconds
     if limit_s is not None and not 0.0 < limit_s <= 86_400.0:

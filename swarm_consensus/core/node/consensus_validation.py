@@ -15,7 +15,7 @@ from swarm_consensus.core.manifest import Manifest, Part, manifests
 from swarm_consensus.core.node.consensus_settings import robot_from
 from swarm_consensus.core.node.recording import record_folder_from
 from swarm_consensus.core.runtime.config import RuntimeConfig
-from swarm_consensus.core.transport.key_files import KeysError
+from swarm_consensus.core.transport.errors import KeysError
 from swarm_consensus.core.transport.keys import Keys
 
 

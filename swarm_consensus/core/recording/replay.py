@@ -26,7 +26,6 @@ from swarm_consensus.core.runtime.events import Input, Output
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.storage.port import Recovered
 from swarm_consensus.core.transport.frame import Frame
-from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
 
 SECOND = 1_000_000_000
 
@@ -65,20 +64,6 @@ class Divergence:
 
 
 @value
-class ObjectPage:
-    """
-    A page of objects reported by a robot, as seen by the recorded robot.
-
-    :param incarnation: boot of the reporting robot.
-    """
-
-    robot: str
-    incarnation: int
-    number: int
-    page: bytes
-
-
-@value
 class Replayed:
     """
     Result of a replay.
@@ -91,7 +76,7 @@ class Replayed:
     :param divergence: first difference; None if the replay is identical.
     :param damage: description of the file corruption at which the replay stopped; '' if there is
         none.
-    :param object_pages: object map pages, in order of appearance.
+    :param extracted: the values that `extract` returned, in order.
     :param other_release: whether the recording is from another release, and was therefore read but
         not run.
     """
@@ -105,7 +90,7 @@ class Replayed:
     whole: bool
     divergence: Divergence | None
     damage: str = ''
-    object_pages: tuple[ObjectPage, ...] = ()
+    extracted: tuple[Any, ...] = ()
     other_release: bool = False
 
 
@@ -242,12 +227,17 @@ class _Calls:
         )
 
 
-def replay(path: Path, make: Callable[[Begun], Make]) -> Replayed:
+def replay(
+    path: Path,
+    make: Callable[[Begun], Make],
+    extract: Callable[[Begun, Iterable[Input | Output]], Iterable[object]] = lambda *_: (),
+) -> Replayed:
     """
     Replay a recording up to its end, the first corruption or the first divergence.
 
     :param make: returns the runtime factory for the recording's header. If it raises
         `OtherRelease`, the recording is only read.
+    :param extract: returns the values to keep from the inputs and outputs of one step.
     :raises JournalError: if the file is not a recording or its header is corrupt.
     :raises OSError: if the file cannot be read.
     """
@@ -259,7 +249,7 @@ def replay(path: Path, make: Callable[[Begun], Make]) -> Replayed:
     world = _World()
     frames = 0
     decisions: list[Decision] = []
-    pages: list[ObjectPage] = []
+    extracted: list[object] = []
     divergence = None
     try:
         world.begin(calls.first[1], calls.first[2])
@@ -287,13 +277,13 @@ def replay(path: Path, make: Callable[[Begun], Make]) -> Replayed:
             if call is RecordedCall.STEP:
                 _compare_outputs(more[1], outputs)
             _compare(world, recorded)
-            pages += _object_pages(calls.begun, (*inputs, *outputs))
+            extracted += extract(calls.begun, (*inputs, *outputs))
             decisions += [each.decision for each in outputs if isinstance(each, DecisionMade)]
     except _Other as other:
         divergence = Divergence(
             calls.number, calls.seconds, other.what, other.recorded, other.replayed
         )
-    return replace(calls.result(frames, decisions), divergence=divergence, object_pages=(*pages,))
+    return replace(calls.result(frames, decisions), divergence=divergence, extracted=(*extracted,))
 
 
 def _read(calls: _Calls) -> Replayed:
@@ -307,15 +297,6 @@ def _read(calls: _Calls) -> Replayed:
             if call is RecordedCall.STEP:
                 decisions += filter(None, map(decision_in, more[1]))
     return replace(calls.result(frames, decisions), other_release=True)
-
-
-def _object_pages(begun: Begun, values: Iterable[Input | Output]) -> Iterator[ObjectPage]:
-    for each in values:
-        if isinstance(each, ObjectPagesUpdate):
-            for number, page in each.pages:
-                yield ObjectPage(begun.robot, begun.incarnation, number, page)
-        elif isinstance(each, ObjectPageNotification):
-            yield ObjectPage(each.robot, each.incarnation, each.number, each.page)
 
 
 def _begun(path: Path, first: Any) -> Begun:

@@ -10,7 +10,7 @@ from swarm_consensus.core.decisions.subjects import WEIGHT_MAX
 from swarm_consensus.core.decisions.tolerance import tolerance_problem, too_many
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.transport.budget import RATE_MIN, least_burst, wire_bytes
-from swarm_consensus.core.transport.signing import SIGNATURE_BYTES
+from swarm_consensus.core.transport.frame import SIGNATURE_BYTES
 from swarm_consensus.features.tasks.runtime.config import TaskSettings
 
 MILLISECOND = 1_000_000

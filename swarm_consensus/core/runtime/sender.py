@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.membership.admission import NotNamed
@@ -26,7 +27,9 @@ from swarm_consensus.core.transport.frame import ClassTraffic, Frame, FrameCount
 from swarm_consensus.core.transport.links import Links
 from swarm_consensus.core.transport.outbox import DIRECT, EnqueueResult, Outbox
 from swarm_consensus.core.transport.radio import Radio
-from swarm_consensus.core.transport.signing import Signer
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.transport.signing import Signer
 
 # A new proposal is refused if the queued data would take longer than this to send.
 DELAY_MAX_MS = 500

@@ -9,6 +9,7 @@ from typing import NamedTuple
 from swarm_consensus.core.base.values import value
 
 VERSION = 1
+SIGNATURE_BYTES = 64
 # Prefix of a format number in the receiver field: the frame is for all robots that support that
 # format. Older releases treat it as addressed to another robot and drop it unread. No robot name
 # starts with it.

@@ -3,9 +3,18 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
-from swarm_consensus.core.transport.frame import VERSION, Frame, FrameCounters, FrameHeader
-from swarm_consensus.core.transport.signing import SIGNATURE_BYTES, Signer
+from swarm_consensus.core.transport.frame import (
+    SIGNATURE_BYTES,
+    VERSION,
+    Frame,
+    FrameCounters,
+    FrameHeader,
+)
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.transport.signing import Signer
 
 
 @dataclass(slots=True)

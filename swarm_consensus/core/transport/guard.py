@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from enum import Enum
-from typing import Generic
+from typing import TYPE_CHECKING, Generic
 
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.transport.codec import Codec, MessageT
@@ -20,6 +20,7 @@ from swarm_consensus.core.transport.errors import MalformedError, OversizeError
 from swarm_consensus.core.transport.frame import (
     DIRECT_MARK,
     FORMAT_MARK,
+    SIGNATURE_BYTES,
     VERSION,
     Frame,
     FrameCounters,
@@ -27,8 +28,10 @@ from swarm_consensus.core.transport.frame import (
     TrafficClass,
     batch_bytes_max,
 )
-from swarm_consensus.core.transport.signing import SIGNATURE_BYTES, Verifier
 from swarm_consensus.core.transport.window import ReplayWindow
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.transport.signing import Verifier
 
 _CLASSES = len(TrafficClass)
 _MARK = bytes((MARK,))

@@ -19,6 +19,7 @@ import yaml
 
 from swarm_consensus.core.base.typed_text import decoded, plain
 from swarm_consensus.core.transport import curve
+from swarm_consensus.core.transport.errors import KeysError
 from swarm_consensus.core.transport.keys import Keys, PublicKeys
 
 PUBLIC_FILE = 'public.yaml'
@@ -34,22 +35,6 @@ _DEAL = '`swarm keys`'
 _PUBLIC_FIELDS = ('version', 'swarm', 'robots', 'coin')
 _COIN_FIELDS = ('faults_max', 'commitments')
 _KEY_FIELDS = ('version', 'swarm', 'robot', 'public', 'signing_key', 'coin_share')
-
-
-class KeysError(Exception):
-    """
-    The keys cannot be used or written; the message says what to do.
-
-    :param path: the file or directory.
-    :param text: description of the problem.
-    :param line: line number, starting at 1; 0 if no line applies.
-    """
-
-    def __init__(self, path: Path | str, text: str, line: int = 0) -> None:
-        """Store the location, which prefixes the message."""
-        self.path = Path(path)
-        self.line = line
-        super().__init__(f'{path}:{line}: {text}' if line else f'{path}: {text}')
 
 
 def key_file(robot: str) -> str:

@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
-from typing import Generic
+from typing import TYPE_CHECKING, Generic
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.transport.budget import Budget, wire_bytes
@@ -32,7 +32,9 @@ from swarm_consensus.core.transport.frame import (
     batch_bytes_max,
 )
 from swarm_consensus.core.transport.framer import Framer
-from swarm_consensus.core.transport.signing import Signer
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.transport.signing import Signer
 
 HEADER_BYTES = len(array_header(16))  # maximum size of a batch header
 # Queue limit of a class, in seconds of the budget; older messages would be stale.

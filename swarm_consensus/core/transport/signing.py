@@ -19,9 +19,13 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey,
 from swarm_consensus.core.base.bounds import UNSIGNED_64, Bounds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.fusion.protocol.messages import RelayItem
-from swarm_consensus.core.transport.frame import AGREEMENT_BYTES_MAX, Frame, FrameHeader
+from swarm_consensus.core.transport.frame import (
+    AGREEMENT_BYTES_MAX,
+    SIGNATURE_BYTES,
+    Frame,
+    FrameHeader,
+)
 
-SIGNATURE_BYTES = 64
 PUBLIC_KEY_BYTES = 32
 SEED_BYTES = 32
 

@@ -12,9 +12,10 @@ import pytest
 from swarm_consensus.cli.main import main
 from swarm_consensus.cli.replay import describe
 from swarm_consensus.core.decisions.types import Decision, Level, Status
-from swarm_consensus.core.recording.replay import Divergence, ObjectPage, Replayed
+from swarm_consensus.core.recording.replay import Divergence, Replayed
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.objects.map.pages import MapPage, TrackReport
+from swarm_consensus.features.objects.messages import ObjectPageNotification
 
 DECIDED = Decision(
     'goal', 1, 'dock', b'', 1.0, Level.COMMITTED, Status.DECIDED, 7, 1, 'a', (), 0.0, ''
@@ -83,7 +84,7 @@ def test_a_replay_needs_no_ros(tmp_path: Path) -> None:
 def test_the_map_of_objects_is_the_one_that_the_robot_had() -> None:
     """From what two robots saw of one crate; a page that is none changes nothing."""
 
-    def seen(robot: str, x_mm: int) -> ObjectPage:
+    def seen(robot: str, x_mm: int) -> ObjectPageNotification:
         track = TrackReport(
             1,
             0,
@@ -97,9 +98,9 @@ def test_the_map_of_objects_is_the_one_that_the_robot_had() -> None:
             ids=(4,),
         )
         page = Codec({1: MapPage}).encode(MapPage(1_000_000, ('crate',), (track,), (), ()))
-        return ObjectPage(robot, 7, 1, page)
+        return ObjectPageNotification(robot, 7, 1, page)
 
-    pages = (seen('a', 1000), seen('b', 1040), ObjectPage('b', 7, 2, b'none'))
+    pages = (seen('a', 1000), seen('b', 1040), ObjectPageNotification('b', 7, 2, b'none'))
     said = describe(Replayed('a', 5, 10, 1.5, 3, (), True, None, '', pages))
     assert said[1:3] == [
         '  its map of objects in the end:',

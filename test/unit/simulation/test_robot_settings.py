@@ -10,7 +10,8 @@ from swarm_consensus.core.runtime.config import MILLISECOND
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.key_files import KeysError, write_keys
+from swarm_consensus.core.transport.errors import KeysError
+from swarm_consensus.core.transport.key_files import write_keys
 from swarm_consensus.missions import RegistryError
 from swarm_consensus.simulation.robot_settings import resized, settings_of
 

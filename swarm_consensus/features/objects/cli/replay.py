@@ -2,17 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.recording.replay import ObjectPage
+from swarm_consensus.core.recording.replay import Begun
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
+from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
 from swarm_consensus.features.objects.node.convert import object_name
 from swarm_consensus.features.objects.node.pages import decode_page
 
 
-def last_map(pages: Iterable[ObjectPage]) -> list[str]:
+def pages_in(begun: Begun, values: Iterable[object]) -> Iterator[ObjectPageNotification]:
+    """Yield the pages among a step's inputs and outputs, including the recorded robot's own."""
+    for each in values:
+        if isinstance(each, ObjectPagesUpdate):
+            for number, page in each.pages:
+                yield ObjectPageNotification(begun.robot, begun.incarnation, number, page)
+        elif isinstance(each, ObjectPageNotification):
+            yield each
+
+
+def last_map(pages: Iterable[ObjectPageNotification]) -> list[str]:
     """Return the objects in the final map, one line each."""
     pages = tuple(pages)
     robots = tuple(sorted({each.robot for each in pages}))

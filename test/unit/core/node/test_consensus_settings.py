@@ -20,7 +20,8 @@ from swarm_consensus.core.runtime.config import MILLISECOND, RuntimeConfig
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.core.transport.dealing import deal
-from swarm_consensus.core.transport.key_files import KeysError, write_keys
+from swarm_consensus.core.transport.errors import KeysError
+from swarm_consensus.core.transport.key_files import write_keys
 from swarm_consensus.features.tasks.runtime.config import TaskSettings
 
 

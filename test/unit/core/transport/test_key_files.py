@@ -13,9 +13,9 @@ import pytest
 import yaml
 
 from swarm_consensus.core.transport.dealing import deal
+from swarm_consensus.core.transport.errors import KeysError
 from swarm_consensus.core.transport.key_files import (
     PUBLIC_FILE,
-    KeysError,
     existing_files,
     key_file,
     load_keys,

@@ -13,6 +13,7 @@ from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.core.transport.frame import (
     AGREEMENT_BYTES_MAX,
+    SIGNATURE_BYTES,
     VERSION,
     Frame,
     FrameCounters,
@@ -23,13 +24,7 @@ from swarm_consensus.core.transport.framer import Framer
 from swarm_consensus.core.transport.guard import Contact, FrameVerdict, Guard
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.outbox import Outbox
-from swarm_consensus.core.transport.signing import (
-    SIGNATURE_BYTES,
-    SignedFrame,
-    Signer,
-    Verifier,
-    signed_bytes,
-)
+from swarm_consensus.core.transport.signing import SignedFrame, Signer, Verifier, signed_bytes
 
 
 @dataclass(frozen=True, slots=True)
