@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
@@ -13,19 +14,43 @@ from typing import Any
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.messages import DecisionMade
-from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.recording.former_names import FORMER_NAMES, FORMER_TEXTS
 from swarm_consensus.core.recording.journal import JournalDamaged, JournalError, read_journal
 from swarm_consensus.core.recording.recorder import FORMAT, VALUES, Make, RecordedCall
 from swarm_consensus.core.recording.tape import Sent, sent
-from swarm_consensus.core.recording.told import decision_in
 from swarm_consensus.core.recording.values import ValueFormError
 from swarm_consensus.core.runtime.events import Input, Output
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.storage.port import Recovered
 from swarm_consensus.core.transport.frame import Frame
+
+# Matches a string literal, which is left unchanged, or an Enum member with its number.
+_STRING_OR_MEMBER = re.compile(r"""'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|<\w+\.\w+: (\d+)>""")
+_BEGIN = 'DecisionMade(decision='
+
+
+def decision_in(output: str) -> Decision | None:
+    """
+    Parse the decision from an output's text; return None for other outputs.
+
+    :raises ValueError: if this release cannot parse the decision.
+    """
+    if not output.startswith(_BEGIN):
+        return None
+    text = _STRING_OR_MEMBER.sub(lambda found: found[1] or found[0], output[len(_BEGIN) : -1])
+    try:
+        call = ast.parse(text, mode='eval').body
+        if not isinstance(call, ast.Call):
+            raise TypeError(text)
+        fields = {str(each.arg): ast.literal_eval(each.value) for each in call.keywords}
+        fields.update(level=Level(fields['level']), status=Status(fields['status']))
+        return Decision(**fields)
+    except (SyntaxError, TypeError, KeyError) as error:
+        raise ValueError(f'a decision cannot be read: {error}') from None
+
 
 SECOND = 1_000_000_000
 

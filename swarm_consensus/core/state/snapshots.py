@@ -12,7 +12,7 @@ Equal states produce equal bytes: the image order and the encoding are canonical
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from functools import cache
 import hashlib
 from typing import Annotated, Any
@@ -20,7 +20,6 @@ from typing import Annotated, Any
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.state.descent import descends
 from swarm_consensus.core.state.image import (
     AnyImage,
     StateImage,
@@ -33,6 +32,36 @@ from swarm_consensus.core.state.replicated_type import OperationOutcome, Replica
 from swarm_consensus.core.state.sessions import OUTCOMES_MAX
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
+
+
+def descends(newer: AnyImage, older: AnyImage) -> bool:
+    """
+    Return whether the newer state can descend from the older one; this is a best-effort check.
+
+    Everything that a command stores is tagged with its log index. If the newer state holds an item
+    from an entry that the older state has also applied, the older state must hold it too.
+    """
+    known = set(_traces(older))
+    last = _state_of(older).index
+    return all(each in known for each in _traces(newer) if each[0] <= last)
+
+
+def _state_of(image: AnyImage) -> StateImage:
+    if isinstance(image, StateImageWithTypes):
+        image = image.state
+    return image.state if isinstance(image, StateImageWithMissions) else image
+
+
+def _traces(image: AnyImage) -> Iterator[tuple[int, object, object]]:
+    """Yield the log index and an identifier for each item that entries left in the state."""
+    state = _state_of(image)
+    for name, _, _, used_index in state.sessions:
+        yield used_index, 'session', name
+    for row in (*state.ledger.older, *state.ledger.history):
+        yield row[6], row[0], row[7]
+    for key, content, _, _, modified_index, _ in state.keyvalue.items:
+        yield modified_index, key, content
+
 
 VERSION = 2
 

@@ -17,8 +17,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Entry, HardState, Snapshot, SnapshotMark
 from swarm_consensus.core.storage.errors import StorageDamaged, StorageError, StorageFull
-from swarm_consensus.core.storage.joining import require_joined
-from swarm_consensus.core.storage.port import Recovered
+from swarm_consensus.core.storage.port import Recovered, require_joined
 
 PLACE = Path('memory')
 

@@ -15,8 +15,24 @@ import struct
 import zlib
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.raft.entry import HardState, Membership, Snapshot, SnapshotMark
-from swarm_consensus.core.storage.chain import CHAIN_START
+from swarm_consensus.core.raft.entry import Entry, HardState, Membership, Snapshot, SnapshotMark
+
+CHAIN_START = 0
+_ENTRY = struct.Struct('<QQBI')
+
+
+def link(before: int, entry: Entry) -> int:
+    """
+    Return the 32-bit checksum of an entry, given that of the previous entry.
+
+    Unlike per-entry checksums, a chain detects an entry that is intact but stale, or missing, after
+    the disk lost a write. It continues across a snapshot, whose mark stores the value there, so no
+    entry is rewritten. Only a snapshot that replaces the whole log restarts the chain, from its own
+    checksum, so old entries cannot be mistaken for part of the new log.
+    """
+    head = _ENTRY.pack(entry.index, entry.term, entry.kind, len(entry.data))
+    return zlib.crc32(entry.data, zlib.crc32(head, before))
+
 
 SCHEMA_VERSION = 3
 SCHEMA = """

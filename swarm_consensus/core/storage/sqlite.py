@@ -29,7 +29,6 @@ from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Entry, EntryKind, Snapshot, SnapshotMark
-from swarm_consensus.core.storage.chain import link
 from swarm_consensus.core.storage.database import (
     APPLICATION_ID,
     DATABASE_FILE,
@@ -47,8 +46,7 @@ from swarm_consensus.core.storage.errors import (
     StorageVersionError,
 )
 from swarm_consensus.core.storage.folder import FolderLock, make_folder
-from swarm_consensus.core.storage.joining import require_joined
-from swarm_consensus.core.storage.port import Recovered
+from swarm_consensus.core.storage.port import Recovered, require_joined
 from swarm_consensus.core.storage.record_rows import RecordRows, read_records
 from swarm_consensus.core.storage.rows import (
     COMMITTED_TABLE,
@@ -58,6 +56,7 @@ from swarm_consensus.core.storage.rows import (
     StateRow,
     boot_row,
     committed_row,
+    link,
     read_boot,
     read_identity,
     read_snapshot,

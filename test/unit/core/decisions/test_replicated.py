@@ -12,8 +12,8 @@ from swarm_testing.seeds import seeds
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions.types import ANY_REVISION, Command, Decision, Status
 from swarm_consensus.core.state.commands import AnyCommand, TimeCommand, keyvalue_command
-from swarm_consensus.core.state.descent import descends
 from swarm_consensus.core.state.replicated import Applied, ReplicatedState
+from swarm_consensus.core.state.snapshots import descends
 from swarm_consensus.features.keyvalue.protocol.operations import (
     Expected,
     Grant,

@@ -12,10 +12,9 @@ import pytest
 
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import VERSION, FrameCounters, FrameHeader, TrafficClass
-from swarm_consensus.core.transport.guard import Contact, FrameVerdict, Guard, Receipt
+from swarm_consensus.core.transport.guard import WINDOW, Contact, FrameVerdict, Guard, Receipt
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.signing import Signer, Verifier
-from swarm_consensus.core.transport.window import WINDOW
 
 
 @dataclass(frozen=True, slots=True)
