@@ -2,7 +2,7 @@
 The tables of the database and the checksums of their rows.
 
 Each row has its own checksum. The `state` row also stores the log's bounds, its checksum chain at
-both ends (chain.py), and the checksums of the snapshot and of all records (record_rows.py). This
+both ends (`link`), and the checksums of the snapshot and of all records (record_rows.py). This
 detects a row that is intact but stale because the disk lost a write.
 """
 

@@ -14,7 +14,7 @@ The file does not shrink: reusing free pages costs nothing, while releasing them
 pages.
 
 This package verifies everything it reads: rows have checksums (rows.py), the log has a checksum
-chain (chain.py), and wal.py detects damage that SQLite would ignore.
+chain (rows.py), and wal.py detects damage that SQLite would ignore.
 """
 
 from __future__ import annotations
