@@ -79,7 +79,8 @@ def test_entries_of_the_log_are_shown_by_what_they_decide() -> None:
         TransactionCommand('r', 0, 0, Transaction((Put('battery', b'72'),))):
             "Transaction(operations=(Put(key='battery', value=b'72'",
         TimeCommand('r', 3, 250): "TimeCommand(request_id='r', previous_index=3, elapsed_ms=250)",
-        MissionCommand('r', 0, 0, CancelMission('m', 'late')): "CancelMission(mission='m', reason='late')",
+        MissionCommand('r', 0, 0, CancelMission('m', 'late')):
+            "CancelMission(mission='m', reason='late')",
         TaskCommand('r', cancel=CancelTask('t')): "CancelTask(task='t'",
         TaskWithDataCommand('r', 0, 0, AddTaskWithData(AddTask(Task('t', 0, 0)), b'7')):
             "AddTaskWithData(add=AddTask(task=Task(task='t'",
