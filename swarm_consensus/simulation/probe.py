@@ -49,7 +49,7 @@ class Probe:
     @property
     def name(self) -> str:
         """Return the name of the robot."""
-        return self._raft._robot
+        return self._raft._state.robot
 
     def look(self) -> tuple[Role, int, int, int]:
         """Return role, term, commit index, and the index of the last entry applied."""
@@ -79,7 +79,7 @@ class Probe:
     @property
     def lost(self) -> bool:
         """Return whether this robot lost its log and no membership change has handled that yet."""
-        return bool(self._raft._lost)
+        return bool(self._raft.lost)
 
     @property
     def listens(self) -> bool:
@@ -156,17 +156,17 @@ class Probe:
     @property
     def end(self) -> tuple[int, int]:
         """Return (term, index) of the last entry of the log."""
-        log = self._raft._log
+        log = self._raft._state.log
         return log.last_term, log.last_index
 
     def membership_at(self, index: int) -> Membership:
         """Return the membership at an entry, or the current one if that is no longer known."""
         try:
-            return self._raft._memberships.at(index)
+            return self._raft._state.memberships.at(index)
         except InvariantError:
-            return self._raft._membership
+            return self._raft.membership
 
     @property
     def membership(self) -> Membership:
         """Return this robot's current membership."""
-        return self._raft._membership
+        return self._raft.membership

@@ -13,10 +13,16 @@ import pytest
 
 from swarm_consensus.core.raft.changes import begin, finish
 from swarm_consensus.core.raft.effects import Effects
+from swarm_consensus.core.raft.election import Elector
 from swarm_consensus.core.raft.entry import HardState
+from swarm_consensus.core.raft.following import LogFollower
 from swarm_consensus.core.raft.log import RaftLog
 from swarm_consensus.core.raft.messages import AppendReply
 from swarm_consensus.core.raft.raft import Raft
+from swarm_consensus.core.raft.reads import ReadTracker
+from swarm_consensus.core.raft.reconfiguration import Reconfigurer
+from swarm_consensus.core.raft.replication import LogReplicator
+from swarm_consensus.core.raft.state import RaftState
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.robot import RobotRuntime
 from swarm_consensus.core.state.image import StateImage
@@ -36,25 +42,24 @@ SEEDS_MAX = 2_000
 
 def commit_by_counting_an_old_term(patch: pytest.MonkeyPatch) -> None:
     """A leader commits what a quorum holds, of whatever term (Raft paper, figure 8)."""
-    original = Raft._advance_commit
+    original = LogReplicator._advance_commit
 
-    def advance(raft: Raft) -> None:
-        start, raft._term_start = raft._term_start, 0
-        original(raft)
-        raft._term_start = start
+    def advance(replicator: LogReplicator) -> None:
+        start, replicator.term_start = replicator.term_start, 0
+        original(replicator)
+        replicator.term_start = start
 
-    patch.setattr(Raft, '_advance_commit', advance)
+    patch.setattr(LogReplicator, '_advance_commit', advance)
 
 
 def vote_not_durable(patch: pytest.MonkeyPatch) -> None:
     """The term goes to the disk, the vote does not."""
-    original = Raft._take_hard_state
+    original = RaftState._take_hard_state
 
-    def take(raft: Raft) -> HardState | None:
-        state = original(raft)
-        return None if state is None else replace(state, vote='')
+    def take(state: RaftState) -> HardState:
+        return replace(original(state), vote='')
 
-    patch.setattr(Raft, '_take_hard_state', take)
+    patch.setattr(RaftState, '_take_hard_state', take)
 
 
 def truncation_without_conflict(patch: pytest.MonkeyPatch) -> None:
@@ -78,19 +83,19 @@ def no_log_check_on_vote(patch: pytest.MonkeyPatch) -> None:
 
 def stale_read_after_transfer(patch: pytest.MonkeyPatch) -> None:
     """A leader answers reads by itself: whoever leads after a transfer knows more."""
-    patch.setattr(Raft, '_reached', lambda raft, of_follower, own: own)
+    patch.setattr(LogReplicator, 'confirmed_round', lambda replicator: replicator.round)
 
 
 def read_before_a_commit_of_the_term(patch: pytest.MonkeyPatch) -> None:
     """A fresh leader answers reads before it knows what is committed."""
-    original = Raft._flush_reads_leader
+    original = ReadTracker.flush_leader
 
-    def flush(raft: Raft) -> None:
-        start, raft._term_start = raft._term_start, 0
-        original(raft)
-        raft._term_start = start
+    def flush(reads: ReadTracker) -> None:
+        start, reads._replicator.term_start = reads._replicator.term_start, 0
+        original(reads)
+        reads._replicator.term_start = start
 
-    patch.setattr(Raft, '_flush_reads_leader', flush)
+    patch.setattr(ReadTracker, 'flush_leader', flush)
 
 
 def acknowledgement_before_sync(patch: pytest.MonkeyPatch) -> None:
@@ -110,49 +115,49 @@ def acknowledgement_before_sync(patch: pytest.MonkeyPatch) -> None:
 
 def no_match_check_on_append(patch: pytest.MonkeyPatch) -> None:
     """A follower appends behind an entry that is not the leader's."""
-    original = Raft._on_append
+    original = LogFollower.on_append
 
-    def on_append(raft: Raft, message: object) -> None:
-        if message.prev_index <= raft._log.last_index:
-            message = replace(message, prev_term=max(0, raft._log.term(message.prev_index)))
-        original(raft, message)
+    def on_append(follower: LogFollower, message: object) -> None:
+        if message.prev_index <= follower._log.last_index:
+            message = replace(message, prev_term=max(0, follower._log.term(message.prev_index)))
+        original(follower, message)
 
-    patch.setattr(Raft, '_on_append', on_append)
+    patch.setattr(LogFollower, 'on_append', on_append)
 
 
 def two_votes_in_a_term(patch: pytest.MonkeyPatch) -> None:
     """A robot forgets whom it voted for while it runs."""
-    original = Raft._would_vote
+    original = Elector._would_vote
 
-    def would_vote(raft: Raft, message: object) -> bool:
-        vote, raft._vote = raft._vote, ''
-        granted = original(raft, message)
-        raft._vote = vote
+    def would_vote(elector: Elector, message: object) -> bool:
+        vote, elector._state.vote = elector._state.vote, ''
+        granted = original(elector, message)
+        elector._state.vote = vote
         return granted
 
-    patch.setattr(Raft, '_would_vote', would_vote)
+    patch.setattr(Elector, '_would_vote', would_vote)
 
 
 def heartbeat_commits_what_may_not_match(patch: pytest.MonkeyPatch) -> None:
     """A follower takes the leader's commit index for its own log, matched or not."""
 
-    def follow_commit(raft: Raft) -> None:
-        index = min(raft._leader_commit, raft._log.last_index)
-        if index > raft._log.commit:
-            raft._commit_to(index)
+    def follow_commit(follower: LogFollower) -> None:
+        index = min(follower._leader_commit, follower._log.last_index)
+        if index > follower._log.commit:
+            follower._state.commit_to(index)
 
-    patch.setattr(Raft, '_follow_commit', follow_commit)
+    patch.setattr(LogFollower, '_follow_commit', follow_commit)
 
 
 def two_members_at_once(patch: pytest.MonkeyPatch) -> None:
     """A change of several voters takes force in one step, without a joint phase."""
 
-    def begin_change(raft: Raft, voters: Iterable[str], learners: Iterable[str]) -> None:
-        losses = [p.lost for p in raft._followers if p.lost]
-        membership = begin(raft._membership, voters, learners, losses)
-        raft._set_membership(finish(membership) if membership.joint else membership)
+    def begin_change(changes: Reconfigurer, voters: Iterable[str], learners: Iterable[str]) -> None:
+        losses = [p.lost for p in changes._replicator.followers if p.lost]
+        membership = begin(changes._state.membership, voters, learners, losses)
+        changes._set_membership(finish(membership) if membership.joint else membership)
 
-    patch.setattr(Raft, '_begin_change', begin_change)
+    patch.setattr(Reconfigurer, 'begin', begin_change)
 
 
 def session_table_left_out_of_the_snapshot(patch: pytest.MonkeyPatch) -> None:

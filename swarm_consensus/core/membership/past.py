@@ -41,7 +41,7 @@ def remembered(
 
     :param nonce: nonce of the probing boot, which prevents replay of earlier answers.
     :param incarnation: newest boot seen from the robot; 0 if none was seen.
-    :param promise: result of `Promises.promise_of`, so any vote is for the robot itself or for the
+    :param promise: result of `Raft.promise_of`, so any vote is for the robot itself or for the
         sender.
     """
     newest = NameInUse('', incarnation, nonce)

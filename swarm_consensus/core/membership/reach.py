@@ -124,7 +124,7 @@ class Reach:
         self._heir_pauses = _Pauses(*pauses_ns)
         # A higher-priority robot found to reach as many robots as this one, and when.
         self._fit_heir = ('', 0)
-        raft.ask_before_handover(self._may_succeed)
+        raft.host.may_succeed = self._may_succeed
 
     def step(self, now_ns: int, outputs: list[Output]) -> None:
         """Run the survey and transfer leadership if warranted; call on every tick."""

@@ -10,6 +10,7 @@ chunks that are merely slow.
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from hashlib import blake2b
 
 from swarm_consensus.core.raft.entry import Snapshot, SnapshotMark
@@ -38,41 +39,23 @@ class SnapshotSource:
         self.digest = digest_of(snapshot.data)
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class OutgoingSnapshot:
     """
     Leader-side state of a snapshot transfer to one follower.
 
     Invariant: 0 <= received <= sent <= snapshot size.
-
-    :ivar received: number of contiguous bytes that the follower has acknowledged.
-    :ivar sent: offset of the next chunk.
-    :ivar whole: whether the last chunk was sent.
-    :ivar window: maximum number of chunks in flight.
     """
 
-    __slots__ = (
-        '_marked',
-        '_patience',
-        '_quiet',
-        '_told',
-        'received',
-        'sent',
-        'source',
-        'whole',
-        'window',
-    )
-
-    def __init__(self, source: SnapshotSource) -> None:
-        self.source = source
-        self.received = 0
-        self.sent = 0
-        self.whole = False
-        self.window = 1
-        # The follower's last reported offset; less than `received` after it reboots.
-        self._told = 0
-        self._marked = 0
-        self._quiet = 0
-        self._patience = 1
+    source: SnapshotSource
+    received: int = 0  # number of contiguous bytes that the follower has acknowledged
+    sent: int = 0  # offset of the next chunk
+    whole: bool = False  # whether the last chunk was sent
+    window: int = 1  # maximum number of chunks in flight
+    _told: int = 0  # the follower's last reported offset; less than `received` after it reboots
+    _marked: int = 0
+    _quiet: int = 0
+    _patience: int = 1
 
     def wants(self, chunk_bytes: int) -> bool:
         """Return whether a chunk may be sent now."""

@@ -212,6 +212,16 @@ class RaftConfig:
         return (self.election_ticks - 1) * (100 - self.clock_drift_percent) // 100
 
     @property
+    def retry_after_ticks(self) -> int:
+        """Number of ticks after which an unanswered request to the leader is repeated."""
+        return self.retry_ticks or max(2, self.heartbeat_ticks * 3 // 2)
+
+    @property
+    def append_room_bytes(self) -> int:
+        """Size at which an append or a batch of forwarded proposals is full."""
+        return self.append_target_bytes or self.append_bytes_max
+
+    @property
     def give_up_ticks(self) -> int:
         """Number of ticks after which a silent voter is replaced."""
         return self.replace_ticks or REPLACE_TIMEOUTS * self.election_ticks

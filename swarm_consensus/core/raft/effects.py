@@ -96,7 +96,6 @@ class ProposalResult:
     """
     Result of a proposal; each proposal gets exactly one.
 
-    :param request_id: ID of the proposal.
     :param index: log index if committed; if the outcome is unknown, the index assigned by the
         leader, or 0.
     :param term: term of the entry at `index`.
@@ -115,7 +114,6 @@ class ReadResult:
     """
     Result of a linearizable read; each read gets exactly one.
 
-    :param request_id: ID of the proposal.
     :param index: if confirmed, the read can be served once this index is applied.
     :param reason: NONE if confirmed, otherwise the reason for the refusal.
     """
@@ -167,8 +165,6 @@ class ChangeResult:
     """
     Result of a membership change; each change gets exactly one.
 
-    :param request_id: ID of the proposal.
-    :param end: outcome of the change.
     :param reason: human-readable reason; '' on success.
     """
 

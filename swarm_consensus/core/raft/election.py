@@ -1,13 +1,9 @@
 """
-Election layer: pre-vote (thesis 3.4, 9.6) and voting (3.6.1).
+Elections: pre-vote (thesis 3.4, 9.6) and voting (3.6.1).
 
 A robot that loses contact with its leader first holds a pre-vote, which changes no term. Only with
 a majority does it increment the term and request votes. A robot that is in contact with a leader
 ignores both requests (6.2), so a partitioned robot cannot disrupt the others.
-
-If a disk is restored from an older copy, the committed log can diverge. Neither branch is
-overwritten: a robot never follows a leader whose log contradicts its committed entries. Robots that
-agree continue together, and the others are effectively partitioned.
 
 Between candidates with equal logs, the one with higher priority wins by denying the other its vote.
 Liveness follows NuRaft and SOFAJRaft: the priority that a voter requires decays with each failed
@@ -16,48 +12,64 @@ round and is restored once a leader is known.
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from random import Random
-from typing import Any
 
-from swarm_consensus.core.raft.config import NUMBER_MAX, RANK_DECAY_ROUNDS, RaftConfig
-from swarm_consensus.core.raft.core import Core
+from swarm_consensus.core.raft.config import NUMBER_MAX, RANK_DECAY_ROUNDS
 from swarm_consensus.core.raft.effects import Send
-from swarm_consensus.core.raft.entry import Restored
-from swarm_consensus.core.raft.messages import AppendReply, Message, VoteReply, VoteRequest
+from swarm_consensus.core.raft.messages import VoteReply, VoteRequest
+from swarm_consensus.core.raft.outsiders import Outsiders
 from swarm_consensus.core.raft.quorum import Tally, halves, tally
-from swarm_consensus.core.raft.status import Drop, LogConflict, Role
+from swarm_consensus.core.raft.state import RaftState
+from swarm_consensus.core.raft.status import Drop, Role
 
 # Two partitions that continue from the same log pick the same term with a probability of 1 in this
 # number.
 TERMS_APART = 1000
 
 
-class Election(Core):
+class Elector:
     """
-    Layer that runs elections.
+    This robot's campaigns and votes.
 
+    :ivar timeout: ticks without leader contact until the next campaign.
     :ivar _votes: responses to this robot's campaign, including its own vote.
     :ivar _apart: whether the next campaign uses a random term that others are unlikely to reach.
-    :ivar _contradictions: latest contradiction of each robot whose log conflicts with the local
-        committed log.
-    :ivar _shunned: leaders with a contradicting log, ignored until they send a consistent one;
-        `_tell_from` is the earliest tick for the next report to the peers.
+    :ivar _promised_at: for leases, the tick of the last contact with an earlier term's leader, or
+        of the boot, since there may have been contact just before it.
+    :ivar _orphaned_at: tick since which no leader is known; valid only while there is none.
     """
 
-    def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
+    def __init__(self, state: RaftState, outsiders: Outsiders, random: Random) -> None:
+        self._state, self._config, self._log = state, state.config, state.log
+        self._outsiders = outsiders
+        self._random = random
+        self.timeout = self._draw_timeout()
         self._votes: dict[str, bool] = {}
         self._apart = False
-        self._contradictions: dict[str, LogConflict] = {}
-        self._shunned: set[str] = set()
-        self._tell_from = 0
-        super().__init__(config, restored, random)
+        # A robot still in term 0 has never had contact with a leader.
+        self._promised_at = 0 if state.term else -state.config.election_ticks
+        self._orphaned_at = 0
 
-    def _make_handlers(self) -> dict[type[Message], Callable[[Any], None]]:
-        return super()._make_handlers() | {
-            VoteRequest: self._on_vote_request,
-            VoteReply: self._on_vote_reply,
-        }
+    def on_role_ending(self) -> None:
+        """Record the last contact with the leader, and draw a new timeout."""
+        if self._state.leader:
+            self._orphaned_at, self._promised_at = self._state.now, self._state.timer
+        self.timeout = self._draw_timeout()
+
+    def on_leader_known(self) -> None:
+        """Return to consecutive terms."""
+        self._apart = False
+
+    def keep_apart(self) -> None:
+        """Use a random term for the next campaign, if there is a log that could diverge."""
+        self._apart = self._log.last_index > 0
+
+    def _draw_timeout(self) -> int:
+        """Return a random timeout, so that robots do not campaign simultaneously."""
+        ticks = self._config.election_ticks
+        return ticks + self._random.randrange(ticks)
+
+    # -- campaigning --------------------------------------------------------------------------
 
     @property
     def _may_campaign(self) -> bool:
@@ -68,175 +80,139 @@ class Election(Core):
         elected, so it leads until the change is committed, without counting its own vote (thesis
         4.2.2).
         """
-        return not self._lost and any(
-            self._robot in membership.voters or self._robot in membership.outgoing
-            for membership in self._memberships.last_two(self._log.commit)
+        state = self._state
+        return not state.lost and any(
+            state.robot in membership.voters or state.robot in membership.outgoing
+            for membership in state.memberships.last_two(self._log.commit)
         )
 
-    def _tick_election(self) -> None:
+    def tick(self) -> None:
         """Campaign when the leader has been silent for too long."""
-        if self._now - self._timer >= self._timeout and self._may_campaign:
-            self._campaign(pre=True)
+        if self._outsiders.waiting:
+            if self._outsiders.expire_wait():
+                self._won()
+        elif self._state.now - self._state.timer >= self.timeout:
+            if self._may_campaign:
+                self._campaign(pre=True)
+                self._outsiders.ask_non_voters()
+            else:
+                self._outsiders.ask_some()
+
+    def take_over(self) -> None:
+        """Campaign at the leader's request."""
+        if self._may_campaign:
+            # Skip the pre-vote: the leader has verified that this robot can win.
+            self._campaign(pre=False, transfer=True)
+        else:
+            self._state.drop(Drop.UNASKED)
 
     def _campaign(self, pre: bool, transfer: bool = False) -> None:
         """Request pre-votes or, without `pre`, start a new term and request votes."""
+        state = self._state
         if pre:
-            self._enter(self._term, Role.PRE_CANDIDATE)
+            state.enter(state.term, Role.PRE_CANDIDATE)
         else:
             ahead = 1 + self._random.randrange(TERMS_APART) if self._apart else 1
-            self._enter(self._term + ahead, Role.CANDIDATE)
-            self._vote = self._robot
-            self._hard_state_changed = True
-        self._votes = {self._robot: True}
-        if tally(self._membership, self._votes) is Tally.WON:
+            state.enter(state.term + ahead, Role.CANDIDATE)
+            state.vote_for(state.robot)
+        self._votes = {state.robot: True}
+        if tally(state.membership, self._votes) is Tally.WON:
             self._won()
             return
-        voters = dict.fromkeys(voter for half in halves(self._membership) for voter in half)
+        voters = dict.fromkeys(voter for half in halves(state.membership) for voter in half)
         request = VoteRequest(
-            self._term + 1 if pre else self._term,
-            self._robot,
+            state.term + 1 if pre else state.term,
+            state.robot,
             self._log.last_index,
             self._log.last_term,
             pre,
             transfer,
             self._config.priority,
         )
-        send = Send(tuple(voter for voter in voters if voter != self._robot), request)
+        send = Send(tuple(voter for voter in voters if voter != state.robot), request)
         # Persist the self-vote first, or this robot could vote twice in a term after a crash.
-        (self._send_now if pre else self._send_after).append(send)
-
-    def _on_leader_known(self) -> None:
-        self._apart = False
-        super()._on_leader_known()
+        (state.send_now if pre else state.send_after).append(send)
 
     def _won(self) -> None:
-        if self._role is Role.PRE_CANDIDATE:
+        state = self._state
+        if state.role is not Role.PRE_CANDIDATE:
+            state.enter(state.term, Role.LEADER, state.robot)
+        elif not self._outsiders.await_responses(self._votes):
             self._campaign(pre=False)
+
+    def on_vote_reply(self, message: VoteReply) -> None:
+        """Count a vote."""
+        state = self._state
+        term = message.term
+        # A voter still in term 0 can refuse because of its priority or a lost log.
+        first = term == 0 and not message.granted
+        if not state.is_peer(message.voter) or not (first or state.is_term(term)):
+            return
+        if message.pre and message.granted:
+            asked = state.role is Role.PRE_CANDIDATE and term == state.term + 1
+        elif term > state.term and not message.granted:
+            state.become_follower(term)
+            return
         else:
-            self._become_leader()
+            role = Role.PRE_CANDIDATE if message.pre else Role.CANDIDATE
+            asked = state.role is role and term == state.term
+        if not asked:
+            state.drop(Drop.STALE if term <= state.term else Drop.UNASKED)
+            return
+        self._votes.setdefault(message.voter, message.granted)
+        result = tally(state.membership, self._votes)
+        if result is Tally.WON:
+            self._won()
+        elif result is Tally.LOST:
+            state.become_follower(state.term)
 
-    def _become_leader(self) -> None:
-        """Become the leader of this term. Higher layers add the leader's behavior."""
-        self._enter(self._term, Role.LEADER)
-        self._set_leader(self._robot)
+    # -- voting -------------------------------------------------------------------------------
 
-    def _agrees(self, leader: str, leads: int, index: int, term: int) -> bool:
-        """
-        Return whether a leader's entry is consistent with the local committed log.
-
-        :param leads: the leader's term.
-        """
-        log = self._log
-        if not log.contradicts(index, term):
-            if self._shunned:
-                self._meet_again(leader)
-            return True
-        if leader == self._robot or leader not in self._known:
-            # The caller drops and counts messages from an invalid sender.
-            return True
-        self._part_from(leader, leads, min(index, log.sealed), term)
-        return False
-
-    def _part_from(self, leader: str, leads: int, index: int, term: int) -> None:
-        """
-        Stop following a leader whose log contradicts the local committed entries.
-
-        :param leads: the leader's term.
-        :param index: index of the contradiction.
-        :param term: term of the leader's entry at that index; 0 if unknown.
-        """
-        log = self._log
-        here = max(log.term(index), 0)
-        self._contradictions[leader] = LogConflict(leader, index, here, term)
-        self._shunned.add(leader)
-        self._drop(Drop.BELOW_COMMIT)
-        if leads > self._term or leader == self._leader:
-            self._become_follower(leads, '')
-        if self._now >= self._tell_from:
-            # Broadcast, and only rarely: a first-release leader would mistake this for a response.
-            self._tell_from = self._now + self._config.election_ticks
-            # If the entry was compacted, report the snapshot's last index instead.
-            place = max(index, log.base_index)
-            told = AppendReply(self._term, self._robot, True, place - 1, place, log.term(place))
-            self._send_after.append(Send((), told))
-            self._dirty = True
-
-    def _meet_again(self, leader: str) -> None:
-        """Stop ignoring a leader whose log may be consistent again."""
-        self._shunned.discard(leader)
-        self._contradictions.pop(leader, None)
-
-    def keep_apart(self) -> None:
-        """
-        Report that unreachable robots may have continued from this robot's log.
-
-        The next campaign then uses a term they are unlikely to reach, so that the logs can be
-        distinguished by term.
-        """
-        self._apart = self._log.last_index > 0
-
-    def _is_parting(self, message: AppendReply) -> bool:
-        """
-        Return whether a reply reports that a leader contradicts the sender's committed log.
-
-        Such a reply has a hint after the rejected index, unlike any normal append response. It is
-        recorded if it also contradicts the local committed log.
-        """
-        index, term = message.hint_index, message.hint_term
-        if not message.rejected or index <= message.index:
-            return False
-        if self._log.contradicts(index, term):
-            follower, here = message.follower, max(self._log.term(index), 0)
-            self._contradictions[follower] = LogConflict(follower, index, here, term)
-        return True
-
-    # -- messages -----------------------------------------------------------------------------
-
-    def _on_vote_request(self, message: VoteRequest) -> None:
+    def on_vote_request(self, message: VoteRequest) -> None:
+        """Grant, deny or ignore a request for a vote."""
+        state = self._state
         term, candidate = message.term, message.candidate
-        if not self._is_peer(candidate) or not self._is_term(term):
+        if not state.is_peer(candidate) or not state.is_term(term):
             return
         if (
             not 0 <= message.last_term <= term
             or not 0 <= message.last_index <= NUMBER_MAX
             or not 0 <= message.priority <= NUMBER_MAX
         ):
-            self._drop(Drop.OUT_OF_RANGE)
+            state.drop(Drop.OUT_OF_RANGE)
             return
-        if term >= self._term and self._keeps_promise and not message.transfer:
-            self._drop(Drop.LEADER_HEARD)
+        promised = term >= state.term and self._keeps_promise
+        if (promised or (term > state.term and state.hears_leader)) and not message.transfer:
+            state.drop(Drop.LEADER_HEARD)
             return
-        if term > self._term:
-            if self._hears_leader and not message.transfer:
-                self._drop(Drop.LEADER_HEARD)
-                return
+        if term > state.term and not message.pre:
+            state.become_follower(term)
+        if term >= state.term and self._would_vote(message):
             if not message.pre:
-                self._become_follower(term, '')
-        if term >= self._term and self._would_vote(message):
-            if not message.pre:
-                self._vote = candidate
-                self._hard_state_changed = True
-                self._timer = self._now
+                state.vote_for(candidate)
+                state.timer = state.now
             # Reply with the request's term: ours may be lower and would look stale.
-            reply = VoteReply(term, self._robot, True, message.pre)
+            reply = VoteReply(term, state.robot, True, message.pre)
         else:
             # Reply with our term, so that a lagging candidate can catch up.
-            reply = VoteReply(self._term, self._robot, False, message.pre)
-        self._send_after.append(Send((candidate,), reply))
-        self._dirty = True
+            reply = VoteReply(state.term, state.robot, False, message.pre)
+        state.send_after.append(Send((candidate,), reply))
+        state.dirty = True
 
     def _would_vote(self, message: VoteRequest) -> bool:
         """Return whether the vote is still available and the candidate is eligible."""
-        if self._lost:
+        state, log = self._state, self._log
+        if state.lost:
             # Before losing its log, this robot may have voted in this term or acknowledged entries.
             return False
-        log = self._log
+        if self._outsiders.forbids_vote(message):
+            return False
         if not log.up_to_date(message.last_index, message.last_term):
             return False
-        if message.term == self._term:
-            if self._vote == message.candidate:
+        if message.term == state.term:
+            if state.vote == message.candidate:
                 return True
-            if self._vote or self._leader:
+            if state.vote or state.leader:
                 return False
         # Learners also vote on request: the candidate may know of a promotion that the learner has
         # not seen yet.
@@ -253,31 +229,18 @@ class Election(Core):
         if not rank or not self._may_campaign:
             # A robot that cannot lead has no reason to wait for a better candidate.
             return 0
-        if self._leader:
+        if self._state.leader:
             return rank
-        rounds = (self._now - self._orphaned_at) // (2 * self._config.election_ticks)
+        rounds = (self._state.now - self._orphaned_at) // (2 * self._config.election_ticks)
         return rank * max(0, RANK_DECAY_ROUNDS - rounds) // RANK_DECAY_ROUNDS
 
-    def _on_vote_reply(self, message: VoteReply) -> None:
-        term = message.term
-        # A voter still in term 0 can refuse because of its priority or a lost log.
-        first = term == 0 and not message.granted
-        if not self._is_peer(message.voter) or not (first or self._is_term(term)):
-            return
-        if message.pre and message.granted:
-            asked = self._role is Role.PRE_CANDIDATE and term == self._term + 1
-        elif term > self._term and not message.granted:
-            self._become_follower(term, '')
-            return
-        else:
-            role = Role.PRE_CANDIDATE if message.pre else Role.CANDIDATE
-            asked = self._role is role and term == self._term
-        if not asked:
-            self._drop(Drop.STALE if term <= self._term else Drop.UNASKED)
-            return
-        self._votes.setdefault(message.voter, message.granted)
-        result = tally(self._membership, self._votes)
-        if result is Tally.WON:
-            self._won()
-        elif result is Tally.LOST:
-            self._become_follower(self._term, '')
+    @property
+    def _keeps_promise(self) -> bool:
+        """
+        Whether an earlier term's leader may hold a lease that this robot acknowledged.
+
+        `hears_leader` covers the current term's leader, but a robot forgets that leader on seeing
+        a higher term, which does not end the lease.
+        """
+        recent = self._state.now - self._promised_at < self._config.election_ticks
+        return recent and self._config.clock_drift_percent >= 0

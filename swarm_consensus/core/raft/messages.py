@@ -5,11 +5,14 @@ Fields are int, str, bool, bytes, tuples of those, Entry or Membership, so that 
 derived from the type hints. A type's position in MESSAGE_TYPES is its wire number, so new types
 must be appended. Receivers trust only the types and validate every value before use.
 
-Each message names its sender. The `sender` property exposes it uniformly, so that the loop can
-compare it with the frame's sender.
+Each message names its sender. The `sender` property exposes that field uniformly, so that the loop
+can compare it with the frame's sender. Unless stated otherwise, `term` is the sender's term.
 """
 
 from __future__ import annotations
+
+from operator import attrgetter
+from typing import get_args
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.raft.entry import Entry, Membership
@@ -21,7 +24,6 @@ class VoteRequest:
     Request for a vote or, with `pre`, a pre-vote (thesis 9.6).
 
     :param term: term of the election; for a pre-vote, the next term.
-    :param candidate: the requesting robot.
     :param last_index: end of the candidate's log.
     :param last_term: term of that entry.
     :param pre: whether this is a pre-vote, which changes no state at the voter.
@@ -39,10 +41,7 @@ class VoteRequest:
     transfer: bool = False
     priority: int = 0
 
-    @property
-    def sender(self) -> str:
-        """Name of the sender."""
-        return self.candidate
+    sender = property(attrgetter('candidate'))
 
 
 @value
@@ -51,7 +50,6 @@ class VoteReply:
     Response to a VoteRequest.
 
     :param term: the requested term if granted, otherwise the voter's term.
-    :param voter: the responding robot.
     :param granted: whether the vote is granted.
     :param pre: whether this answers a pre-vote.
     """
@@ -61,10 +59,7 @@ class VoteReply:
     granted: bool
     pre: bool
 
-    @property
-    def sender(self) -> str:
-        """Name of the sender."""
-        return self.voter
+    sender = property(attrgetter('voter'))
 
 
 @value
@@ -72,8 +67,6 @@ class AppendEntries:
     """
     Entries after (prev_index, prev_term), shared by all followers that need them.
 
-    :param term: the leader's term.
-    :param leader: name of the leader.
     :param prev_index: index before the first entry.
     :param prev_term: term at `prev_index`.
     :param entries: contiguous entries; empty for a probe.
@@ -87,10 +80,7 @@ class AppendEntries:
     entries: tuple[Entry, ...]
     commit: int
 
-    @property
-    def sender(self) -> str:
-        """Name of the sender."""
-        return self.leader
+    sender = property(attrgetter('leader'))
 
 
 @value
@@ -98,8 +88,6 @@ class AppendReply:
     """
     A follower's response to an append or to a stale leader.
 
-    :param term: the follower's term.
-    :param follower: the responding robot.
     :param rejected: whether the log lacks the entry (prev_index, prev_term).
     :param index: if accepted, the last durable index that matches the leader's log; if rejected,
         the prev_index that did not match.
@@ -116,10 +104,7 @@ class AppendReply:
     hint_term: int = 0
     lost: str = ''
 
-    @property
-    def sender(self) -> str:
-        """Name of the sender."""
-        return self.follower
+    sender = property(attrgetter('follower'))
 
 
 @value
@@ -127,8 +112,6 @@ class Heartbeat:
     """
     Leader heartbeat with the commit index, identical for all followers.
 
-    :param term: the leader's term.
-    :param leader: name of the leader.
     :param commit: the leader's commit index; a follower commits only as far as its log is known to
         match.
     :param round: round number to echo, increasing within a term; 0 if no reply is needed.
@@ -139,10 +122,7 @@ class Heartbeat:
     commit: int
     round: int
 
-    @property
-    def sender(self) -> str:
-        """Name of the sender."""
-        return self.leader
+    sender = property(attrgetter('leader'))
 
 
 @value
@@ -150,8 +130,6 @@ class HeartbeatReply:
     """
     A follower's response to a heartbeat.
 
-    :param term: the follower's term.
-    :param follower: the responding robot.
     :param round: round of the heartbeat that is answered, or a later one.
     :param match: last durable index that matches the leader's log.
     :param priority: the follower's priority, so that the leader can hand over to a higher one.
@@ -165,10 +143,7 @@ class HeartbeatReply:
     priority: int = 0
     lost: str = ''
 
-    @property
-    def sender(self) -> str:
-        """Name of the sender."""
-        return self.follower
+    sender = property(attrgetter('follower'))
 
 
 @value
@@ -176,7 +151,6 @@ class ProposalForward:
     """
     Proposals forwarded from their origin to the leader.
 
-    :param origin: robot that created the proposals.
     :param request_ids: IDs of the proposals.
     :param data: commands of the proposals, in the same order.
     """
@@ -185,10 +159,7 @@ class ProposalForward:
     request_ids: tuple[str, ...]
     data: tuple[bytes, ...]
 
-    @property
-    def sender(self) -> str:
-        """Name of the sender."""
-        return self.origin
+    sender = property(attrgetter('origin'))
 
 
 @value
@@ -199,7 +170,6 @@ class ProposalReply:
     An accepted proposal is not yet committed; the origin detects the commit in its own log.
 
     :param term: term in which the proposals were appended.
-    :param leader: the responding robot.
     :param request_ids: IDs of the proposals.
     :param indexes: their log indexes, in the same order; empty if refused.
     :param reason: a Refusal; 0 if accepted.
@@ -211,10 +181,7 @@ class ProposalReply:
     indexes: tuple[int, ...]
     reason: int = 0
 
-    @property
-    def sender(self) -> str:
-        """Name of the sender."""
-        return self.leader
+    sender = property(attrgetter('leader'))
 
 
 @value
@@ -222,17 +189,13 @@ class ReadRequest:
     """
     A follower's request for the index it must apply before serving reads.
 
-    :param origin: the requesting robot.
     :param number: request number echoed in the reply; unique per robot, even across reboots.
     """
 
     origin: str
     number: int
 
-    @property
-    def sender(self) -> str:
-        """Name of the sender."""
-        return self.origin
+    sender = property(attrgetter('origin'))
 
 
 @value
@@ -240,7 +203,6 @@ class ReadReply:
     """
     The read index, sent once a quorum has confirmed the leader after the request.
 
-    :param leader: the responding robot.
     :param number: number of the request.
     :param index: reads may be served once this index is applied.
     """
@@ -249,28 +211,17 @@ class ReadReply:
     number: int
     index: int
 
-    @property
-    def sender(self) -> str:
-        """Name of the sender."""
-        return self.leader
+    sender = property(attrgetter('leader'))
 
 
 @value
 class TimeoutNow:
-    """
-    The leader's request that a caught-up follower campaign immediately (thesis 3.10).
-
-    :param term: the leader's term.
-    :param leader: the leader that is handing over.
-    """
+    """The leader's request that a caught-up follower campaign immediately (thesis 3.10)."""
 
     term: int
     leader: str
 
-    @property
-    def sender(self) -> str:
-        """Name of the sender."""
-        return self.leader
+    sender = property(attrgetter('leader'))
 
 
 @value
@@ -281,8 +232,6 @@ class SnapshotChunk:
     Equal states give equal bytes, so a follower can resume with another leader's chunks if the
     index and digest match.
 
-    :param term: the leader's term.
-    :param leader: name of the leader.
     :param index: last entry that the snapshot covers.
     :param index_term: term of that entry.
     :param membership: membership in effect at that entry.
@@ -302,10 +251,7 @@ class SnapshotChunk:
     offset: int
     data: bytes
 
-    @property
-    def sender(self) -> str:
-        """Name of the sender."""
-        return self.leader
+    sender = property(attrgetter('leader'))
 
 
 @value
@@ -313,8 +259,6 @@ class SnapshotReply:
     """
     A follower's snapshot progress. An AppendReply reports the installation.
 
-    :param term: the follower's term.
-    :param follower: the responding robot.
     :param index: index of the snapshot.
     :param digest: digest of the snapshot.
     :param received: number of contiguous bytes received; the leader continues from there.
@@ -326,10 +270,7 @@ class SnapshotReply:
     digest: bytes
     received: int
 
-    @property
-    def sender(self) -> str:
-        """Name of the sender."""
-        return self.follower
+    sender = property(attrgetter('follower'))
 
 
 @value
@@ -339,7 +280,6 @@ class ChangeRequest:
 
     :param term: only this term's leader accepts the request, so a late one cannot undo newer
         changes.
-    :param origin: robot at which the change was requested.
     :param request_id: ID echoed in the reply.
     :param voters: the requested voters.
     :param learners: the requested learners.
@@ -351,10 +291,7 @@ class ChangeRequest:
     voters: tuple[str, ...]
     learners: tuple[str, ...]
 
-    @property
-    def sender(self) -> str:
-        """Name of the sender."""
-        return self.origin
+    sender = property(attrgetter('origin'))
 
 
 @value
@@ -363,7 +300,6 @@ class ChangeReply:
     Outcome of a membership change, or the reason it was not started.
 
     :param term: term of the request.
-    :param leader: the responding robot.
     :param request_id: ID of the change request.
     :param end: a ChangeEnd.
     :param reason: human-readable reason; '' on success.
@@ -375,12 +311,10 @@ class ChangeReply:
     end: int
     reason: str = ''
 
-    @property
-    def sender(self) -> str:
-        """Name of the sender."""
-        return self.leader
+    sender = property(attrgetter('leader'))
 
 
+# Append only: the position of a type is its wire number.
 Message = (
     VoteRequest
     | VoteReply
@@ -398,25 +332,7 @@ Message = (
     | ChangeRequest
     | ChangeReply
 )
-
-# Append only: the position of a type is its wire number.
-MESSAGE_TYPES: tuple[type[Message], ...] = (
-    VoteRequest,
-    VoteReply,
-    AppendEntries,
-    AppendReply,
-    Heartbeat,
-    HeartbeatReply,
-    ProposalForward,
-    ProposalReply,
-    ReadRequest,
-    ReadReply,
-    TimeoutNow,
-    SnapshotChunk,
-    SnapshotReply,
-    ChangeRequest,
-    ChangeReply,
-)
+MESSAGE_TYPES: tuple[type[Message], ...] = get_args(Message)
 
 # Messages sent first when the radio is congested, because losing them causes an election.
 ELECTION_TYPES: frozenset[type[Message]] = frozenset(

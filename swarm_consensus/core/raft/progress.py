@@ -11,6 +11,7 @@ something, not necessarily this snapshot.
 from __future__ import annotations
 
 from collections import deque
+from dataclasses import dataclass, field
 from enum import Enum
 
 from swarm_consensus.core.raft.chunks import OutgoingSnapshot, SnapshotSource
@@ -24,78 +25,41 @@ class Flow(Enum):
     SNAPSHOT = 'snapshot'
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class FollowerProgress:
     """
     The leader's view of one follower.
 
     Invariants: 0 <= match < next; match never decreases within a term unless the log is lost.
-
-    :ivar match: last index that is durable at the follower and matches the leader's log.
-    :ivar next: index of the next entry to send.
-    :ivar flow: replication mode.
-    :ivar probing: in PROBE, whether an append is awaiting its response.
-    :ivar inflight: in REPLICATE, the last index of each append in flight.
-    :ivar outgoing: in SNAPSHOT, the current transfer. It is kept for a while afterward, in case
-        what the follower accepted is insufficient.
-    :ivar resent: highest index sent before the latest retransmission.
-    :ivar sent_commit: commit index last sent.
-    :ivar priority: the follower's last reported priority.
-    :ivar heard: tick of the follower's last message.
-    :ivar sent_at: tick of the last append, or of the last heartbeat to a learner.
-    :ivar answered_at: tick when it last answered a heartbeat round.
-    :ivar steady_since: tick since which the follower has been continuously reachable, as of the
-        last check.
-    :ivar lost: last reported HardState.lost; if set, the follower does not count toward a quorum.
-    :ivar lost_round: latest heartbeat round when the loss was reported.
-    :ivar round: last heartbeat round that it answered.
-    :ivar mark_round: round at which `mark_next` and `mark_match` were recorded; 0 if none is
-        pending. A response to it or a later round shows whether earlier appends arrived.
-    :ivar mark_next: value of `next` when `mark_round` was sent.
-    :ivar mark_match: value of `match` when `mark_round` was sent.
     """
 
-    __slots__ = (
-        'answered_at',
-        'flow',
-        'heard',
-        'inflight',
-        'lost',
-        'lost_round',
-        'mark_match',
-        'mark_next',
-        'mark_round',
-        'match',
-        'next',
-        'outgoing',
-        'priority',
-        'probing',
-        'resent',
-        'robot',
-        'round',
-        'sent_at',
-        'sent_commit',
-        'steady_since',
-    )
+    robot: str
+    next: int  # index of the next entry to send
+    heard: int  # tick of the follower's last message
+    match: int = 0  # last index that is durable at the follower and matches the leader's log
+    flow: Flow = Flow.PROBE
+    probing: bool = False  # in PROBE, whether an append is awaiting its response
+    # In REPLICATE, the last index of each append in flight.
+    inflight: deque[int] = field(default_factory=deque)
+    # In SNAPSHOT, the current transfer. It is kept for a while afterward, in case what the follower
+    # accepted is insufficient.
+    outgoing: OutgoingSnapshot | None = None
+    resent: int = 0  # highest index sent before the latest retransmission
+    sent_commit: int = 0  # commit index last sent
+    priority: int = 0  # last reported priority
+    lost: str = ''  # last reported HardState.lost; if set, the follower does not count for a quorum
+    lost_round: int = 0  # latest heartbeat round when the loss was reported
+    round: int = 0  # last heartbeat round that the follower answered
+    # A response to this round or a later one shows whether earlier appends arrived; 0 for none.
+    mark_round: int = 0
+    mark_next: int = 0  # value of `next` when `mark_round` was sent
+    mark_match: int = 0  # value of `match` when `mark_round` was sent
+    sent_at: int = field(init=False)  # tick of the last append, or last heartbeat to a learner
+    answered_at: int = field(init=False)  # tick of the last response to a heartbeat round
+    steady_since: int = field(init=False)  # tick since which each check found it reachable
 
-    def __init__(self, robot: str, next_index: int, now: int) -> None:
-        self.robot = robot
-        self.match = 0
-        self.next = next_index
-        self.flow = Flow.PROBE
-        self.probing = False
-        self.inflight: deque[int] = deque()
-        self.outgoing: OutgoingSnapshot | None = None
-        self.resent = 0
-        self.sent_commit = 0
-        self.priority = 0
-        self.heard = self.sent_at = self.answered_at = now
-        self.steady_since = now
-        self.lost = ''
-        self.lost_round = 0
-        self.round = 0
-        self.mark_round = 0
-        self.mark_next = 0
-        self.mark_match = 0
+    def __post_init__(self) -> None:
+        self.sent_at = self.answered_at = self.steady_since = self.heard
 
     def accepted(self, index: int) -> None:
         """Record that the follower's log is durable and matches ours up to `index`."""

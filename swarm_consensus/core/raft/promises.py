@@ -1,5 +1,5 @@
 """
-Layer that tracks what peers' disks must contain, based on their messages.
+Tracking of what peers' disks must contain, based on their messages.
 
 A robot persists state before reporting it, so each vote, acknowledgement and campaign reveals how
 far its disk had advanced. A booting robot receives this information (core/membership/past.py) and
@@ -12,14 +12,13 @@ it, and is not persisted.
 
 from __future__ import annotations
 
-from random import Random
-
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.raft.changes import robot_of
-from swarm_consensus.core.raft.config import RaftConfig
-from swarm_consensus.core.raft.entry import Membership, Restored
+from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.raft.following import LogFollower
 from swarm_consensus.core.raft.messages import VoteReply, VoteRequest
-from swarm_consensus.core.raft.reconfiguration import Changes
+from swarm_consensus.core.raft.replication import LogReplicator
+from swarm_consensus.core.raft.state import RaftState
 
 
 @value
@@ -61,27 +60,20 @@ def _joined(old: Promise, new: Promise) -> Promise:
     return Promise(old.term, old.vote or new.vote, longer.index, longer.index_term)
 
 
-class Promises(Changes):
+class PromiseTracker:
     """
-    Layer that tracks the promises of peers.
+    The promises of this robot's peers.
 
     :ivar _promises: each robot's promises from earlier terms or from its vote.
-    :ivar _led: the last term that this robot led.
-    :ivar _followed: the last leader that this robot followed, and its term.
     :ivar _dealt_with: log-loss tokens (HardState.lost) of robots whose earlier promises are void.
     """
 
-    def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
+    def __init__(self, state: RaftState, replicator: LogReplicator, follower: LogFollower) -> None:
+        self._state = state
+        self._replicator = replicator
+        self._follower = follower
         self._promises: dict[str, Promise] = {}
-        self._led = 0
-        self._followed = ('', 0)
-        self._dealt_with: frozenset[str] = frozenset()
-        super().__init__(config, restored, random)
-
-    @property
-    def forgetful(self) -> tuple[str, ...]:
-        """At the leader, the robots that lost their logs and are not yet readmitted."""
-        return tuple(p.robot for p in self._followers if p.lost)
+        self._dealt_with = state.membership.readmitted
 
     def promise_of(self, robot: str) -> Promise:
         """Return the state that another robot's disk is known to need."""
@@ -89,56 +81,44 @@ class Promises(Changes):
 
     def _present(self, robot: str) -> Promise:
         """Return a robot's promise in the term that this robot leads or follows."""
-        p = self._progress.get(robot)
+        p = self._replicator.progress.get(robot)
         if p is not None:
-            return self._at(self._led, '', 0 if p.lost else p.match)
-        leader, term = self._followed
-        if robot == leader and robot != self._robot:
+            return self._at('', 0 if p.lost else p.match)
+        if robot == self._state.leader and robot != self._state.robot:
             # A leader reports a commit only once it is durable on its disk
             # (core/runtime/raft_driver.py).
-            return self._at(term, leader, min(self._leader_commit, self._matched))
+            return self._at(robot, self._follower.confirmed)
         return Promise()
 
-    def _at(self, term: int, vote: str, index: int) -> Promise:
+    def _at(self, vote: str, index: int) -> Promise:
         if not index and not vote:
             return Promise()
-        return Promise(term, vote, index, max(0, self._log.term(index)))
+        return Promise(self._state.term, vote, index, max(0, self._state.log.term(index)))
 
     def _note(self, robot: str, promise: Promise) -> None:
         self._promises[robot] = _joined(self._promises.get(robot, Promise()), promise)
 
-    # -- incoming messages -------------------------------------------------------------------------
-
-    def _on_vote_request(self, message: VoteRequest) -> None:
-        super()._on_vote_request(message)
-        if not message.pre and message.term == self._term and message.candidate in self._known:
+    def on_vote_request(self, message: VoteRequest) -> None:
+        """Record a candidate's vote for itself; call this after the term is updated."""
+        state = self._state
+        if not message.pre and message.term == state.term and message.candidate in state.known:
             self._note(message.candidate, Promise(message.term, message.candidate))
 
-    def _on_vote_reply(self, message: VoteReply) -> None:
-        if message.granted and not message.pre and message.term == self._term:
-            self._note(message.voter, Promise(message.term, self._robot))
-        super()._on_vote_reply(message)
+    def on_vote_reply(self, message: VoteReply) -> None:
+        """Record a vote for this robot."""
+        if message.granted and not message.pre and message.term == self._state.term:
+            self._note(message.voter, Promise(message.term, self._state.robot))
 
-    def _become_leader(self) -> None:
-        super()._become_leader()
-        self._led = self._term
-
-    def _on_leader_known(self) -> None:
-        super()._on_leader_known()
-        self._followed = (self._leader, self._term)
-
-    def _on_new_term(self) -> None:
-        for robot in {*self._progress, self._followed[0]}:
+    def on_role_ending(self) -> None:
+        """Record the promises of this term, before the replication progress is discarded."""
+        for robot in (*self._replicator.names, self._state.leader):
             promise = self._present(robot)
             if promise.term:
                 self._note(robot, promise)
-        self._followed = ('', 0)
-        super()._on_new_term()
 
-    def _take_membership(self) -> None:
-        super()._take_membership()
-        membership: Membership = self._membership
-        for token in membership.readmitted:
-            if token not in self._dealt_with:
-                self._promises.pop(robot_of(token), None)
-        self._dealt_with = frozenset(membership.readmitted)
+    def on_membership(self) -> None:
+        """Forget the promises of robots that were readmitted after losing their logs."""
+        readmitted = self._state.membership.readmitted
+        for token in set(readmitted).difference(self._dealt_with):
+            self._promises.pop(robot_of(token), None)
+        self._dealt_with = readmitted

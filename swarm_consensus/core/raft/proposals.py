@@ -1,5 +1,5 @@
 """
-Proposal layer: tracks proposals from their origin into the log until they finish.
+Tracking of proposals from their origin into the log until they finish.
 
 The leader appends proposals. Other robots forward them to the leader, which responds with the
 assigned index. The origin watches its own log: a proposal is committed when its entry commits at
@@ -14,140 +14,115 @@ by the origin and request ID in the data.
 
 from __future__ import annotations
 
-from collections.abc import Callable, KeysView
-from random import Random
-from typing import Any
+from dataclasses import dataclass
+from itertools import takewhile
 
-from swarm_consensus.core.raft.config import ENTRY_OVERHEAD_BYTES, NUMBER_MAX, RaftConfig
+from swarm_consensus.core.raft.config import ENTRY_OVERHEAD_BYTES, NUMBER_MAX
 from swarm_consensus.core.raft.deadlines import Deadlines
 from swarm_consensus.core.raft.effects import ProposalOutcome, ProposalResult, Refusal, Send
-from swarm_consensus.core.raft.entry import Entry, EntryKind, Restored
+from swarm_consensus.core.raft.entry import Entry, EntryKind
 from swarm_consensus.core.raft.log import UNAVAILABLE
-from swarm_consensus.core.raft.messages import Message, ProposalForward, ProposalReply
-from swarm_consensus.core.raft.reads import Reads
+from swarm_consensus.core.raft.messages import ProposalForward, ProposalReply
+from swarm_consensus.core.raft.replication import LogReplicator
+from swarm_consensus.core.raft.state import RaftHost, RaftState
 from swarm_consensus.core.raft.status import Drop, Role
+from swarm_consensus.core.raft.transfer import LeaderTransfer
 
 _LEADER = Role.LEADER
 _COMMAND = EntryKind.COMMAND
 _COMMITTED = ProposalOutcome.COMMITTED
+_REFUSED = ProposalOutcome.REFUSED
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class _Proposal:
+    """A pending local proposal."""
+
+    request_id: str
+    data: bytes
+    deadline: int  # tick at which it expires
+    index: int = 0  # log index assigned by the leader of `term`; 0 if unknown
+    term: int = 0
+    tries: int = 0  # number of times it was appended or forwarded
+    sent_at: int = 0  # tick when it was last forwarded
+
+
+class ProposalTracker:
     """
-    A pending local proposal.
+    This robot's pending proposals. Each is in `_held`, `_forwarded` or `_placed`.
 
-    :ivar deadline: tick at which it expires.
-    :ivar index: log index assigned by the leader of `term`; 0 if unknown.
-    :ivar tries: number of times it was appended or forwarded.
-    :ivar sent_at: tick when it was last forwarded.
-    """
-
-    __slots__ = ('data', 'deadline', 'index', 'request_id', 'sent_at', 'term', 'tries')
-
-    def __init__(self, request_id: str, data: bytes, deadline: int) -> None:
-        self.request_id = request_id
-        self.data = data
-        self.deadline = deadline
-        self.index = 0
-        self.term = 0
-        self.tries = 0
-        self.sent_at = 0
-
-
-class Proposals(Reads):
-    """
-    Layer for proposals. Each local one is in `_held`, `_forwarded` or `_placed`.
-
-    :ivar _proposals: pending local proposals, by request ID.
-    :ivar _proposal_bytes: total payload size of the pending proposals.
-    :ivar _proposal_due: pending proposals, by deadline.
+    :ivar _proposals: pending proposals, by request ID; `pending` is a live view of the IDs.
+    :ivar _bytes: total payload size of the pending proposals.
+    :ivar _due: pending proposals, by deadline.
     :ivar _held: proposals waiting for a leader, in creation order.
     :ivar _forwarded: forwarded proposals awaiting the leader's response, oldest first.
     :ivar _placed: proposals with an assigned log index, by index.
     :ivar _displaced: whether `_placed` has indexes from an older term, which may be lost.
-    :ivar _uncommitted: at the leader, the size of the entries after the commit index.
-    :ivar _remembered: at the leader, the (index, term) of forwarded proposals, by (origin, ID).
     """
 
-    def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
+    def __init__(
+        self, state: RaftState, host: RaftHost, replicator: LogReplicator, transfer: LeaderTransfer
+    ) -> None:
+        self._state, self._config, self._log = state, state.config, state.log
+        self._host = host
+        self._replicator = replicator
+        self._transfer = transfer
         self._proposals: dict[str, _Proposal] = {}
-        self._proposal_bytes = 0
-        self._proposal_due: Deadlines[_Proposal] = Deadlines()
+        self.pending = self._proposals.keys()
+        self._bytes = 0
+        self._due: Deadlines[_Proposal] = Deadlines()
         self._held: list[_Proposal] = []
         self._forwarded: dict[str, _Proposal] = {}
         self._placed: dict[int, _Proposal] = {}
         self._displaced = False
-        self._uncommitted = 0
-        self._remembered: dict[tuple[str, str], tuple[int, int]] = {}
-        self._results: list[ProposalResult] = []
-        super().__init__(config, restored, random)
 
-    def _make_handlers(self) -> dict[type[Message], Callable[[Any], None]]:
-        return super()._make_handlers() | {
-            ProposalForward: self._on_proposal_forward,
-            ProposalReply: self._on_proposal_reply,
-        }
-
-    def _on_new_term(self) -> None:
+    def on_role_ending(self) -> None:
+        """Record that the assigned indexes may be lost."""
         self._displaced = bool(self._placed)
-        super()._on_new_term()
 
-    def _on_leader_known(self) -> None:
-        # The previous leader may not have accepted these proposals, so retry with the new one.
+    def on_leader_known(self) -> None:
+        """Retry the forwarded proposals, which the previous leader may not have accepted."""
         self._held.extend(self._forwarded.values())
         self._forwarded.clear()
-        super()._on_leader_known()
 
-    def _become_leader(self) -> None:
-        super()._become_leader()
-        log = self._log
-        behind = log.slice(log.commit + 1, log.last_index)
-        self._uncommitted = sum(len(entry.data) + ENTRY_OVERHEAD_BYTES for entry in behind)
+    def on_resumed(self) -> None:
+        """Restart the retry timers, because the queued proposals have only now been sent."""
+        for proposal in self._forwarded.values():
+            proposal.sent_at = self._state.now
 
-    # -- local proposals ---------------------------------------------------------------------------
-
-    @property
-    def under_way(self) -> KeysView[str]:
-        """Live view of the request IDs of this robot's pending proposals."""
-        return self._proposals.keys()
-
-    def _propose(self, request_id: str, data: bytes, deadline: int) -> None:
+    def start(self, request_id: str, data: bytes, deadline: int) -> None:
         """Start a proposal."""
         if request_id in self._proposals:
             return
-        self._dirty = True
-        config = self._config
-        size = len(data)
-        at_once = self._role is _LEADER and not self._held and not self._transferring
-        under_way = self._uncommitted if at_once else self._proposal_bytes
-        if size > config.entry_bytes_max:
-            self._refuse(request_id, Refusal.TOO_LARGE)
-            return
-        if not self._has_room(under_way, size) or len(self._proposals) >= config.proposals_max:
-            self._refuse(request_id, Refusal.OVERLOADED)
+        self._state.dirty = True
+        config, size = self._config, len(data)
+        at_once = self._state.role is _LEADER and not self._held and not self._transfer.active
+        if at_once:
+            fits = self._replicator.has_room(size)
+        else:
+            fits = not self._bytes or self._bytes + size <= config.uncommitted_bytes_max
+        too_large = size > config.entry_bytes_max
+        if too_large or not fits or len(self._proposals) >= config.proposals_max:
+            reason = Refusal.TOO_LARGE if too_large else Refusal.OVERLOADED
+            self._state.proposal_results.append(ProposalResult(request_id, _REFUSED, reason=reason))
             return
         proposal = _Proposal(request_id, data, deadline)
         self._proposals[request_id] = proposal
-        self._proposal_bytes += size
-        self._proposal_due.add(deadline, request_id, proposal)
+        self._bytes += size
+        self._due.add(deadline, request_id, proposal)
         if at_once:
             self._place_own(proposal)
         else:
             self._held.append(proposal)
 
-    def _refuse(self, request_id: str, reason: Refusal) -> None:
-        self._results.append(ProposalResult(request_id, ProposalOutcome.REFUSED, reason=reason))
-
     def _place_own(self, proposal: _Proposal) -> None:
         """Append one of the leader's own proposals."""
         proposal.tries += 1
-        index = self._append_own(_COMMAND, proposal.data)
-        self._uncommitted += len(proposal.data) + ENTRY_OVERHEAD_BYTES
+        index = self._replicator.append(_COMMAND, proposal.data)
         if self._displaced:
-            self._place(proposal, index, self._term)
+            self._place(proposal, index, self._state.term)
             return
-        proposal.index = index
-        proposal.term = self._term
+        proposal.index, proposal.term = index, self._state.term
         self._placed[index] = proposal
 
     def _is_under_way(self, proposal: _Proposal) -> bool:
@@ -159,12 +134,12 @@ class Proposals(Reads):
         """Finish a pending proposal that was already removed from its queue."""
         request_id = proposal.request_id
         del self._proposals[request_id]
-        self._proposal_due.remove(proposal.deadline, request_id)
-        self._proposal_bytes -= len(proposal.data)
-        self._results.append(
+        self._due.remove(proposal.deadline, request_id)
+        self._bytes -= len(proposal.data)
+        self._state.proposal_results.append(
             ProposalResult(request_id, outcome, proposal.index, proposal.term, reason)
         )
-        self._dirty = True
+        self._state.dirty = True
 
     def _withdraw(self, proposal: _Proposal) -> None:
         """Remove a proposal from its queue; `_held` is filtered later."""
@@ -172,7 +147,7 @@ class Proposals(Reads):
         if self._placed.get(proposal.index) is proposal:
             del self._placed[proposal.index]
 
-    def _settle(self, request_id: str, index: int, term: int) -> None:
+    def settle(self, request_id: str, index: int, term: int) -> None:
         """Finish a proposal that the state machine reports as committed."""
         proposal = self._proposals.get(request_id)
         if proposal is not None:
@@ -180,40 +155,30 @@ class Proposals(Reads):
             proposal.index, proposal.term = index, term
             self._end(proposal, _COMMITTED)
 
-    def _tick_proposals(self) -> None:
+    def tick(self) -> None:
         """Expire overdue proposals and retry unanswered ones."""
-        due = self._proposal_due.at(self._now)
+        state = self._state
+        due = self._due.at(state.now)
         for proposal in due:
             self._withdraw(proposal)
             if proposal.tries:
                 self._end(proposal, ProposalOutcome.UNKNOWN)
-            elif self._transferring:
-                self._end(proposal, ProposalOutcome.REFUSED, Refusal.TRANSFERRING)
+            elif self._transfer.active:
+                self._end(proposal, _REFUSED, Refusal.TRANSFERRING)
             else:
-                self._end(proposal, ProposalOutcome.REFUSED, Refusal.NO_QUORUM)
+                self._end(proposal, _REFUSED, Refusal.NO_QUORUM)
         if due:
             self._held = list(filter(self._is_under_way, self._held))
-        if self._forwarded and self._leader and not self._paused:
-            if not self.in_transit(self._leader, False):
+        if self._forwarded and state.leader and not self._host.appends_paused:
+            if not self._host.in_transit(state.leader, False):
                 self._hold_unanswered()
-        if self._held and self._leader:
+        if self._held and state.leader:
             # The leader may be reachable again.
-            self._dirty = True
-
-    def _pause(self, appends: bool, pieces: bool) -> None:
-        if self._paused and not appends:
-            # Restart the retry timers, because the proposals have only now been sent.
-            for proposal in self._forwarded.values():
-                proposal.sent_at = self._now
-        super()._pause(appends, pieces)
+            state.dirty = True
 
     def _hold_unanswered(self) -> None:
-        again = []
-        for proposal in self._forwarded.values():
-            if self._now - proposal.sent_at < self._retry_ticks:
-                break
-            again.append(proposal)
-        for proposal in again:
+        due = self._state.now - self._config.retry_after_ticks
+        for proposal in list(takewhile(lambda p: p.sent_at <= due, self._forwarded.values())):
             del self._forwarded[proposal.request_id]
             self._hold(proposal)
 
@@ -221,80 +186,78 @@ class Proposals(Reads):
         """Queue a proposal to be sent to the leader again."""
         proposal.index = proposal.term = 0
         self._held.append(proposal)
-        self._dirty = True
+        self._state.dirty = True
 
-    def _flush_proposals(self) -> None:
+    def flush(self) -> None:
         """
         Append or forward the held proposals, unless the leader is about to change.
 
         Nothing is forwarded to a silent leader. It may be down, and a proposal that never left this
         robot can be reported as definitely failed.
         """
-        if self._transferring or not self._hears_leader:
+        state = self._state
+        if not self._held or self._transfer.active or not state.hears_leader:
             return
-        if self._paused and self._role is not _LEADER:
+        if self._host.appends_paused and state.role is not _LEADER:
             return
         held = [proposal for proposal in self._held if self._is_under_way(proposal)]
         self._held = []
-        if self._role is not _LEADER:
+        if state.role is not _LEADER:
             self._forward(held)
             return
         for proposal in held:
-            if self._has_room(self._uncommitted, len(proposal.data)):
+            if self._replicator.has_room(len(proposal.data)):
                 self._place_own(proposal)
             elif proposal.tries:
                 # An earlier attempt may be in the log, so wait for capacity instead of refusing.
                 self._held.append(proposal)
             else:
-                self._end(proposal, ProposalOutcome.REFUSED, Refusal.OVERLOADED)
-
-    def _has_room(self, under_way: int, size: int) -> bool:
-        """Return whether `size` more bytes fit within the uncommitted limit."""
-        return not under_way or under_way + size <= self._config.uncommitted_bytes_max
+                self._end(proposal, _REFUSED, Refusal.OVERLOADED)
 
     def _forward(self, held: list[_Proposal]) -> None:
         """Forward proposals to the leader, in batches the size of an append."""
         batch: list[_Proposal] = []
-        room = self._append_room
+        room = self._config.append_room_bytes
         for proposal in held:
             proposal.tries += 1
-            proposal.sent_at = self._now
+            proposal.sent_at = self._state.now
             self._forwarded[proposal.request_id] = proposal
             room -= len(proposal.data) + len(proposal.request_id) + ENTRY_OVERHEAD_BYTES
             if room < 0 and batch:
                 self._send_forward(batch)
                 batch = []
-                room = self._append_room - len(proposal.data)
+                room = self._config.append_room_bytes - len(proposal.data)
             batch.append(proposal)
         if batch:
             self._send_forward(batch)
 
     def _send_forward(self, batch: list[_Proposal]) -> None:
+        state = self._state
         message = ProposalForward(
-            self._robot,
+            state.robot,
             tuple([proposal.request_id for proposal in batch]),
             tuple([proposal.data for proposal in batch]),
         )
-        self._send_now.append(Send((self._leader,), message))
+        state.send_now.append(Send((state.leader,), message))
 
     # -- tracking in the log -----------------------------------------------------------------------
 
     def _place(self, proposal: _Proposal, index: int, term: int) -> None:
         """Watch a proposal's log index, or resolve it now if the outcome is known."""
+        state, log = self._state, self._log
         proposal.index, proposal.term = index, term
-        log = self._log
         if index <= log.commit:
             entry = log.entry(index)
             if entry is not None:
                 self._judge(proposal, entry)
             # Otherwise the entry was compacted; the state machine or the deadline resolves it.
-        elif term < self._term and log.term(log.commit) == self._term:
+        elif term < state.term and log.term(log.commit) == state.term:
             self._hold(proposal)
         else:
             other = self._placed.get(index)
             if other is None or other.term < term:
                 self._placed[index] = proposal
-                self._displaced = self._displaced or term < self._term
+                self._displaced = self._displaced or term < state.term
             else:
                 other = proposal
             if other is not None:
@@ -307,11 +270,11 @@ class Proposals(Reads):
         A leader caches indexes from its earlier terms. Until the log shows which claim is void, an
         immediate retry would get the same response in a busy loop.
         """
-        if self._role is _LEADER:
+        if self._state.role is _LEADER:
             self._hold(proposal)
             return
         proposal.index = proposal.term = 0
-        proposal.sent_at = self._now
+        proposal.sent_at = self._state.now
         self._forwarded[proposal.request_id] = proposal
 
     def _judge(self, proposal: _Proposal, entry: Entry) -> None:
@@ -321,26 +284,21 @@ class Proposals(Reads):
         else:
             self._hold(proposal)
 
-    def _on_committed(self, entries: list[Entry]) -> None:
-        if self._role is _LEADER:
-            self._uncommitted -= ENTRY_OVERHEAD_BYTES * len(entries)
-            for entry in entries:
-                self._uncommitted -= len(entry.data)
+    def on_committed(self, entries: list[Entry]) -> None:
+        """Finish or retry the proposals whose indexes are now committed."""
         if self._placed:
             take = self._placed.pop
             for entry in entries:
                 proposal = take(entry.index, None)
                 if proposal is not None:
                     self._judge(proposal, entry)
-            if self._displaced and entries[-1].term == self._term:
+            if self._displaced and entries[-1].term == self._state.term:
                 self._replace_displaced()
-        super()._on_committed(entries)
 
-    def _on_installed(self, index: int) -> None:
-        # The entries at these indexes were never seen; the state machine may settle the proposals.
-        for place in [place for place in self._placed if place <= index]:
-            del self._placed[place]
-        super()._on_installed(index)
+    def on_installed(self) -> None:
+        """Stop watching the indexes that a snapshot skipped; `settle` or the deadline ends them."""
+        for index in [index for index in self._placed if index <= self._log.snapshot_index]:
+            del self._placed[index]
 
     def _replace_displaced(self) -> None:
         """
@@ -349,24 +307,79 @@ class Proposals(Reads):
         An entry of this term is committed, so no future log can have an older-term entry after it.
         """
         self._displaced = False
-        for proposal in [p for p in self._placed.values() if p.term < self._term]:
+        for proposal in [p for p in self._placed.values() if p.term < self._state.term]:
             del self._placed[proposal.index]
             self._hold(proposal)
 
     # -- messages ---------------------------------------------------------------------------------
 
-    def _on_proposal_forward(self, message: ProposalForward) -> None:
+    def on_reply(self, message: ProposalReply) -> None:
+        """Process the leader's response to forwarded proposals."""
+        if not self._state.is_peer(message.leader):
+            return
+        if message.reason == Refusal.NONE:
+            self._on_accepted(message)
+        elif message.reason in (Refusal.OVERLOADED, Refusal.TOO_LARGE):
+            self._on_refused(message)
+        elif message.reason not in (Refusal.NOT_LEADER, Refusal.TRANSFERRING):
+            self._state.drop(Drop.OUT_OF_RANGE)
+        # For NOT_LEADER and TRANSFERRING, retry when a leader is known or after retry_ticks.
+
+    def _on_accepted(self, message: ProposalReply) -> None:
+        state = self._state
+        if len(message.indexes) != len(message.request_ids):
+            state.drop(Drop.MALFORMED)
+            return
+        if not state.is_term(message.term):
+            return
+        for request_id, index in zip(message.request_ids, message.indexes, strict=True):
+            if not 0 < index <= NUMBER_MAX:
+                state.drop(Drop.OUT_OF_RANGE)
+                continue
+            # A missing proposal has finished, or is being retried and awaits a later response.
+            proposal = self._forwarded.pop(request_id, None)
+            if proposal is not None:
+                self._place(proposal, index, message.term)
+
+    def _on_refused(self, message: ProposalReply) -> None:
+        for request_id in message.request_ids:
+            proposal = self._forwarded.get(request_id)
+            if proposal is None or proposal.tries > 1:
+                # An earlier attempt may be in the log, so the refusal is not definitive.
+                continue
+            del self._forwarded[request_id]
+            self._end(proposal, _REFUSED, Refusal(message.reason))
+
+
+class ProposalIntake:
+    """
+    The leader's handling of forwarded proposals.
+
+    :ivar _remembered: the (index, term) of forwarded proposals, by (origin, request ID).
+    """
+
+    def __init__(
+        self, state: RaftState, replicator: LogReplicator, transfer: LeaderTransfer
+    ) -> None:
+        self._state, self._config, self._log = state, state.config, state.log
+        self._replicator = replicator
+        self._transfer = transfer
+        self._remembered: dict[tuple[str, str], tuple[int, int]] = {}
+
+    def on_forward(self, message: ProposalForward) -> None:
+        """Append a peer's proposals, and respond with their indexes or the refusal."""
+        state = self._state
         origin, ids = message.origin, message.request_ids
-        if not self._is_peer(origin):
+        if not state.is_peer(origin):
             return
         if len(ids) != len(message.data):
-            self._drop(Drop.MALFORMED)
+            state.drop(Drop.MALFORMED)
             return
-        self._dirty = True
-        if self._role is not _LEADER:
-            self._answer(origin, self._term, list(ids), [], Refusal.NOT_LEADER)
+        state.dirty = True
+        if state.role is not _LEADER:
+            self._answer(origin, state.term, list(ids), [], Refusal.NOT_LEADER)
             return
-        self._hurry(origin)
+        self._replicator.hurry(origin)
         accepted: dict[int, tuple[list[str], list[int]]] = {}
         refused: dict[Refusal, list[str]] = {}
         for request_id, data in zip(ids, message.data, strict=True):
@@ -381,7 +394,7 @@ class Proposals(Reads):
         for term, (names, indexes) in accepted.items():
             self._answer(origin, term, names, indexes, Refusal.NONE)
         for reason, names in refused.items():
-            self._answer(origin, self._term, names, [], reason)
+            self._answer(origin, state.term, names, [], reason)
 
     def _take_in(self, origin: str, request_id: str, data: bytes) -> tuple[int, int] | Refusal:
         """Append a forwarded proposal; return its (index, term) or the refusal."""
@@ -390,16 +403,15 @@ class Proposals(Reads):
         if place is not None:
             term = self._log.term(place[0])
             # An entry that this leader appended and has since compacted is committed.
-            if term == place[1] or (term == UNAVAILABLE and place[1] == self._term):
+            if term == place[1] or (term == UNAVAILABLE and place[1] == self._state.term):
                 return place
-        if self._transferring:
+        if self._transfer.active:
             return Refusal.TRANSFERRING
         if len(data) > self._config.entry_bytes_max:
             return Refusal.TOO_LARGE
-        if not self._has_room(self._uncommitted, len(data)):
+        if not self._replicator.has_room(len(data)):
             return Refusal.OVERLOADED
-        place = (self._append_own(_COMMAND, data), self._term)
-        self._uncommitted += len(data) + ENTRY_OVERHEAD_BYTES
+        place = (self._replicator.append(_COMMAND, data), self._state.term)
         self._remembered[key] = place
         if len(self._remembered) > self._config.proposals_max:
             del self._remembered[next(iter(self._remembered))]
@@ -408,42 +420,10 @@ class Proposals(Reads):
     def _answer(
         self, origin: str, term: int, ids: list[str], indexes: list[int], reason: Refusal
     ) -> None:
-        reply = ProposalReply(term, self._robot, tuple(ids), tuple(indexes), int(reason))
-        # If the term is not yet durable, the index could be reassigned after a crash.
-        out = self._out if self._role is _LEADER else self._send_now
-        out.append(Send((origin,), reply))
-
-    def _on_proposal_reply(self, message: ProposalReply) -> None:
-        if not self._is_peer(message.leader):
-            return
-        if message.reason == Refusal.NONE:
-            self._on_accepted(message)
-        elif message.reason in (Refusal.OVERLOADED, Refusal.TOO_LARGE):
-            self._on_refused(message)
-        elif message.reason not in (Refusal.NOT_LEADER, Refusal.TRANSFERRING):
-            self._drop(Drop.OUT_OF_RANGE)
-        # For NOT_LEADER and TRANSFERRING, retry when a leader is known or after retry_ticks.
-
-    def _on_accepted(self, message: ProposalReply) -> None:
-        if len(message.indexes) != len(message.request_ids):
-            self._drop(Drop.MALFORMED)
-            return
-        if not self._is_term(message.term):
-            return
-        for request_id, index in zip(message.request_ids, message.indexes, strict=True):
-            if not 0 < index <= NUMBER_MAX:
-                self._drop(Drop.OUT_OF_RANGE)
-                continue
-            # A missing proposal has finished, or is being retried and awaits a later response.
-            proposal = self._forwarded.pop(request_id, None)
-            if proposal is not None:
-                self._place(proposal, index, message.term)
-
-    def _on_refused(self, message: ProposalReply) -> None:
-        for request_id in message.request_ids:
-            proposal = self._forwarded.get(request_id)
-            if proposal is None or proposal.tries > 1:
-                # An earlier attempt may be in the log, so the refusal is not definitive.
-                continue
-            del self._forwarded[request_id]
-            self._end(proposal, ProposalOutcome.REFUSED, Refusal(message.reason))
+        state = self._state
+        reply = ProposalReply(term, state.robot, tuple(ids), tuple(indexes), int(reason))
+        if state.role is _LEADER:
+            # If the term is not yet durable, the index could be reassigned after a crash.
+            self._replicator.send((origin,), reply)
+        else:
+            state.send_now.append(Send((origin,), reply))

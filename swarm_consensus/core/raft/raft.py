@@ -10,55 +10,144 @@ The Raft state machine of one robot, and its usage.
 
 State changes only in these calls. Batching inputs before `take_effects` gives fewer, larger
 messages; calling it after every input gives the lowest latency.
+
+`Raft` only routes inputs to its components and fixes their order. Each component owns its fields;
+the public ones are read-only for the others. A component calls those created before it, and shares
+`RaftState` with all of them. Changes of that state reach it through the listeners in `_connect`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, KeysView
+from random import Random
+from typing import Any
 
+from swarm_consensus.core.raft import messages
+from swarm_consensus.core.raft.config import RaftConfig
+from swarm_consensus.core.raft.conflicts import ConflictTracker
 from swarm_consensus.core.raft.effects import Effects, Send
-from swarm_consensus.core.raft.entry import Membership
-from swarm_consensus.core.raft.messages import Message
+from swarm_consensus.core.raft.election import Elector
+from swarm_consensus.core.raft.entry import Membership, Restored
+from swarm_consensus.core.raft.following import LogFollower
 from swarm_consensus.core.raft.outsiders import Outsiders
+from swarm_consensus.core.raft.promises import Promise, PromiseTracker
+from swarm_consensus.core.raft.proposals import ProposalIntake, ProposalTracker
 from swarm_consensus.core.raft.quorum import quorum_size
+from swarm_consensus.core.raft.reads import ReadTracker
+from swarm_consensus.core.raft.reconfiguration import Reconfigurer
+from swarm_consensus.core.raft.replication import LogReplicator
+from swarm_consensus.core.raft.snapshots import SnapshotReceiver, SnapshotSender
+from swarm_consensus.core.raft.state import RaftHost, RaftState
 from swarm_consensus.core.raft.status import Drop, LogConflict, RaftStatus, Role
+from swarm_consensus.core.raft.transfer import LeaderTransfer
+from swarm_consensus.core.raft.voter_manager import VoterManager
 
 _LEADER = Role.LEADER
 
 
-class Raft(Outsiders):
+class Raft:
     """
     One robot's Raft instance.
 
     :param restored: state loaded from storage; `Restored()` for a new robot.
     :param random: source of election timeouts and read numbers. Its sequence must differ between
         robots and between boots.
+    :ivar host: callbacks that the caller may replace.
     :raises InvariantError: `restored` has gaps or decreasing terms.
     :raises ConfigError: the restored snapshot is larger than snapshot_bytes_max.
     """
 
+    def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
+        self._state = state = RaftState(config, restored)
+        self.host = host = RaftHost()
+        self._conflicts = ConflictTracker(state)
+        self._follower = LogFollower(state, host, self._conflicts)
+        self._receiver = SnapshotReceiver(state, host, self._follower, self._conflicts)
+        self._replicator = replicator = LogReplicator(state, host)
+        self._sender = SnapshotSender(state, replicator)
+        self._transfer = transfer = LeaderTransfer(state, host, replicator)
+        self._reads = ReadTracker(state, replicator, transfer, random)
+        self._proposals = ProposalTracker(state, host, replicator, transfer)
+        self._intake = ProposalIntake(state, replicator, transfer)
+        self._changes = Reconfigurer(state, replicator, transfer)
+        self._voters = VoterManager(state, replicator, transfer, self._changes)
+        self._promises = PromiseTracker(state, replicator, self._follower)
+        self._outsiders = Outsiders(state, random)
+        self._elector = Elector(state, self._outsiders, random)
+        self._handlers: dict[type[messages.Message], Callable[[Any], None]] = {
+            messages.VoteRequest: self._on_vote_request,
+            messages.VoteReply: self._on_vote_reply,
+            messages.AppendEntries: self._follower.on_append,
+            messages.AppendReply: self._on_append_reply,
+            messages.Heartbeat: self._follower.on_heartbeat,
+            messages.HeartbeatReply: self._on_heartbeat_reply,
+            messages.ProposalForward: self._intake.on_forward,
+            messages.ProposalReply: self._proposals.on_reply,
+            messages.ReadRequest: self._reads.on_request,
+            messages.ReadReply: self._reads.on_reply,
+            messages.TimeoutNow: self._on_timeout_now,
+            messages.SnapshotChunk: self._receiver.on_chunk,
+            messages.SnapshotReply: self._sender.on_reply,
+            messages.ChangeRequest: self._changes.on_request,
+            messages.ChangeReply: self._changes.on_reply,
+        }
+        self._connect()
+        if restored.snapshot is not None:
+            self._sender.check_size(len(restored.snapshot.data))
+
+    def _connect(self) -> None:
+        """Connect the components to the events of the shared state, in calling order."""
+        state, transfer, proposals = self._state, self._transfer, self._proposals
+        requests = (transfer, self._reads, proposals, self._changes)
+        replication = (self._follower, self._receiver, self._replicator, self._sender)
+        # The promises are first, because they record the progress that replication discards.
+        ending = (self._promises, *replication, *requests, self._outsiders, self._elector)
+        state.on_role_ending = [each.on_role_ending for each in ending]
+        state.on_leader_known = [each.on_leader_known for each in (*requests, self._elector)]
+        # The replicator is first, because it appends the entry that membership changes wait for.
+        elected = (self._replicator, self._receiver, transfer, self._changes, self._voters)
+        state.on_elected = [each.on_elected for each in elected]
+        state.on_membership = (
+            self._replicator.track_members,
+            transfer.check_target,
+            # Earlier rounds were confirmed by a different set of voters.
+            self._reads.end_lease,
+            self._promises.on_membership,
+        )
+        state.on_committed = (proposals.on_committed, self._changes.on_committed)
+        state.on_installed = (proposals.on_installed,)
+
+    # -- time ---------------------------------------------------------------------------------
+
     def tick(self) -> None:
         """Advance time by one tick."""
-        self._now += 1
-        if self._role is _LEADER:
-            self._tick_leader()
+        state = self._state
+        state.now += 1
+        if state.role is _LEADER:
+            self._replicator.tick()
+            self._sender.tick()
+            # Check only at heartbeats, when followers report their state and traffic is due anyway.
+            if self._replicator.beat:
+                self._transfer.hand_over_by_rank()
+                if state.config.voters_max:
+                    self._voters.check_voters()
         else:
-            self._tick_election()
-        if self._target:
-            self._tick_transfer()
-        if self._proposal_due:
-            self._tick_proposals()
-        if self._read_due:
-            self._tick_reads()
-        if self._changes:
-            self._tick_changes()
+            self._elector.tick()
+        if self._transfer.target:
+            self._transfer.tick()
+        if self._proposals.pending:
+            self._proposals.tick()
+        if self._reads.pending:
+            self._reads.tick()
+        if self._changes.pending:
+            self._changes.tick()
 
     def pass_time(self, ticks: int) -> None:
         """Advance time by several ticks; a faster equivalent of repeated `tick` calls."""
         if ticks > 1:
             # No timer fires during these ticks, so skip them.
             idle = min(ticks, self.idle_ticks()) - 1
-            self._now += idle
+            self._state.now += idle
             ticks -= idle
         for _ in range(ticks):
             self.tick()
@@ -69,21 +158,57 @@ class Raft(Outsiders):
 
         Every tick must still be delivered; this is how many may be batched.
         """
-        waits = self._proposals or self._reads or self._changes or self._pieces_due
-        if self._dirty or waits or self._founding or self._learners.waiting:
+        state, replicator = self._state, self._replicator
+        if state.dirty or self._proposals.pending or self._reads.pending or self._changes.pending:
             return 1
-        due = self._beat_at if self._role is _LEADER else self._timer + self._timeout
-        if self._target:
-            due = min(due, self._transfer_due)
-        return max(1, due - self._now)
+        if self._sender.due or self._outsiders.waiting or replicator.learners.waiting:
+            return 1
+        due = replicator.beat_at if state.role is _LEADER else state.timer + self._elector.timeout
+        if self._transfer.target:
+            due = min(due, self._transfer.due)
+        return max(1, due - state.now)
 
-    def receive(self, message: Message) -> None:
+    # -- messages -----------------------------------------------------------------------------
+
+    def receive(self, message: messages.Message) -> None:
         """Process a peer's message. Invalid messages are counted and dropped, never raised."""
         handler = self._handlers.get(type(message))
         if handler is None:
-            self._drop(Drop.MALFORMED)
+            self._state.drop(Drop.MALFORMED)
         else:
             handler(message)
+
+    def _on_vote_request(self, message: messages.VoteRequest) -> None:
+        if not self._outsiders.on_vote_request(message):
+            self._elector.on_vote_request(message)
+            self._promises.on_vote_request(message)
+
+    def _on_vote_reply(self, message: messages.VoteReply) -> None:
+        self._promises.on_vote_reply(message)
+        self._elector.on_vote_reply(message)
+
+    def _on_append_reply(self, message: messages.AppendReply) -> None:
+        # Rejections also carry responses to outsiders and reports of conflicts.
+        if message.rejected and (
+            self._outsiders.on_rejection(message) or self._conflicts.on_rejection(message)
+        ):
+            return
+        self._replicator.on_append_reply(message)
+        if message.lost:
+            self._transfer.check_target()
+
+    def _on_heartbeat_reply(self, message: messages.HeartbeatReply) -> None:
+        if self._replicator.on_heartbeat_reply(message):
+            self._reads.on_round_answered()
+        self._sender.on_heartbeat_reply()
+        if message.lost:
+            self._transfer.check_target()
+
+    def _on_timeout_now(self, message: messages.TimeoutNow) -> None:
+        if self._follower.follow(message.term, message.leader, 0):
+            self._elector.take_over()
+
+    # -- requests -----------------------------------------------------------------------------
 
     def propose(self, request_id: str, data: bytes, deadline_ticks: int = 0) -> None:
         """
@@ -94,7 +219,7 @@ class Raft(Outsiders):
         :param deadline_ticks: ticks until it fails as UNKNOWN, or as NO_QUORUM if it never left
             this robot; 0 uses config.proposal_ticks.
         """
-        self._propose(request_id, data, self._deadline(deadline_ticks))
+        self._proposals.start(request_id, data, self._deadline(deadline_ticks))
 
     def settle(self, request_id: str, index: int, term: int) -> None:
         """
@@ -103,7 +228,7 @@ class Raft(Outsiders):
         This call is optional. It avoids retrying a forwarded proposal if the leader's response was
         lost. Unknown IDs are ignored.
         """
-        self._settle(request_id, index, term)
+        self._proposals.settle(request_id, index, term)
 
     def read(self, request_id: str, deadline_ticks: int = 0) -> None:
         """
@@ -112,7 +237,7 @@ class Raft(Outsiders):
         :param request_id: unique among this robot's pending reads.
         :param deadline_ticks: ticks until the read is refused; 0 uses config.proposal_ticks.
         """
-        self._read(request_id, self._deadline(deadline_ticks))
+        self._reads.start(request_id, self._deadline(deadline_ticks))
 
     def transfer(self, target: str = '') -> None:
         """
@@ -125,37 +250,7 @@ class Raft(Outsiders):
             transfer, this robot's name cancels it, and '' or the same target has no effect. A
             target with lower priority than another voter later hands over again (config.priority).
         """
-        self._transfer(target)
-
-    def ask_before_handover(self, may_succeed: Callable[[str], bool]) -> None:
-        """
-        Set a callback that approves each priority-based handover.
-
-        :param may_succeed: returns whether a voter may take over now; if not, it is called again at
-            the next heartbeat.
-        """
-        self._may_succeed = may_succeed
-
-    def heirs(self) -> tuple[str, ...]:
-        """Return the voters that could take over immediately; () if this is not the leader."""
-        return tuple(p.robot for p in self._heirs()) if self._role is _LEADER else ()
-
-    def silent(self, ticks: int) -> tuple[str, ...]:
-        """
-        Return the followers that have not responded for `ticks` ticks.
-
-        Followers with a contradicting log are excluded: they would ignore any other leader too.
-        """
-        return tuple(
-            p.robot
-            for p in self._followers
-            if self._now - p.heard >= ticks and p.robot not in self._contradictions
-        )
-
-    @property
-    def followers(self) -> tuple[str, ...]:
-        """All other members if this robot is the leader; otherwise ()."""
-        return self._follower_names
+        self._transfer.request(target)
 
     def change(
         self,
@@ -177,11 +272,13 @@ class Raft(Outsiders):
         :param deadline_ticks: ticks until it fails as UNKNOWN, or as NOT_LEADER if it never left
             this robot; 0 uses config.proposal_ticks.
         """
-        self._ask_change(request_id, voters, learners, self._deadline(deadline_ticks))
+        self._changes.start(request_id, voters, learners, self._deadline(deadline_ticks))
 
     def _deadline(self, deadline_ticks: int) -> int:
-        ticks = deadline_ticks or self._config.proposal_ticks
-        return self._now + (ticks if ticks > 0 else 1)
+        ticks = deadline_ticks or self._state.config.proposal_ticks
+        return self._state.now + (ticks if ticks > 0 else 1)
+
+    # -- reports of the caller ----------------------------------------------------------------
 
     def pause(self, appends: bool, pieces: bool) -> None:
         """
@@ -193,16 +290,32 @@ class Raft(Outsiders):
         :param appends: whether log messages are queued.
         :param pieces: whether snapshot chunks are queued.
         """
-        if (appends, pieces) != (self._paused, self._pieces_paused):
-            self._pause(appends, pieces)
+        host = self.host
+        resumed = host.appends_paused and not appends
+        host.appends_paused, host.chunks_paused = appends, pieces
+        if resumed:
+            self._proposals.on_resumed()
+            self._replicator.on_resumed()
 
     def set_direct(self, direct: bool) -> None:
         """Set whether each recipient of a message costs a packet; see learners.py."""
-        if direct != self._direct:
-            self._direct = direct
-            if self._role is _LEADER:
-                self._follow_all()
-                self._flush = self._dirty = True
+        if direct != self.host.direct:
+            self.host.direct = direct
+            self._replicator.on_direct_changed()
+
+    def meet(self, robot: str) -> None:
+        """Accept messages from a robot that is in neither the configuration nor the log."""
+        if robot not in self._state.known:
+            self._state.known |= {robot}
+
+    def keep_apart(self) -> None:
+        """
+        Report that unreachable robots may have continued from this robot's log.
+
+        The next campaign then uses a term they are unlikely to reach, so that the logs can be
+        distinguished by term.
+        """
+        self._elector.keep_apart()
 
     def persisted(self, index: int, term: int) -> None:
         """
@@ -211,7 +324,7 @@ class Raft(Outsiders):
         :param index: index of its `end`.
         :param term: term of its `end`.
         """
-        self._persisted(index, term)
+        self._replicator.on_persisted(index, term)
 
     def sign_of_life(self) -> Send | None:
         """
@@ -220,7 +333,7 @@ class Raft(Outsiders):
         It may be sent before anything is durable because it promises nothing: it acknowledges no
         round (on which reads and leases depend) and no entries. Returns None if there is no leader.
         """
-        return self._sign_of_life()
+        return self._follower.sign_of_life()
 
     def snapshot(self, index: int, data: bytes) -> None:
         """
@@ -236,91 +349,70 @@ class Raft(Outsiders):
             snapshot.
         :raises ConfigError: `data` is larger than snapshot_bytes_max; nothing was changed.
         """
-        self._compact(index, data)
+        self._sender.compact(index, data)
+
+    # -- effects ------------------------------------------------------------------------------
 
     def take_effects(self) -> Effects | None:
         """Return the next batch of work, or None when there is nothing to do."""
-        if not self._dirty:
+        state = self._state
+        if not state.dirty:
             return None
-        self._dirty = False
-        if self._changes and self._leader:
-            self._flush_changes()
-        if self._role is _LEADER:
-            if self._held:
-                self._flush_proposals()
-            if self._reads_held or self._reads_remote:
-                self._flush_reads_leader()
-            self._flush_leader()
-            if self._pieces_now:
-                self._flush_pieces_leader()
-        elif self._leader:
-            if self._held:
-                self._flush_proposals()
-            if self._reads_ask:
-                self._flush_reads_follower()
-            self._flush_follower()
-            if self._incoming is not None or self._pieces_ack is not None:
-                self._flush_pieces_follower()
-        if self._reads_ready:
-            self._release_reads()
-        install = self._take_install() if self._install is not None else None
-        log = self._log
-        persist = log.save(self._take_hard_state() if self._hard_state_changed else None)
-        committed = log.hand_out() if log.handed < log.commit else ()
-        send_now, send_after = self._send_now, self._send_after
-        reads, results, transfers = self._read_results, self._results, self._transfer_results
-        changes = self._change_results
-        seldom = bool(reads or transfers or changes)
-        if not (send_now or persist or send_after or committed or results or seldom):
-            return None
-        effects = Effects(
-            tuple(send_now),
-            persist,
-            tuple(send_after),
-            committed,
-            tuple(reads) if seldom else (),
-            tuple(results),
-            tuple(transfers) if seldom else (),
-            tuple(changes) if seldom else (),
-            install,
-        )
-        send_now.clear()
-        send_after.clear()
-        results.clear()
-        if seldom:
-            reads.clear()
-            transfers.clear()
-            changes.clear()
-        return effects
+        state.dirty = False
+        if state.leader:
+            if self._changes.pending:
+                self._changes.flush()
+            self._proposals.flush()
+            if state.role is _LEADER:
+                self._flush_leader()
+            else:
+                self._reads.flush_follower()
+                self._follower.flush()
+                self._receiver.flush()
+        self._reads.release()
+        return state.take_effects()
+
+    def _flush_leader(self) -> None:
+        self._reads.flush_leader()
+        if compacted := self._replicator.flush_appends():
+            self._sender.start(compacted)
+        if self._replicator.flush_heartbeats():
+            self._reads.on_round_started()
+        if self._transfer.active:
+            self._transfer.flush()
+        self._changes.step_down_if_removed()
+        self._sender.flush()
+
+    # -- status -------------------------------------------------------------------------------
 
     def status(self) -> RaftStatus:
         """Return the local Raft status."""
-        log = self._log
-        leads = self._role is _LEADER
-        match = {p.robot: p.match for p in self._followers}
+        state, log = self._state, self._state.log
+        leads = state.role is _LEADER
+        match = {p.robot: p.match for p in self._replicator.followers}
         if leads:
-            match[self._robot] = log.persisted
+            match[state.robot] = log.persisted
         return RaftStatus(
-            robot=self._robot,
-            role=self._role,
-            leader=self._leader,
-            term=self._term,
-            vote=self._vote,
+            robot=state.robot,
+            role=state.role,
+            leader=state.leader,
+            term=state.term,
+            vote=state.vote,
             commit_index=log.commit,
             first_index=log.first_index,
             snapshot_index=log.snapshot_index,
             last_index=log.last_index,
             persisted_index=log.persisted,
             has_quorum=self.has_quorum,
-            quorum_size=quorum_size(self._membership),
-            membership=self._membership,
+            quorum_size=quorum_size(state.membership),
+            membership=state.membership,
             match=match,
-            proposals=len(self._proposals),
-            reads=len(self._reads),
-            transfer=self._target if self._transferring else '',
-            drops=dict(self._drops),
-            changing=leads and bool(self._settling) or self._membership.joint,
-            lost=self._lost,
+            proposals=len(self._proposals.pending),
+            reads=len(self._reads.pending),
+            transfer=self._transfer.target if self._transfer.active else '',
+            drops=dict(state.drops),
+            changing=leads and bool(self._changes.settling) or state.membership.joint,
+            lost=state.lost,
             contradictions=self.contradictions,
             outside=self.outside,
         )
@@ -330,49 +422,85 @@ class Raft(Outsiders):
     @property
     def has_quorum(self) -> bool:
         """Return whether this robot reaches a quorum, directly or through its leader."""
-        return self._quorum_heard() if self._role is _LEADER else self._hears_leader
+        state = self._state
+        return self._replicator.quorum_heard() if state.role is _LEADER else state.hears_leader
 
     @property
     def lost(self) -> str:
         """Return `HardState.lost`."""
-        return self._lost
+        return self._state.lost
 
     @property
     def contradictions(self) -> tuple[LogConflict, ...]:
         """Return the contradictions between peers' logs and the local log."""
-        return tuple(self._contradictions.values())
+        return tuple(self._conflicts.latest.values())
 
     @property
     def role(self) -> Role:
         """This robot's role in the current term."""
-        return self._role
+        return self._state.role
 
     @property
     def leader(self) -> str:
         """Leader of the current term; '' if unknown."""
-        return self._leader
+        return self._state.leader
 
     @property
     def term(self) -> int:
         """Latest term seen."""
-        return self._term
+        return self._state.term
 
     @property
     def commit_index(self) -> int:
         """Last entry known to be committed."""
-        return self._log.commit
+        return self._state.log.commit
 
     @property
     def last_index(self) -> int:
         """Index of the last log entry; 0 if there is none."""
-        return self._log.last_index
+        return self._state.log.last_index
 
     @property
     def membership(self) -> Membership:
         """Current membership; the same object until it changes."""
-        return self._membership
+        return self._state.membership
 
-    def meet(self, robot: str) -> None:
-        """Accept messages from a robot that is in neither the configuration nor the log."""
-        if robot not in self._known:
-            self._known |= {robot}
+    @property
+    def outside(self) -> str:
+        """A robot that holds a log excluding this robot, or '' if there is none."""
+        return self._outsiders.holder
+
+    @property
+    def under_way(self) -> KeysView[str]:
+        """Live view of the request IDs of this robot's pending proposals."""
+        return self._proposals.pending
+
+    @property
+    def forgetful(self) -> tuple[str, ...]:
+        """At the leader, the robots that lost their logs and are not yet readmitted."""
+        return tuple(p.robot for p in self._replicator.followers if p.lost)
+
+    def heirs(self) -> tuple[str, ...]:
+        """Return the voters that could take over immediately; () if this is not the leader."""
+        return tuple(p.robot for p in self._transfer.heirs())
+
+    def silent(self, ticks: int) -> tuple[str, ...]:
+        """
+        Return the followers that have not responded for `ticks` ticks.
+
+        Followers with a contradicting log are excluded: they would ignore any other leader too.
+        """
+        return tuple(
+            p.robot
+            for p in self._replicator.followers
+            if self._state.now - p.heard >= ticks and p.robot not in self._conflicts.latest
+        )
+
+    @property
+    def followers(self) -> tuple[str, ...]:
+        """All other members if this robot is the leader; otherwise ()."""
+        return self._replicator.names
+
+    def promise_of(self, robot: str) -> Promise:
+        """Return the state that another robot's disk is known to need."""
+        return self._promises.promise_of(robot)

@@ -1,6 +1,5 @@
 """
-Layer for membership changes by joint consensus (thesis 4.3), one at a time; see `changes.py` for
-the pure functions.
+Membership changes by joint consensus (thesis 4.3), one at a time; pure functions are in changes.py.
 
 The leader appends the joint membership. Once old and new voters commit it, the leader appends the
 final membership, and the change is done when that commits. A membership takes effect on a robot as
@@ -35,24 +34,18 @@ without the token therefore count only after X has answered a later heartbeat wi
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from random import Random
-from typing import Any
+from collections.abc import Iterable
+from dataclasses import dataclass
 
 from swarm_consensus.core.raft.changes import begin, encode_membership, fault, finish, same
-from swarm_consensus.core.raft.config import ENTRY_OVERHEAD_BYTES, RaftConfig
 from swarm_consensus.core.raft.effects import ChangeEnd, ChangeResult, Send
-from swarm_consensus.core.raft.entry import Entry, EntryKind, Membership, Restored
-from swarm_consensus.core.raft.messages import (
-    ChangeReply,
-    ChangeRequest,
-    Heartbeat,
-    Message,
-    TimeoutNow,
-)
-from swarm_consensus.core.raft.proposals import Proposals
+from swarm_consensus.core.raft.entry import Entry, EntryKind, Membership
+from swarm_consensus.core.raft.messages import ChangeReply, ChangeRequest, Heartbeat, TimeoutNow
 from swarm_consensus.core.raft.quorum import majority
+from swarm_consensus.core.raft.replication import LogReplicator
+from swarm_consensus.core.raft.state import RaftState
 from swarm_consensus.core.raft.status import Drop, Role
+from swarm_consensus.core.raft.transfer import LeaderTransfer
 
 # Maximum number of pending changes per robot, and of results a leader caches for retries.
 CHANGES_MAX = 16
@@ -61,147 +54,140 @@ ENDS_MAX = 1024
 _Key = tuple[str, str]
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class _Change:
+    """A pending membership change requested at this robot."""
+
+    request_id: str
+    voters: tuple[str, ...]
+    learners: tuple[str, ...]
+    due: int
+    term: int = 0  # term of the leader it was sent to; 0 while waiting for a leader
+    sent_at: int = 0
+
+
+class Reconfigurer:
     """
-    A pending membership change requested at this robot.
+    Membership changes requested at this robot, and the change that the leader is making.
 
-    :ivar term: term of the leader it was sent to; 0 while waiting for a leader.
-    """
-
-    __slots__ = ('due', 'learners', 'request_id', 'sent_at', 'term', 'voters')
-
-    def __init__(
-        self, request_id: str, voters: tuple[str, ...], learners: tuple[str, ...], due: int
-    ) -> None:
-        self.request_id = request_id
-        self.voters = voters
-        self.learners = learners
-        self.due = due
-        self.term = 0
-        self.sent_at = 0
-
-
-class Changes(Proposals):
-    """
-    Layer that handles membership changes.
-
-    :ivar _changes: pending changes requested at this robot, by request ID.
+    :ivar _changes: pending local changes, by request ID; `pending` is a live view of the IDs.
     :ivar _change: at the leader, the (origin, request ID) of the change in progress; None if no
         requester is waiting.
     :ivar _change_ends: at the leader, the results of this term's changes, by (origin, request ID).
-    :ivar _settling: at the leader, the entry that must commit before the next change: the latest
+    :ivar settling: at the leader, the entry that must commit before the next change: the latest
         membership entry or the term's first entry; 0 if there is none.
     :ivar _leaving: whether the leader must step down because its removal as a voter is committed.
     """
 
-    def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
+    def __init__(
+        self, state: RaftState, replicator: LogReplicator, transfer: LeaderTransfer
+    ) -> None:
+        self._state, self._config, self._log = state, state.config, state.log
+        self._replicator = replicator
+        self._transfer = transfer
         self._changes: dict[str, _Change] = {}
+        self.pending = self._changes.keys()
+        self.on_role_ending()
+
+    def on_role_ending(self) -> None:
+        """Forget the leader's state."""
         self._change: _Key | None = None
         self._change_ends: dict[_Key, tuple[ChangeEnd, str]] = {}
-        self._change_results: list[ChangeResult] = []
-        self._settling = 0
+        self.settling = 0
         self._leaving = False
-        super().__init__(config, restored, random)
 
-    def _make_handlers(self) -> dict[type[Message], Callable[[Any], None]]:
-        return super()._make_handlers() | {
-            ChangeRequest: self._on_change_request,
-            ChangeReply: self._on_change_reply,
-        }
-
-    def _on_new_term(self) -> None:
-        self._change = None
-        self._change_ends = {}
-        self._settling = 0
-        self._leaving = False
-        super()._on_new_term()
-
-    def _on_leader_known(self) -> None:
+    def on_leader_known(self) -> None:
+        """End the changes that were sent to an earlier leader."""
         for change in list(self._changes.values()):
-            if change.term and change.term != self._term:
+            if change.term and change.term != self._state.term:
                 # It is unknown whether the previous leader accepted or completed the change.
                 self._end_change(change, ChangeEnd.UNKNOWN, 'the leader changed meanwhile')
-        super()._on_leader_known()
 
-    def _become_leader(self) -> None:
-        super()._become_leader()
-        self._settling = self._term_start
+    def on_elected(self) -> None:
+        """Allow no change until the term's first entry is committed."""
+        self.settling = self._replicator.term_start
 
     # -- at every robot -------------------------------------------------------------------------
 
-    def _ask_change(
+    def start(
         self, request_id: str, voters: Iterable[str], learners: Iterable[str], due: int
     ) -> None:
         """Queue a membership change."""
         if request_id in self._changes:
             return
-        self._dirty = True
+        self._state.dirty = True
         if len(self._changes) >= CHANGES_MAX:
             reason = f'{CHANGES_MAX} changes wait here already'
-            self._change_results.append(ChangeResult(request_id, ChangeEnd.BUSY, reason))
+            self._state.change_results.append(ChangeResult(request_id, ChangeEnd.BUSY, reason))
             return
         self._changes[request_id] = _Change(request_id, tuple(voters), tuple(learners), due)
 
     def _end_change(self, change: _Change, end: ChangeEnd, reason: str) -> None:
         del self._changes[change.request_id]
-        self._change_results.append(ChangeResult(change.request_id, end, reason))
-        self._dirty = True
+        self._state.change_results.append(ChangeResult(change.request_id, end, reason))
+        self._state.dirty = True
 
-    def _tick_changes(self) -> None:
+    def tick(self) -> None:
         """Expire overdue changes and retry unanswered ones."""
+        state = self._state
         for change in list(self._changes.values()):
-            if self._now >= change.due:
+            if state.now >= change.due:
                 if change.term:
                     reason = 'it was under way at the deadline'
                     self._end_change(change, ChangeEnd.UNKNOWN, reason)
                 else:
                     reason = 'no leader could take it until the deadline'
                     self._end_change(change, ChangeEnd.NOT_LEADER, reason)
-            elif self._now - change.sent_at >= self._retry_ticks:
-                self._dirty = True
+            elif state.now - change.sent_at >= self._config.retry_after_ticks:
+                state.dirty = True
 
-    def _flush_changes(self) -> None:
+    def flush(self) -> None:
         """Process the pending changes, or forward them to the leader."""
+        state = self._state
         for change in list(self._changes.values()):
-            if self._role is Role.LEADER:
+            if state.role is Role.LEADER:
                 self._take_own_change(change)
-            elif not change.term or self._now - change.sent_at >= self._retry_ticks:
-                change.term = self._term
-                change.sent_at = self._now
+            elif not change.term or state.now - change.sent_at >= self._config.retry_after_ticks:
+                change.term = state.term
+                change.sent_at = state.now
                 request = ChangeRequest(
-                    self._term, self._robot, change.request_id, change.voters, change.learners
+                    state.term, state.robot, change.request_id, change.voters, change.learners
                 )
-                self._send_now.append(Send((self._leader,), request))
+                state.send_now.append(Send((state.leader,), request))
 
     def _take_own_change(self, change: _Change) -> None:
-        if change.term or self._log.commit < self._term_start:
+        if change.term or self._log.commit < self._replicator.term_start:
             return
-        change.term = self._term
-        key = (self._robot, change.request_id)
+        change.term = self._state.term
+        key = (self._state.robot, change.request_id)
         self._answer_change(key, self._take_change(key, change.voters, change.learners))
 
-    def _on_change_reply(self, message: ChangeReply) -> None:
-        if not self._is_peer(message.leader):
+    def on_reply(self, message: ChangeReply) -> None:
+        """End a change with the leader's result."""
+        state = self._state
+        if not state.is_peer(message.leader):
             return
         change = self._changes.get(message.request_id)
         if message.end not in (ChangeEnd.DONE, ChangeEnd.ILLEGAL, ChangeEnd.BUSY):
-            self._drop(Drop.OUT_OF_RANGE)
+            state.drop(Drop.OUT_OF_RANGE)
         elif change is None or not change.term or message.term != change.term:
-            self._drop(Drop.STALE)
-        elif message.term == self._term and message.leader != self._leader:
-            self._drop(Drop.SECOND_LEADER)
+            state.drop(Drop.STALE)
+        elif message.term == state.term and message.leader != state.leader:
+            state.drop(Drop.SECOND_LEADER)
         else:
             self._end_change(change, ChangeEnd(message.end), message.reason)
 
     # -- at the leader --------------------------------------------------------------------------
 
-    def _on_change_request(self, message: ChangeRequest) -> None:
-        if not self._is_peer(message.origin):
+    def on_request(self, message: ChangeRequest) -> None:
+        """Start a peer's change, or respond with its result."""
+        state = self._state
+        if not state.is_peer(message.origin):
             return
-        if self._role is not Role.LEADER or message.term != self._term:
+        if state.role is not Role.LEADER or message.term != state.term:
             # The origin discovers the new term's leader by itself.
-            self._drop(Drop.UNASKED)
-        elif self._log.commit >= self._term_start:
+            state.drop(Drop.UNASKED)
+        elif self._log.commit >= self._replicator.term_start:
             # Before the term's first commit, ignore the request; the origin retries.
             key = (message.origin, message.request_id)
             self._answer_change(key, self._take_change(key, message.voters, message.learners))
@@ -210,52 +196,51 @@ class Changes(Proposals):
         self, key: _Key, voters: Iterable[str], learners: Iterable[str]
     ) -> tuple[ChangeEnd, str] | None:
         """Start a change; return its result if already known, or None if it is in progress."""
+        state = self._state
         known = self._change_ends.get(key)
         if known is not None or key == self._change:
             return known
-        if self._settling or self._membership.joint:
+        if self.settling or state.membership.joint:
             return ChangeEnd.BUSY, 'another change is under way'
-        if self._transferring:
-            return ChangeEnd.BUSY, f'leadership is being handed over to {self._target}'
-        if same(self._membership, voters, learners):
+        if self._transfer.active:
+            return ChangeEnd.BUSY, f'leadership is being handed over to {self._transfer.target}'
+        if same(state.membership, voters, learners):
             return ChangeEnd.DONE, ''
-        reason = fault(self._membership, voters, learners) or self._unfit(tuple(voters))
+        reason = fault(state.membership, voters, learners) or self._unfit(tuple(voters))
         if reason:
             return ChangeEnd.ILLEGAL, reason
         self._change = key
-        self._begin_change(voters, learners)
+        self.begin(voters, learners)
         return None
 
     def _unfit(self, voters: tuple[str, ...]) -> str:
         """Return a readable reason why these voters cannot commit now, or '' if they can."""
-        present = [p for p in self._followers if self._now - p.heard < self._patience(p)]
-        live = {p.robot for p in present if not p.lost}
-        live.add(self._robot)
+        state, replicator = self._state, self._replicator
+        live = {state.robot, *(p.robot for p in replicator.followers if replicator.is_live(p))}
         heard = [voter for voter in voters if voter in live]
         if len(heard) < majority(len(voters)):
             names = ', '.join(heard) or 'none'
             return f'of {len(voters)} voters only these are there to commit anything: {names}'
         for voter in voters:
-            p = self._progress.get(voter)
-            if p is not None and p.lost and voter not in self._membership.voters:
+            p = replicator.progress.get(voter)
+            if p is not None and p.lost and voter not in state.membership.voters:
                 return f'{voter} lost its log and has not caught up as a learner yet'
         return ''
 
-    def _begin_change(self, voters: Iterable[str], learners: Iterable[str]) -> None:
+    def begin(self, voters: Iterable[str], learners: Iterable[str]) -> None:
         """Append the first membership of a valid change."""
-        losses = [p.lost for p in self._followers if p.lost]
-        self._set_membership(begin(self._membership, voters, learners, losses))
+        losses = [p.lost for p in self._replicator.followers if p.lost]
+        self._set_membership(begin(self._state.membership, voters, learners, losses))
 
     def _set_membership(self, membership: Membership) -> None:
-        data = encode_membership(membership)
-        index = self._append_own(EntryKind.CONFIG, data)
-        self._uncommitted += len(data) + ENTRY_OVERHEAD_BYTES
-        self._memberships.append(index, membership)
-        self._settling = index
-        self._take_membership()
+        index = self._replicator.append(EntryKind.CONFIG, encode_membership(membership))
+        self._state.memberships.append(index, membership)
+        self.settling = index
+        self._state.adopt_membership()
 
     def _answer_change(self, key: _Key, ended: tuple[ChangeEnd, str] | None) -> None:
         """Report a change's result and cache it for retries."""
+        state = self._state
         if ended is None:
             return
         end, reason = ended
@@ -263,10 +248,10 @@ class Changes(Proposals):
         if len(self._change_ends) > ENDS_MAX:
             del self._change_ends[next(iter(self._change_ends))]
         origin, request_id = key
-        if origin != self._robot:
-            reply = ChangeReply(self._term, self._robot, request_id, int(end), reason)
-            self._send_now.append(Send((origin,), reply))
-            self._dirty = True
+        if origin != state.robot:
+            reply = ChangeReply(state.term, state.robot, request_id, int(end), reason)
+            state.send_now.append(Send((origin,), reply))
+            state.dirty = True
             return
         change = self._changes.get(request_id)
         if change is not None:
@@ -274,52 +259,40 @@ class Changes(Proposals):
 
     # -- commit handling ---------------------------------------------------------------------------
 
-    def _on_committed(self, entries: list[Entry]) -> None:
-        super()._on_committed(entries)
-        if self._settling and self._log.commit >= self._settling:
+    def on_committed(self, entries: list[Entry]) -> None:
+        """Continue the change whose entry is now committed."""
+        if self.settling and self._log.commit >= self.settling:
             self._settle_membership()
 
     def _settle_membership(self) -> None:
         """Take the next step after a membership is committed."""
-        self._settling = 0
-        if self._membership.joint:
-            self._set_membership(finish(self._membership))
+        state = self._state
+        self.settling = 0
+        if state.membership.joint:
+            self._set_membership(finish(state.membership))
             return
         self._let_go()
         if self._change is not None:
             key, self._change = self._change, None
             self._answer_change(key, (ChangeEnd.DONE, ''))
-        self._leaving = not self._is_voter
+        self._leaving = not state.is_voter
         # Changes that were waiting for the term's first commit can now proceed.
-        self._dirty = True
+        state.dirty = True
 
     def _let_go(self) -> None:
         """Stop tracking removed members and send them the commit of their removal."""
-        gone = [name for name in self._follower_names if name not in self._membership.robots]
+        state = self._state
+        gone = [name for name in self._replicator.names if name not in state.membership.robots]
         if gone:
-            farewell = Heartbeat(self._term, self._robot, self._log.commit, 0)
-            self._out.append(Send(tuple(gone), farewell))
-            self._follow_all()
+            farewell = Heartbeat(state.term, state.robot, self._log.commit, 0)
+            self._replicator.send(tuple(gone), farewell)
+            self._replicator.track_members()
 
-    def _flush_leader(self) -> None:
-        super()._flush_leader()
+    def step_down_if_removed(self) -> None:
+        """Hand over and step down once this leader's removal as a voter is committed."""
+        state = self._state
         if self._leaving:
-            target = self._best_target()
+            target = self._transfer.best_target()
             if target:
-                self._out.append(Send((target,), TimeoutNow(self._term, self._robot)))
-            self._become_follower(self._term, '')
-
-    def _flush_follower(self) -> None:
-        if self._lost:
-            self._forget_loss()
-        super()._flush_follower()
-
-    def _forget_loss(self) -> None:
-        """Clear the loss token once the swarm has readmitted this robot as a learner."""
-        membership = self._memberships.at(self._log.commit)
-        if (
-            self._lost in membership.readmitted
-            and self._robot not in membership.voters + membership.outgoing
-        ):
-            self._lost = ''
-            self._hard_state_changed = True
+                self._replicator.send((target,), TimeoutNow(state.term, state.robot))
+            state.become_follower(state.term)

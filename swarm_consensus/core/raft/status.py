@@ -61,8 +61,6 @@ class RaftStatus:
     """
     Raft status of one robot.
 
-    :param robot: name of this robot.
-    :param role: current role.
     :param leader: leader of the current term; '' if unknown.
     :param term: latest term seen.
     :param vote: robot that this robot voted for in that term; '' if there is none.
@@ -73,7 +71,6 @@ class RaftStatus:
     :param persisted_index: last durable index of the local log.
     :param has_quorum: whether this robot leads with a quorum or is in contact with a leader.
     :param quorum_size: voters needed to commit (of the larger half while joint).
-    :param membership: current membership.
     :param match: at the leader, each robot's last known durable index; empty otherwise.
     :param proposals: number of pending local proposals.
     :param reads: number of pending local reads.

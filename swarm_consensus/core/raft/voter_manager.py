@@ -1,7 +1,7 @@
 """
-Layer in which the leader automatically maintains the voters (config.voters_max).
+Automatic maintenance of the voters by the leader (config.voters_max).
 
-It makes one change at a time, most urgent first:
+The leader makes one change at a time, most urgent first:
 
 1. A robot that lost its log is demoted to learner so that it can recover. An eligible learner
    replaces it, if there is one.
@@ -21,14 +21,15 @@ demoted once and stays a learner while others are more stable.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from random import Random
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.raft.config import RaftConfig
-from swarm_consensus.core.raft.entry import Membership, Restored
+from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.raft.progress import Flow, FollowerProgress
-from swarm_consensus.core.raft.promises import Promises
 from swarm_consensus.core.raft.quorum import majority
+from swarm_consensus.core.raft.reconfiguration import Reconfigurer
+from swarm_consensus.core.raft.replication import LogReplicator
+from swarm_consensus.core.raft.state import RaftState
+from swarm_consensus.core.raft.transfer import LeaderTransfer
 
 
 @value
@@ -108,66 +109,65 @@ def _best(voters: tuple[str, ...], healths: Mapping[str, Health], leader: str) -
     return sorted(voters, key=order)
 
 
-class VoterManager(Promises):
+class VoterManager:
     """
-    Layer for automatic voter management.
+    The leader's schedule for automatic changes.
 
-    :ivar _care_at: at the leader, the earliest tick for a change that is not required by a log
-        loss.
-    :ivar _care_commit: at the leader, the commit index one to two election timeouts ago; a member
-        that has it counts as caught up. `_care_commit_next` replaces it at `_care_mark_at`.
+    :ivar _change_at: earliest tick for a change that is not required by a log loss.
+    :ivar _old_commit: the commit index one to two election timeouts ago; a member that has it
+        counts as caught up. `_next_commit` replaces it at `_sample_at`.
     """
 
-    def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
-        self._care_at = 0
-        self._care_commit = 0
-        self._care_commit_next = 0
-        self._care_mark_at = 0
-        super().__init__(config, restored, random)
+    def __init__(
+        self,
+        state: RaftState,
+        replicator: LogReplicator,
+        transfer: LeaderTransfer,
+        changes: Reconfigurer,
+    ) -> None:
+        self._state, self._config, self._log = state, state.config, state.log
+        self._replicator = replicator
+        self._transfer = transfer
+        self._changes = changes
+        self._change_at = self._old_commit = self._next_commit = self._sample_at = 0
 
-    def _become_leader(self) -> None:
-        super()._become_leader()
-        # Wait two election timeouts to learn which members respond.
-        self._care_at = self._now + 2 * self._config.election_ticks
-        self._care_commit = self._care_commit_next = self._log.commit
-        self._care_mark_at = self._now
+    def on_elected(self) -> None:
+        """Wait two election timeouts to learn which members respond."""
+        self._change_at = self._state.now + 2 * self._config.election_ticks
+        self._old_commit = self._next_commit = self._log.commit
+        self._sample_at = self._state.now
 
-    def _tick_leader(self) -> None:
-        super()._tick_leader()
-        if self._beat and self._config.voters_max:
-            self._look_after()
-
-    def _look_after(self) -> None:
+    def check_voters(self) -> None:
         """Update the members' health and start a change if one is needed and possible."""
+        state = self._state
         ticks = self._config.election_ticks
-        for p in self._followers:
-            if self._now - p.heard > self._patience(p):
-                p.steady_since = self._now
-        if self._now >= self._care_mark_at:
-            self._care_commit, self._care_commit_next = self._care_commit_next, self._log.commit
-            self._care_mark_at = self._now + ticks
-        if self._settling or self._membership.joint or self._transferring:
+        for p in self._replicator.followers:
+            if state.now - p.heard > self._replicator.patience(p):
+                p.steady_since = state.now
+        if state.now >= self._sample_at:
+            self._old_commit, self._next_commit = self._next_commit, self._log.commit
+            self._sample_at = state.now + ticks
+        if self._changes.settling or state.membership.joint or self._transfer.active:
             return
-        healths = {p.robot: self._health(p) for p in self._followers}
-        healths[self._robot] = Health(self._robot, priority=self._config.priority)
-        lost_only = self._now < self._care_at
-        planned = plan(self._membership, healths, self._robot, self._config.voters_max, lost_only)
+        healths = {p.robot: self._health(p) for p in self._replicator.followers}
+        healths[state.robot] = Health(state.robot, priority=self._config.priority)
+        lost_only = state.now < self._change_at
+        planned = plan(state.membership, healths, state.robot, self._config.voters_max, lost_only)
         if planned is not None:
-            self._care_at = self._now + self._config.give_up_ticks
-            self._begin_change(*planned)
+            self._change_at = state.now + self._config.give_up_ticks
+            self._changes.begin(*planned)
 
     def _health(self, p: FollowerProgress) -> Health:
-        config = self._config
-        silence = self._now - p.heard
-        live = silence < self._patience(p) and not p.lost
-        steady = self._now - p.steady_since >= config.give_up_ticks
-        level = p.flow is Flow.REPLICATE and p.match >= self._care_commit
+        state, config = self._state, self._config
+        live = self._replicator.is_live(p)
+        steady = state.now - p.steady_since >= config.give_up_ticks
+        level = p.flow is Flow.REPLICATE and p.match >= self._old_commit
         return Health(
             p.robot,
             p.match,
             p.priority,
             live=live,
-            silent=silence >= config.give_up_ticks,
-            lost=bool(p.lost) and p.lost not in self._membership.readmitted,
+            silent=state.now - p.heard >= config.give_up_ticks,
+            lost=bool(p.lost) and p.lost not in state.membership.readmitted,
             fit=live and steady and level,
         )

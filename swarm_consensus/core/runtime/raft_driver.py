@@ -68,11 +68,11 @@ class RaftDriver:
     ) -> None:
         self._config = core.config
         self._raft = core.raft
-        self._raft.continues = self._continues
+        self._raft.host.continues = self._continues
         self._peers = core.members
         links = core.sender.links
-        self._raft.lossy = links.lossy
-        self._raft.in_transit = lambda robot, snapshot: links.busy(
+        self._raft.host.lossy = links.lossy
+        self._raft.host.in_transit = lambda robot, snapshot: links.busy(
             robot, TrafficClass.BULK if snapshot else TrafficClass.LOG
         )
         self._state = core.state

@@ -283,10 +283,10 @@ def test_deadlines_leave_nothing_behind() -> None:
         swarm.read('b')
         swarm.run(1)
     swarm.run(12)
-    raft = swarm['b']
-    assert not (raft._proposals or raft._proposal_due or raft._placed or raft._forwarded)
-    assert not (raft._reads or raft._read_due or raft._reads_asked or raft._reads_ready)
-    assert raft._proposal_bytes == swarm['a']._uncommitted == 0
+    proposals, reads = swarm['b']._proposals, swarm['b']._reads
+    assert not (proposals.pending or proposals._due or proposals._placed or proposals._forwarded)
+    assert not (reads.pending or reads._due or reads._asked or reads._ready)
+    assert proposals._bytes == swarm['a']._replicator.uncommitted == 0
 
 
 def test_a_leader_by_itself_names_no_place_before_its_term_is_durable() -> None:

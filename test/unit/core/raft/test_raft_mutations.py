@@ -1,8 +1,8 @@
 """
 The fault simulation finds the classic mistakes: each is built in, one at a time, and is caught.
 
-A mutation replaces one method of Raft for one test. That nothing is found without any is what
-test_faults.py says.
+A mutation replaces one method of a component of Raft for one test. test_faults.py shows that
+nothing is found without a mutation.
 """
 
 from __future__ import annotations
@@ -21,47 +21,54 @@ import test_snapshots
 import test_transfer
 
 from swarm_consensus.core.raft.chunks import OutgoingSnapshot, SnapshotSource
-from swarm_consensus.core.raft.core import Core
 from swarm_consensus.core.raft.effects import Effects, ProposalOutcome
+from swarm_consensus.core.raft.election import Elector
 from swarm_consensus.core.raft.entry import HardState, Snapshot
+from swarm_consensus.core.raft.following import LogFollower
 from swarm_consensus.core.raft.log import RaftLog
 from swarm_consensus.core.raft.messages import AppendReply
 from swarm_consensus.core.raft.progress import Flow, FollowerProgress
+from swarm_consensus.core.raft.proposals import ProposalTracker
 from swarm_consensus.core.raft.raft import Raft
+from swarm_consensus.core.raft.reads import ReadTracker
+from swarm_consensus.core.raft.replication import LogReplicator
+from swarm_consensus.core.raft.snapshots import SnapshotSender
+from swarm_consensus.core.raft.state import RaftState
 from swarm_consensus.core.raft.status import Role
+from swarm_consensus.core.raft.transfer import LeaderTransfer
 
 SEEDS_MAX = 500
 
 
 def commit_by_counting_an_old_term(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._advance_commit
+    original = LogReplicator._advance_commit
 
-    def advance(raft: Raft) -> None:
-        start, raft._term_start = raft._term_start, 0
-        original(raft)
-        raft._term_start = start
+    def advance(replicator: LogReplicator) -> None:
+        start, replicator.term_start = replicator.term_start, 0
+        original(replicator)
+        replicator.term_start = start
 
-    monkeypatch.setattr(Raft, '_advance_commit', advance)
+    monkeypatch.setattr(LogReplicator, '_advance_commit', advance)
 
 
 def vote_is_not_durable(monkeypatch: pytest.MonkeyPatch) -> None:
-    def take(raft: Raft) -> HardState | None:
-        changed, raft._hard_state_changed = raft._hard_state_changed, False
-        return HardState(raft._term, '') if changed else None
+    def take(state: RaftState) -> HardState | None:
+        changed, state._hard_state_changed = state._hard_state_changed, False
+        return HardState(state.term, '') if changed else None
 
-    monkeypatch.setattr(Raft, '_take_hard_state', take)
+    monkeypatch.setattr(RaftState, '_take_hard_state', take)
 
 
 def two_votes_in_a_term(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._would_vote
+    original = Elector._would_vote
 
-    def would_vote(raft: Raft, message: object) -> bool:
-        vote, raft._vote = raft._vote, ''
-        granted = original(raft, message)
-        raft._vote = vote
+    def would_vote(elector: Elector, message: object) -> bool:
+        vote, elector._state.vote = elector._state.vote, ''
+        granted = original(elector, message)
+        elector._state.vote = vote
         return granted
 
-    monkeypatch.setattr(Raft, '_would_vote', would_vote)
+    monkeypatch.setattr(Elector, '_would_vote', would_vote)
 
 
 def truncation_without_conflict(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -80,29 +87,29 @@ def no_log_check_on_vote(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def no_match_check_on_append(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._on_append
+    original = LogFollower.on_append
 
-    def on_append(raft: Raft, message: object) -> None:
-        if message.prev_index <= raft._log.last_index:
-            message = replace(message, prev_term=max(0, raft._log.term(message.prev_index)))
-        original(raft, message)
+    def on_append(follower: LogFollower, message: object) -> None:
+        if message.prev_index <= follower._log.last_index:
+            message = replace(message, prev_term=max(0, follower._log.term(message.prev_index)))
+        original(follower, message)
 
-    monkeypatch.setattr(Raft, '_on_append', on_append)
+    monkeypatch.setattr(LogFollower, 'on_append', on_append)
 
 
 def read_without_a_round(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_reached', lambda raft, of_follower, own: own)
+    monkeypatch.setattr(LogReplicator, 'confirmed_round', lambda replicator: replicator.round)
 
 
 def read_before_a_commit_of_the_term(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._flush_reads_leader
+    original = ReadTracker.flush_leader
 
-    def flush(raft: Raft) -> None:
-        start, raft._term_start = raft._term_start, 0
-        original(raft)
-        raft._term_start = start
+    def flush(reads: ReadTracker) -> None:
+        start, reads._replicator.term_start = reads._replicator.term_start, 0
+        original(reads)
+        reads._replicator.term_start = start
 
-    monkeypatch.setattr(Raft, '_flush_reads_leader', flush)
+    monkeypatch.setattr(ReadTracker, 'flush_leader', flush)
 
 
 def acknowledgement_before_sync(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -120,47 +127,49 @@ def acknowledgement_before_sync(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def leader_counts_itself_before_sync(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._advance_commit
+    original = LogReplicator._advance_commit
 
-    def advance(raft: Raft) -> None:
-        persisted, raft._log.persisted = raft._log.persisted, raft._log.last_index
-        original(raft)
-        raft._log.persisted = persisted
+    def advance(replicator: LogReplicator) -> None:
+        persisted, replicator._log.persisted = replicator._log.persisted, replicator._log.last_index
+        original(replicator)
+        replicator._log.persisted = persisted
 
-    monkeypatch.setattr(Raft, '_advance_commit', advance)
+    monkeypatch.setattr(LogReplicator, '_advance_commit', advance)
 
 
 def heartbeat_commits_what_may_not_match(monkeypatch: pytest.MonkeyPatch) -> None:
-    def follow_commit(raft: Raft) -> None:
-        index = min(raft._leader_commit, raft._log.last_index)
-        if index > raft._log.commit:
-            raft._commit_to(index)
+    def follow_commit(follower: LogFollower) -> None:
+        index = min(follower._leader_commit, follower._log.last_index)
+        if index > follower._log.commit:
+            follower._state.commit_to(index)
 
-    monkeypatch.setattr(Raft, '_follow_commit', follow_commit)
+    monkeypatch.setattr(LogFollower, '_follow_commit', follow_commit)
 
 
 def committed_while_the_place_went_to_another(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
-        Raft, '_judge', lambda raft, p, entry: raft._end(p, ProposalOutcome.COMMITTED)
+        ProposalTracker,
+        '_judge',
+        lambda proposals, p, entry: proposals._end(p, ProposalOutcome.COMMITTED),
     )
 
 
 def learners_count_for_commits(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._follow_all
+    original = LogReplicator.track_members
 
-    def follow_all(raft: Raft) -> None:
-        original(raft)
-        raft._groups = ((None, *raft._followers),)
+    def follow_all(replicator: LogReplicator) -> None:
+        original(replicator)
+        replicator._groups = ((None, *replicator.followers),)
 
-    monkeypatch.setattr(Raft, '_follow_all', follow_all)
+    monkeypatch.setattr(LogReplicator, 'track_members', follow_all)
 
 
 def a_transfer_never_aborts(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_tick_transfer', lambda raft: None)
+    monkeypatch.setattr(LeaderTransfer, 'tick', lambda transfer: None)
 
 
 def what_a_voter_asks_never_falls(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_rank', property(lambda raft: raft._config.priority))
+    monkeypatch.setattr(Elector, '_rank', property(lambda elector: elector._config.priority))
 
 
 def an_install_leaves_what_conflicts_behind_it(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -177,7 +186,13 @@ def an_install_leaves_what_conflicts_behind_it(monkeypatch: pytest.MonkeyPatch) 
 
 
 def an_install_is_not_handed_out(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_take_install', lambda raft: setattr(raft, '_install', None))
+    original = RaftState.install
+
+    def install(state: RaftState, snapshot: Snapshot) -> None:
+        original(state, snapshot)
+        state.installed = None
+
+    monkeypatch.setattr(RaftState, 'install', install)
 
 
 def an_install_is_not_stored(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -222,62 +237,68 @@ def a_follower_that_lost_its_pieces_is_not_believed(monkeypatch: pytest.MonkeyPa
 
 
 def each_follower_is_sent_a_snapshot_of_its_own(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._point_at_source
+    original = SnapshotSender._point_at_source
 
-    def point_at_source(raft: Raft, group: list[FollowerProgress]) -> SnapshotSource:
+    def point_at_source(sender: SnapshotSender, group: list[FollowerProgress]) -> SnapshotSource:
         fresh = [p for p in group if p.flow is not Flow.SNAPSHOT]
-        return original(raft, fresh)
+        return original(sender, fresh)
 
-    monkeypatch.setattr(Raft, '_point_at_source', point_at_source)
+    monkeypatch.setattr(SnapshotSender, '_point_at_source', point_at_source)
 
 
 def the_mark_has_the_membership_of_the_settings(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._compact
+    original = SnapshotSender.compact
 
-    def compact(raft: Raft, index: int, data: bytes) -> None:
-        raft._memberships.reset(0, raft._config.membership)
-        original(raft, index, data)
+    def compact(sender: SnapshotSender, index: int, data: bytes) -> None:
+        sender._state.memberships.reset(0, sender._config.membership)
+        original(sender, index, data)
 
-    monkeypatch.setattr(Raft, '_compact', compact)
+    monkeypatch.setattr(SnapshotSender, 'compact', compact)
 
 
 def what_a_lost_robot_acknowledges_counts(monkeypatch: pytest.MonkeyPatch) -> None:
-    def counted(raft: Raft, voter: str) -> object:
-        return None if voter == raft._robot else raft._progress[voter]
+    def counted(replicator: LogReplicator, voter: str) -> object:
+        return None if voter == replicator._state.robot else replicator.progress[voter]
 
-    monkeypatch.setattr(Raft, '_counted', counted)
+    monkeypatch.setattr(LogReplicator, '_counted', counted)
 
 
 def a_cut_off_membership_stays_in_force(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._merge_memberships
+    original = LogFollower._merge_memberships
 
-    def merge(raft: Raft, first: int, memberships: dict) -> None:
+    def merge(follower: LogFollower, first: int, memberships: dict) -> None:
         if memberships:
-            original(raft, first, memberships)
+            original(follower, first, memberships)
 
-    monkeypatch.setattr(Raft, '_merge_memberships', merge)
+    monkeypatch.setattr(LogFollower, '_merge_memberships', merge)
 
 
 def a_membership_counts_once_it_is_committed(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._take_membership
-
-    def take(raft: Raft) -> None:
-        original(raft)
-        raft._membership = raft._memberships.at(raft._log.commit)
-        if raft._role is Role.LEADER:
-            raft._group_voters()
-
-    monkeypatch.setattr(Raft, '_take_membership', take)
-
-
-def a_rebooted_robot_votes_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Core.__init__
+    original = Raft.__init__
 
     def init(raft: Raft, *args: object) -> None:
         original(raft, *args)
-        raft._promised_at = -raft._config.election_ticks
+        state = raft._state
 
-    monkeypatch.setattr(Core, '__init__', init)
+        def fall_back() -> None:
+            state.membership = state.memberships.at(state.log.commit)
+            if state.role is Role.LEADER:
+                raft._replicator._group_voters()
+
+        state.on_membership = (*state.on_membership, fall_back)
+        fall_back()
+
+    monkeypatch.setattr(Raft, '__init__', init)
+
+
+def a_rebooted_robot_votes_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    original = Elector.__init__
+
+    def init(elector: Elector, *args: object) -> None:
+        original(elector, *args)
+        elector._promised_at = -elector._config.election_ticks
+
+    monkeypatch.setattr(Elector, '__init__', init)
 
 
 # Caught by random faults within SEEDS_MAX seeds.

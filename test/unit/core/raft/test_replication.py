@@ -411,7 +411,7 @@ def test_committed_entries_cannot_be_overwritten() -> None:
     raft = follower('11')
     answer(raft, AppendEntries(1, 'b', 2, 1, (), 2))
     answer(raft, AppendEntries(5, 'c', 0, 0, entries('555'), 3))
-    assert [entry.term for entry in raft._log.slice(1, 2)] == [1, 1]
+    assert [entry.term for entry in raft._state.log.slice(1, 2)] == [1, 1]
 
 
 @pytest.mark.parametrize(
@@ -429,7 +429,7 @@ def test_a_leader_that_contradicts_what_is_committed_is_counted_said_and_not_fol
     answer(raft, AppendEntries(1, 'b', 4, 1, (), 3))
     assert answer(raft, append) == [AppendReply(5, 'a', True, place - 1, place, 1)]
     assert answer(raft, Heartbeat(5, 'c', 2, 1)) == []
-    assert [entry.term for entry in raft._log.slice(1, 4)] == [1, 1, 1, 1]
+    assert [entry.term for entry in raft._state.log.slice(1, 4)] == [1, 1, 1, 1]
     status = raft.status()
     assert status.drops == {Drop.BELOW_COMMIT: 2} and status.leader != 'c'
     assert status.contradictions == (LogConflict('c', place, 1, 5),)

@@ -10,8 +10,8 @@ from scenario_play import play
 from scenario_stage import VERBS, Stage
 from scenario_text import ScenarioError, ScenarioFailure, parse, render
 
+from swarm_consensus.core.raft.election import Elector
 from swarm_consensus.core.raft.messages import MESSAGE_TYPES
-from swarm_consensus.core.raft.raft import Raft
 
 HEADER = '# What it shows.\n# Source: nowhere.\n'
 
@@ -95,7 +95,7 @@ def test_what_does_not_hold_is_said_with_file_and_line(text: str, message: str) 
 
 
 def test_a_broken_invariant_names_the_line_where_it_broke(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_would_vote', lambda raft, message: True)
+    monkeypatch.setattr(Elector, '_would_vote', lambda elector, message: True)
     with pytest.raises(ScenarioFailure, match='s.txt:6: election safety: a, c lead term 1'):
         run('swarm a b c\ncampaign a\ncampaign c\ndeliver')
 

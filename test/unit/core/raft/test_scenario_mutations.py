@@ -12,30 +12,38 @@ import test_raft_mutations as known
 
 from swarm_consensus.core.raft import election, quorum, reconfiguration, replication
 from swarm_consensus.core.raft.chunks import IncomingSnapshot
+from swarm_consensus.core.raft.election import Elector
 from swarm_consensus.core.raft.entry import Membership
+from swarm_consensus.core.raft.following import LogFollower
 from swarm_consensus.core.raft.log import RaftLog
 from swarm_consensus.core.raft.memberships import Memberships
 from swarm_consensus.core.raft.progress import Flow, FollowerProgress
-from swarm_consensus.core.raft.raft import Raft
+from swarm_consensus.core.raft.proposals import ProposalIntake, ProposalTracker
+from swarm_consensus.core.raft.reads import ReadTracker
+from swarm_consensus.core.raft.reconfiguration import Reconfigurer
+from swarm_consensus.core.raft.replication import LogReplicator
+from swarm_consensus.core.raft.snapshots import SnapshotSender
+from swarm_consensus.core.raft.state import RaftState
+from swarm_consensus.core.raft.transfer import LeaderTransfer
 
 Mutation = Callable[[pytest.MonkeyPatch], None]
 
 
 def no_check_of_the_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_quorum_heard', lambda raft: True)
+    monkeypatch.setattr(LogReplicator, 'quorum_heard', lambda replicator: True)
 
 
 def a_heard_leader_does_not_matter(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_hears_leader', property(lambda raft: False))
+    monkeypatch.setattr(RaftState, 'hears_leader', property(lambda state: False))
 
 
 def an_old_leader_gets_no_answer(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._follow
+    original = LogFollower.follow
 
-    def follow(raft: Raft, term: int, leader: str, index: int) -> bool:
-        return term >= raft._term and original(raft, term, leader, index)
+    def follow(follower: LogFollower, term: int, leader: str, index: int) -> bool:
+        return term >= follower._state.term and original(follower, term, leader, index)
 
-    monkeypatch.setattr(Raft, '_follow', follow)
+    monkeypatch.setattr(LogFollower, 'follow', follow)
 
 
 def a_late_reject_is_believed(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -67,53 +75,55 @@ def an_overwritten_write_counts(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def learners_do_not_vote(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._would_vote
+    original = Elector._would_vote
 
-    def would_vote(raft: Raft, message: object) -> bool:
-        return raft._may_campaign and original(raft, message)
+    def would_vote(elector: Elector, message: object) -> bool:
+        return elector._may_campaign and original(elector, message)
 
-    monkeypatch.setattr(Raft, '_would_vote', would_vote)
+    monkeypatch.setattr(Elector, '_would_vote', would_vote)
 
 
 def learners_campaign(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_may_campaign', property(lambda raft: True))
+    monkeypatch.setattr(Elector, '_may_campaign', property(lambda elector: True))
 
 
 def each_follower_gets_a_copy(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._send_append
+    original = LogReplicator._send_append
 
-    def send(raft: Raft, first: int, last: int, group: list[FollowerProgress]) -> int:
-        return max(original(raft, first, last, [p]) for p in group)
+    def send(
+        replicator: LogReplicator, first: int, last: int, group: list[FollowerProgress]
+    ) -> int:
+        return max(original(replicator, first, last, [p]) for p in group)
 
-    monkeypatch.setattr(Raft, '_send_append', send)
+    monkeypatch.setattr(LogReplicator, '_send_append', send)
 
 
 def forwards_are_not_remembered(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._take_in
+    original = ProposalIntake._take_in
 
-    def take_in(raft: Raft, origin: str, request_id: str, data: bytes) -> object:
-        raft._remembered.clear()
-        return original(raft, origin, request_id, data)
+    def take_in(intake: ProposalIntake, origin: str, request_id: str, data: bytes) -> object:
+        intake._remembered.clear()
+        return original(intake, origin, request_id, data)
 
-    monkeypatch.setattr(Raft, '_take_in', take_in)
+    monkeypatch.setattr(ProposalIntake, '_take_in', take_in)
 
 
 def uncommitted_bytes_are_not_counted(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._propose
+    original = ProposalTracker.start
 
-    def propose(raft: Raft, *args: object) -> None:
-        raft._uncommitted = 0
-        original(raft, *args)
+    def propose(proposals: ProposalTracker, *args: object) -> None:
+        proposals._replicator.uncommitted = 0
+        original(proposals, *args)
 
-    monkeypatch.setattr(Raft, '_propose', propose)
+    monkeypatch.setattr(ProposalTracker, 'start', propose)
 
 
 def rank_does_not_matter(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_hand_over_by_rank', lambda raft: None)
+    monkeypatch.setattr(LeaderTransfer, 'hand_over_by_rank', lambda transfer: None)
 
 
 def a_follower_in_need_of_a_snapshot_is_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_on_compacted', lambda raft, group: None)
+    monkeypatch.setattr(SnapshotSender, 'start', lambda sender, group: None)
 
 
 def a_pending_snapshot_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -159,13 +169,13 @@ def the_old_half_is_enough(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def a_joint_phase_is_left_to_who_began_it(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._settle_membership
+    original = Reconfigurer._settle_membership
 
-    def settle(raft: Raft) -> None:
-        if raft._change is not None:
-            original(raft)
+    def settle(changes: Reconfigurer) -> None:
+        if changes._change is not None:
+            original(changes)
 
-    monkeypatch.setattr(Raft, '_settle_membership', settle)
+    monkeypatch.setattr(Reconfigurer, '_settle_membership', settle)
 
 
 def what_is_cut_off_stays_in_force(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -173,13 +183,13 @@ def what_is_cut_off_stays_in_force(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def a_second_change_is_begun(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._take_change
+    original = Reconfigurer._take_change
 
-    def take(raft: Raft, *args: object) -> object:
-        raft._settling = 0
-        return original(raft, *args)
+    def take(changes: Reconfigurer, *args: object) -> object:
+        changes.settling = 0
+        return original(changes, *args)
 
-    monkeypatch.setattr(Raft, '_take_change', take)
+    monkeypatch.setattr(Reconfigurer, '_take_change', take)
 
 
 def a_stranger_is_made_a_voter(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -187,70 +197,76 @@ def a_stranger_is_made_a_voter(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def a_removed_leader_stays(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._settle_membership
+    original = Reconfigurer._settle_membership
 
-    def settle(raft: Raft) -> None:
-        original(raft)
-        raft._leaving = False
+    def settle(changes: Reconfigurer) -> None:
+        original(changes)
+        changes._leaving = False
 
-    monkeypatch.setattr(Raft, '_settle_membership', settle)
+    monkeypatch.setattr(Reconfigurer, '_settle_membership', settle)
 
 
 def only_voters_of_the_latest_membership_campaign(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_may_campaign', property(lambda raft: raft._is_voter))
+    monkeypatch.setattr(Elector, '_may_campaign', property(lambda elector: elector._state.is_voter))
 
 
 def only_members_are_listened_to(monkeypatch: pytest.MonkeyPatch) -> None:
-    def is_peer(raft: Raft, robot: str) -> bool:
-        return robot != raft._robot and robot in raft._membership.robots
+    def is_peer(state: RaftState, robot: str) -> bool:
+        return robot != state.robot and robot in state.membership.robots
 
-    monkeypatch.setattr(Raft, '_is_peer', is_peer)
+    monkeypatch.setattr(RaftState, 'is_peer', is_peer)
 
 
 def a_lost_log_counts(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_counted', lambda raft, voter: raft._progress.get(voter))
+    monkeypatch.setattr(
+        LogReplicator, '_counted', lambda replicator, voter: replicator.progress.get(voter)
+    )
 
 
 def any_membership_frees_a_lost_robot(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._forget_loss
+    original = LogFollower._forget_loss
 
-    def forget(raft: Raft) -> None:
-        latest = raft._memberships
-        raft._memberships = Memberships(0, Membership(('a', 'b'), ('c',), readmitted=(raft._lost,)))
-        original(raft)
-        raft._memberships = latest
+    def forget(follower: LogFollower) -> None:
+        latest = follower._state.memberships
+        follower._state.memberships = Memberships(
+            0, Membership(('a', 'b'), ('c',), readmitted=(follower._state.lost,))
+        )
+        original(follower)
+        follower._state.memberships = latest
 
-    monkeypatch.setattr(Raft, '_forget_loss', forget)
+    monkeypatch.setattr(LogFollower, '_forget_loss', forget)
 
 
 def a_loss_is_forgotten_by_any_answer(monkeypatch: pytest.MonkeyPatch) -> None:
-    def note(raft: Raft, p: FollowerProgress, token: str, round_: int = 0) -> bool:
+    def note(replicator: LogReplicator, p: FollowerProgress, token: str, round_: int = 0) -> bool:
         p.lost = token
         return True
 
-    monkeypatch.setattr(Raft, '_note_loss', note)
+    monkeypatch.setattr(LogReplicator, '_note_loss', note)
 
 
 def a_lease_never_ends(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_holds_lease', property(lambda raft: raft._lease_until > 0))
+    monkeypatch.setattr(ReadTracker, '_holds_lease', property(lambda reads: reads._lease_until > 0))
 
 
 def a_promise_ends_with_the_term(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_keeps_promise', property(lambda raft: False))
+    monkeypatch.setattr(Elector, '_keeps_promise', property(lambda elector: False))
 
 
 def a_lease_outlives_the_word_to_campaign(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_holds_lease', property(lambda raft: raft._now < raft._lease_until))
+    monkeypatch.setattr(
+        ReadTracker, '_holds_lease', property(lambda reads: reads._state.now < reads._lease_until)
+    )
 
 
 def a_repeated_change_is_made_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Raft._take_change
+    original = Reconfigurer._take_change
 
-    def take(raft: Raft, *args: object) -> object:
-        raft._change_ends.clear()
-        return original(raft, *args)
+    def take(changes: Reconfigurer, *args: object) -> object:
+        changes._change_ends.clear()
+        return original(changes, *args)
 
-    monkeypatch.setattr(Raft, '_take_change', take)
+    monkeypatch.setattr(Reconfigurer, '_take_change', take)
     monkeypatch.setattr(reconfiguration, 'same', lambda membership, voters, learners: False)
 
 
@@ -259,7 +275,7 @@ def an_installed_snapshot_leaves_the_membership(monkeypatch: pytest.MonkeyPatch)
 
 
 def a_transfer_to_no_voter_goes_on(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_check_target', lambda raft: None)
+    monkeypatch.setattr(LeaderTransfer, 'check_target', lambda transfer: None)
 
 
 CASES: list[tuple[str, Mutation]] = [

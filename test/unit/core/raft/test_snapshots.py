@@ -268,7 +268,7 @@ def test_late_pieces_of_an_older_snapshot_change_nothing() -> None:
 
 def test_who_sends_a_snapshot_of_another_log_is_followed_no_more() -> None:
     raft = follower('11', 1)
-    raft.continues = lambda entries, data: False
+    raft.host.continues = lambda entries, data: False
     raft.receive(piece())
     assert raft.take_effects().install is None
     raft.receive(piece(leader='c', term=6))
@@ -332,7 +332,7 @@ def test_pieces_of_nothing_that_comes_together_take_bounded_memory() -> None:
     state = bytes(10**6)
     for offset in range(1, 10**6, 1000):
         raft.receive(piece(state=state, offset=offset, data=state[offset : offset + 999]))
-    incoming = raft._incoming
+    incoming = raft._receiver._incoming
     assert incoming.received == 0
     assert sum(map(len, incoming._ahead.values())) <= 4 * 999
 

@@ -1,0 +1,86 @@
+"""
+Detection of leaders whose log contradicts the local committed entries.
+
+If a disk is restored from an older copy, the committed log can diverge. Neither branch is
+overwritten: a robot never follows a leader whose log contradicts its committed entries. Robots that
+agree continue together, and the others are effectively partitioned.
+"""
+
+from __future__ import annotations
+
+from swarm_consensus.core.raft.effects import Send
+from swarm_consensus.core.raft.messages import AppendReply
+from swarm_consensus.core.raft.state import RaftState
+from swarm_consensus.core.raft.status import Drop, LogConflict
+
+
+class ConflictTracker:
+    """
+    The robots whose logs conflict with the local committed log.
+
+    :ivar latest: latest conflict of each such robot.
+    :ivar shunned: leaders with a conflicting log, ignored until they send a consistent one.
+    :ivar _report_at: earliest tick for the next report to the peers.
+    """
+
+    def __init__(self, state: RaftState) -> None:
+        self._state = state
+        self.latest: dict[str, LogConflict] = {}
+        self.shunned: set[str] = set()
+        self._report_at = 0
+
+    def agrees(self, leader: str, leader_term: int, index: int, term: int) -> bool:
+        """Return whether a leader's entry is consistent with the local committed log."""
+        state = self._state
+        if not state.log.contradicts(index, term):
+            if self.shunned:
+                self.forget(leader)
+            return True
+        if leader == state.robot or leader not in state.known:
+            # The caller drops and counts messages from an invalid sender.
+            return True
+        self.shun(leader, leader_term, min(index, state.log.sealed), term)
+        return False
+
+    def shun(self, leader: str, leader_term: int, index: int, term: int) -> None:
+        """
+        Stop following a leader whose log contradicts the local committed entries.
+
+        :param index: index of the contradiction.
+        :param term: term of the leader's entry at that index; 0 if unknown.
+        """
+        state, log = self._state, self._state.log
+        self._record(leader, index, term)
+        self.shunned.add(leader)
+        state.drop(Drop.BELOW_COMMIT)
+        if leader_term > state.term or leader == state.leader:
+            state.become_follower(leader_term)
+        if state.now >= self._report_at:
+            # Broadcast, and only rarely: a first-release leader would mistake this for a response.
+            self._report_at = state.now + state.config.election_ticks
+            # If the entry was compacted, report the snapshot's last index instead.
+            place = max(index, log.base_index)
+            report = AppendReply(state.term, state.robot, True, place - 1, place, log.term(place))
+            state.send_after.append(Send((), report))
+            state.dirty = True
+
+    def forget(self, leader: str) -> None:
+        """Stop ignoring a leader whose log may be consistent again."""
+        self.shunned.discard(leader)
+        self.latest.pop(leader, None)
+
+    def on_rejection(self, message: AppendReply) -> bool:
+        """
+        Return whether a rejection reports that a leader contradicts the sender's committed log.
+
+        Such a report has a hint after the rejected index, unlike any normal append response. It is
+        recorded if it also contradicts the local committed log.
+        """
+        if message.hint_index <= message.index:
+            return False
+        if self._state.log.contradicts(message.hint_index, message.hint_term):
+            self._record(message.follower, message.hint_index, message.hint_term)
+        return True
+
+    def _record(self, robot: str, index: int, term: int) -> None:
+        self.latest[robot] = LogConflict(robot, index, max(self._state.log.term(index), 0), term)

@@ -1,0 +1,251 @@
+"""
+The state that all components of Raft share: term, role, log, membership, clock and effects.
+
+Components read its fields directly and change them through its methods, which notify the listeners
+that `Raft` has connected. The exceptions are `dirty`, `timer` and the lists of pending effects.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Sequence
+from dataclasses import dataclass
+
+from swarm_consensus.core.raft.changes import decode_membership
+from swarm_consensus.core.raft.config import NUMBER_MAX, TERM_JUMP_MAX, RaftConfig
+from swarm_consensus.core.raft.effects import (
+    ChangeResult,
+    Effects,
+    ProposalResult,
+    ReadResult,
+    Send,
+    TransferResult,
+)
+from swarm_consensus.core.raft.entry import Entry, EntryKind, HardState, Restored, Snapshot
+from swarm_consensus.core.raft.errors import InvariantError
+from swarm_consensus.core.raft.log import RaftLog
+from swarm_consensus.core.raft.memberships import Memberships
+from swarm_consensus.core.raft.status import Drop, Role
+
+_Listeners = Sequence[Callable[[], None]]
+
+
+@dataclass(slots=True, eq=False, repr=False)
+class RaftHost:
+    """
+    What Raft asks its caller, and what the caller has reported through `pause` and `set_direct`.
+
+    :ivar in_transit: returns whether the link to a robot is still delivering appends (or, with
+        True, snapshot chunks). These are not resent.
+    :ivar lossy: live view of the robots with lossy links.
+    :ivar continues: takes the undelivered committed entries and a leader's snapshot, and returns
+        whether the snapshot can continue the same log.
+    :ivar may_succeed: returns whether a voter with higher priority may take over now; if not, it is
+        called again at the next heartbeat.
+    """
+
+    in_transit: Callable[[str, bool], bool] = lambda robot, snapshot: False
+    lossy: Container[str] = ()
+    continues: Callable[[Sequence[Entry], bytes], bool] = lambda entries, data: True
+    may_succeed: Callable[[str], bool] = lambda robot: True
+    appends_paused: bool = False
+    chunks_paused: bool = False
+    direct: bool = False
+
+
+class RaftState:
+    """
+    State shared by the components. The following holds between calls:
+
+    :ivar term: latest term seen; `vote` is this robot's vote in it. Changes to either go into the
+        next `Persist`, before any message that depends on them.
+    :ivar lost: token for the loss of this robot's log (HardState.lost); '' if there is none.
+    :ivar leader: leader of `term`, or '' if unknown; equals this robot's name exactly when the role
+        is LEADER.
+    :ivar membership: current membership, the latest in `memberships`.
+    :ivar known: robots whose messages are accepted: all configured robots and all that have been
+        members since this robot started. Current membership is irrelevant, because either side may
+        lag.
+    :ivar now: ticks since start.
+    :ivar timer: tick at which the election timer was reset by leader contact, a granted vote or a
+        new campaign.
+    :ivar dirty: whether effects may be pending.
+    """
+
+    def __init__(self, config: RaftConfig, restored: Restored) -> None:
+        self.config = config
+        self.robot = config.robot
+        self.log = RaftLog(restored)
+        self.term = restored.hard_state.term
+        self.vote = restored.hard_state.vote
+        self.lost = restored.hard_state.lost
+        if self.term < 0 or self.term > NUMBER_MAX:
+            raise InvariantError('restored term is out of range', hard_state=restored.hard_state)
+        self._hard_state_changed = False
+        self.role = Role.FOLLOWER
+        self.leader = ''
+        self.now = self.timer = 0
+        self.drops: dict[Drop, int] = {}
+
+        self.dirty = False
+        self.send_now: list[Send] = []
+        self.send_after: list[Send] = []
+        self.read_results: list[ReadResult] = []
+        self.proposal_results: list[ProposalResult] = []
+        self.transfer_results: list[TransferResult] = []
+        self.change_results: list[ChangeResult] = []
+        self.installed: Snapshot | None = None
+
+        # Called before the role or term changes, even if the same role is entered again.
+        self.on_role_ending: _Listeners = ()
+        # Called when the term's leader becomes known; `on_elected` follows if it is this robot.
+        self.on_leader_known: _Listeners = ()
+        self.on_elected: _Listeners = ()
+        self.on_membership: _Listeners = ()
+        self.on_committed: Sequence[Callable[[list[Entry]], None]] = ()
+        self.on_installed: _Listeners = ()
+
+        mark = None if restored.snapshot is None else restored.snapshot.mark
+        self.membership = config.membership if mark is None else mark.membership
+        self.memberships = Memberships(self.log.snapshot_index, self.membership)
+        self.known = frozenset(config.membership.robots + config.robots)
+        for entry in restored.entries:
+            if entry.kind is EntryKind.CONFIG:
+                self._restore_membership(entry)
+        self.adopt_membership()
+
+    def _restore_membership(self, entry: Entry) -> None:
+        membership = decode_membership(entry.data)
+        if membership is None:
+            raise InvariantError('a restored membership makes no sense', entry=entry)
+        self.memberships.append(entry.index, membership)
+        self.known |= frozenset(membership.robots)
+
+    # -- role and term ------------------------------------------------------------------------
+
+    def enter(self, term: int, role: Role, leader: str = '') -> None:
+        """Assume a role in a term, clearing the vote if the term is new."""
+        if term < self.term:
+            raise InvariantError('the term never falls', term=self.term, to=term)
+        _notify(self.on_role_ending)
+        if term > self.term:
+            self.term = term
+            self.vote_for('')
+        self.role = role
+        self.leader = leader
+        self.timer = self.now
+        self.dirty = True
+        if leader:
+            _notify(self.on_leader_known)
+        if role is Role.LEADER:
+            _notify(self.on_elected)
+
+    def become_follower(self, term: int, leader: str = '') -> None:
+        """Become a follower in `term` (at least the current one); `leader` is '' if unknown."""
+        self.enter(term, Role.FOLLOWER, leader)
+
+    def vote_for(self, candidate: str) -> None:
+        """Set this term's vote."""
+        self.vote = candidate
+        self._hard_state_changed = True
+
+    def clear_loss(self) -> None:
+        """Clear the token for the loss of this robot's log."""
+        self.lost = ''
+        self._hard_state_changed = True
+
+    @property
+    def hears_leader(self) -> bool:
+        """Whether this robot leads or had leader contact within the election timeout."""
+        if self.role is Role.LEADER:
+            return True
+        return bool(self.leader) and self.now - self.timer < self.config.election_ticks
+
+    # -- log and membership -------------------------------------------------------------------
+
+    def commit_to(self, index: int) -> list[Entry]:
+        """Advance the commit index and return the newly committed entries."""
+        entries = self.log.commit_to(index)
+        self.dirty = True
+        for listener in self.on_committed:
+            listener(entries)
+        return entries
+
+    def install(self, snapshot: Snapshot) -> None:
+        """Replace the log with a leader's snapshot."""
+        self.log.install(snapshot)
+        self.memberships.reset(snapshot.mark.index, snapshot.mark.membership)
+        self.adopt_membership()
+        self.installed = snapshot
+        _notify(self.on_installed)
+
+    def adopt_membership(self) -> None:
+        """Adopt the log's latest membership after an append, truncation or snapshot install."""
+        self.membership = self.memberships.latest
+        self.known |= frozenset(self.membership.robots)
+        _notify(self.on_membership)
+
+    @property
+    def is_voter(self) -> bool:
+        """Whether this robot is a voter in the current membership."""
+        return self.robot in self.membership.voters or self.robot in self.membership.outgoing
+
+    # -- peers --------------------------------------------------------------------------------
+
+    def drop(self, reason: Drop) -> None:
+        """Count a dropped message."""
+        self.drops[reason] = self.drops.get(reason, 0) + 1
+
+    def is_peer(self, robot: str) -> bool:
+        """Return whether the robot is a known peer; count a drop if not."""
+        if robot == self.robot:
+            self.drop(Drop.OWN_NAME)
+            return False
+        if robot not in self.known:
+            self.drop(Drop.STRANGER)
+            return False
+        return True
+
+    def is_term(self, term: int) -> bool:
+        """Return whether the term is plausible; count a drop if not."""
+        if 0 < term <= min(NUMBER_MAX, self.term + TERM_JUMP_MAX):
+            return True
+        self.drop(Drop.OUT_OF_RANGE)
+        return False
+
+    # -- effects ------------------------------------------------------------------------------
+
+    def take_effects(self) -> Effects | None:
+        """Return and clear the pending effects, or None if there are none."""
+        log = self.log
+        install, self.installed = self.installed, None
+        persist = log.save(self._take_hard_state() if self._hard_state_changed else None)
+        committed = log.hand_out() if log.handed < log.commit else ()
+        send_now, send_after, results = self.send_now, self.send_after, self.proposal_results
+        reads, transfers, changes = self.read_results, self.transfer_results, self.change_results
+        rare = reads or transfers or changes
+        if not (send_now or persist or send_after or committed or results or rare):
+            return None
+        effects = Effects(
+            tuple(send_now),
+            persist,
+            tuple(send_after),
+            committed,
+            tuple(reads),
+            tuple(results),
+            tuple(transfers),
+            tuple(changes),
+            install,
+        )
+        for pending in (send_now, send_after, reads, results, transfers, changes):
+            if pending:
+                pending.clear()
+        return effects
+
+    def _take_hard_state(self) -> HardState:
+        self._hard_state_changed = False
+        return HardState(self.term, self.vote, self.lost)
+
+
+def _notify(listeners: _Listeners) -> None:
+    for listener in listeners:
+        listener()
