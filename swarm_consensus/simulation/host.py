@@ -9,10 +9,10 @@ from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.events import Input
 from swarm_consensus.core.runtime.robot import RobotRuntime
-from swarm_consensus.core.storage.chunks import MemoryChunks
 from swarm_consensus.core.storage.memory import DurabilityPoint, MemoryDisk, SimulatedCrash
 from swarm_consensus.core.transport.frame import Frame
 from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.features.models.chunks import MemoryChunks
 from swarm_consensus.simulation.fuse import CrashPoint, Fuse
 from swarm_consensus.simulation.observer import Observer
 

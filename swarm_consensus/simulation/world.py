@@ -19,7 +19,6 @@ from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.events import BeginAgain, FrameArrived, Input, Output
 from swarm_consensus.core.runtime.robot import RobotRuntime
 from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.storage.chunks import MemoryChunks
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.storage.memory import DiskCopy, MemoryDisk, SimulatedCrash
 from swarm_consensus.core.storage.recovery import open_recovering
@@ -27,6 +26,7 @@ from swarm_consensus.core.transport.budget import wire_bytes
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import FORMAT_MARK, Frame, direct_receiver
 from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.features.models.chunks import MemoryChunks
 from swarm_consensus.simulation.fuse import Fuse
 from swarm_consensus.simulation.host import Host
 from swarm_consensus.simulation.network import Faults, Network

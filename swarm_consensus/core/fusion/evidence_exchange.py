@@ -42,11 +42,11 @@ from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import EncodeError, MalformedError
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.guard import Receipt
-from swarm_consensus.core.transport.signing import Signer
 
 if TYPE_CHECKING:
     from swarm_consensus.core.fusion.averages import Averages
     from swarm_consensus.core.fusion.robust_fusion import RobustFusion
+    from swarm_consensus.core.transport.signing import Signer
 
 # A batch of items may fill at most 1/BATCH_SHARE of a frame.
 BATCH_SHARE = 3

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from random import Random
+from typing import TYPE_CHECKING
 
 from swarm_consensus.core.membership.messages import MemberChanged
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
@@ -24,7 +25,9 @@ from swarm_consensus.core.membership.protocol.swim import MemberView, Swim
 from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.core.runtime.events import Notice, Output
 from swarm_consensus.core.runtime.sender import Sender
-from swarm_consensus.core.transport.keys import Keys
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.transport.keys import Keys
 
 SWIM_TYPES = frozenset(MESSAGE_TYPES)
 # Number of times a leave message is sent, since peers cannot request it again.

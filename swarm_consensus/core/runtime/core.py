@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from random import Random
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.decisions.coordinator import DecisionCoordinator
@@ -25,8 +25,10 @@ from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import TrafficClass
-from swarm_consensus.core.transport.keys import Keys
-from swarm_consensus.core.transport.signing import Verifier
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.transport.keys import Keys
+    from swarm_consensus.core.transport.signing import Verifier
 
 SharedT = TypeVar('SharedT')
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from random import Random
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.core.decisions.agreed_level import AgreedLevel
@@ -71,8 +71,9 @@ from swarm_consensus.core.transport.frame import (
 )
 from swarm_consensus.core.transport.guard import Guard
 from swarm_consensus.core.transport.hashes import swarm_hash
-from swarm_consensus.core.transport.keys import Keys
-from swarm_consensus.core.transport.signing import Signer, Verifier
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.transport.keys import Keys
 
 FeatureT = TypeVar('FeatureT', bound=Feature)
 # Enum member lookup is slow, and this code runs for every request.
@@ -137,7 +138,7 @@ class RobotRuntime:
             nonce |= DIRECT_BIT
         counters = FrameCounters()
         swarm = swarm_hash(config.swarm)
-        verifier = None if keys is None else Verifier(keys.public.robots)
+        verifier = None if keys is None else keys.verifier()
         self._guard: Guard[object] = Guard(
             robot=config.robot,
             nonce=nonce,
@@ -176,7 +177,7 @@ class RobotRuntime:
             config, incarnation, self._members, keys, Random(nonce), self._guard.forget
         )
         self._deciding = DecisionCoordinator(config, self._state, incarnation, self._request_ids)
-        signer = None if keys is None else Signer(keys.signing_key)
+        signer = None if keys is None else keys.signer()
         outbox = open_outbox(
             config,
             swarm=swarm,

@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 import hashlib
 import struct
-from typing import TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.reasons import EXPIRED
@@ -58,12 +58,14 @@ from swarm_consensus.features.keyvalue.protocol.operations import Result, Result
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.keyvalue.protocol.watch import Event as Event
 from swarm_consensus.features.missions.protocol.operations import MissionResult, MissionResultStatus
-from swarm_consensus.features.missions.protocol.table import Missions
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.data import forget_data
 from swarm_consensus.features.tasks.protocol.objects import apply_with_keys
 from swarm_consensus.features.tasks.protocol.operations import TaskResult, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.missions.protocol.table import Missions
 
 # Key that stores the active format; the format is 1 if the key is missing.
 FORMAT_KEY = 'swarm_consensus/format'
@@ -122,7 +124,6 @@ class ReplicatedState:
     :param types: the replicated types that the features declare, by number.
     :ivar ledger: the decisions.
     :ivar keyvalue: the key-value store.
-    :ivar missions: the missions; their workers use the store's leases and time.
     :ivar tasks: the tasks and their assigned robots.
     :ivar index: index of the last applied entry.
     :ivar term: term of the last applied entry.
@@ -133,7 +134,7 @@ class ReplicatedState:
         self.types = types
         self.ledger = Ledger()
         self.keyvalue = KeyValueStore()
-        self.missions = Missions()
+        self._missions: Missions | None = None
         self.tasks = TaskBook()
         self.index = 0
         self.term = 0
@@ -150,6 +151,19 @@ class ReplicatedState:
         state = self._further[kind]
         assert isinstance(state, kind)
         return state
+
+    @property
+    def missions(self) -> Missions:
+        """Return the missions; their workers use the store's leases and time."""
+        if self._missions is None:
+            self._missions = _mission_table()()
+            self._take_format()
+        return self._missions
+
+    @property
+    def missions_used(self) -> bool:
+        """Return whether any mission was ever started, without importing the mission table."""
+        return self._missions is not None and self._missions.used
 
     @property
     def digest(self) -> str:
@@ -203,7 +217,8 @@ class ReplicatedState:
     def _take_format(self) -> None:
         """Read the active format from its key."""
         self.format = _format_of(self.keyvalue)
-        self.missions.bounds_each_start = self.format >= BOUNDED_STARTS_FORMAT
+        if self._missions is not None:
+            self._missions.bounds_each_start = self.format >= BOUNDED_STARTS_FORMAT
 
     def _elapse(self, command: TimeCommand) -> Applied:
         counted, events = self.keyvalue.elapse(
@@ -214,7 +229,8 @@ class ReplicatedState:
         leases = self.keyvalue.leases
         tasks: Sequence[TaskRecord] = ()
         if counted:
-            self.missions.elapse(leases.time_ms, leases.__contains__)
+            if self._missions is not None:
+                self._missions.elapse(leases.time_ms, leases.__contains__)
             tasks = self.tasks.elapse(self.index, leases.time_ms)
             if tasks:
                 events = [*events, *self._forget_data(tasks)]
@@ -226,8 +242,8 @@ class ReplicatedState:
         # By far the most common case.
         if isinstance(command, KeyValueCommand):
             result, events = self.keyvalue.apply(self.index, command.put or command.operation)
-            if command.revoke is not None:
-                self.missions.leases_ended(self.keyvalue.leases.__contains__)
+            if command.revoke is not None and self._missions is not None:
+                self._missions.leases_ended(self.keyvalue.leases.__contains__)
             return Applied(command.request_id, result, result.status is _DONE, events)
         if isinstance(command, Command):
             decision, fresh = self.ledger.apply(self.index, self.term, command)
@@ -303,7 +319,7 @@ class ReplicatedState:
             tuple(task_results),
         )
         image: StateImage | StateImageWithMissions = state
-        if self.missions.used or mission_results:
+        if self.missions_used or mission_results:
             image = StateImageWithMissions(state, self.missions.image(), tuple(mission_results))
         types = [
             TypeImage(number, self._further[kind].to_image(), tuple(others[kind.outcome]))
@@ -330,11 +346,11 @@ class ReplicatedState:
                 if each.image is not None:
                     further[kind] = kind.restored(each.image, index)
                 outcomes += each.outcomes
-        missions = Missions()
+        missions = None
         mission_results: tuple[MissionResultRow, ...] = ()
         if isinstance(image, StateImageWithMissions):
             time_ms = image.state.keyvalue.time_ms
-            missions = Missions.restored(image.missions, time_ms)
+            missions = _mission_table().restored(image.missions, time_ms)
             mission_results = image.mission_results
             image = image.state
         if len(image.digest) != DIGEST_BYTES:
@@ -347,10 +363,17 @@ class ReplicatedState:
         sessions = _no_sessions()
         sessions.restore(image.index, image.given_up_index, image.sessions, outcomes)
         self.ledger, self.keyvalue, self._sessions = ledger, keyvalue, sessions
-        self.missions, self.tasks = missions, tasks
+        self._missions, self.tasks = missions, tasks
         self._further = further
         self.index, self.term, self._digest = image.index, image.term, image.digest
         self._take_format()
+
+
+def _mission_table() -> type[Missions]:
+    # Imported on first use, since most swarms have no missions.
+    from swarm_consensus.features.missions.protocol.table import Missions
+
+    return Missions
 
 
 def _format_of(keyvalue: KeyValueStore) -> int:

@@ -12,7 +12,7 @@ from functools import cached_property
 import hashlib
 
 from swarm_consensus.core.transport import curve
-from swarm_consensus.core.transport.signing import PUBLIC_KEY_BYTES, Signer
+from swarm_consensus.core.transport.signing import PUBLIC_KEY_BYTES, Signer, Verifier
 
 _TAG = b'swarm_consensus/keys/1'
 
@@ -118,3 +118,11 @@ class Keys:
             curve.base_times(self.coin_share) != self.public.share_points[self.robot]
         ):
             raise ValueError(f"the share of the coin is not that of robot '{self.robot}'")
+
+    def signer(self) -> Signer:
+        """Return a signer for this robot's frames."""
+        return Signer(self.signing_key)
+
+    def verifier(self) -> Verifier:
+        """Return a verifier for the frames of all robots."""
+        return Verifier(self.public.robots)

@@ -32,7 +32,7 @@ MANIFEST = Manifest(
             order=130,
             requests_at_boot=('messages:TrailRequest',),
             # It must know which missions were already closed at boot.
-            needed=lambda core: core.state.missions.used,
+            needed=lambda core: core.state.missions_used,
         ),
     ),
     messages=(

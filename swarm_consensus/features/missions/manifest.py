@@ -12,7 +12,7 @@ MANIFEST = Manifest(
             requests=('messages:MissionInput',),
             requests_at_boot=('messages:OrphanGoals',),
             needed=lambda core: (
-                core.arguments.get('missions') is not None or core.state.missions.used
+                core.arguments.get('missions') is not None or core.state.missions_used
             ),
             arguments=('missions',),
         ),

@@ -15,9 +15,9 @@ from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Notice, Output
 from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.storage.chunks import Chunks, MemoryChunks
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.guard import Receipt
+from swarm_consensus.features.models.chunks import Chunks, MemoryChunks
 from swarm_consensus.features.models.messages import (
     ModelApplied,
     ModelChunksUsed,
