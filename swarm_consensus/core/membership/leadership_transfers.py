@@ -12,8 +12,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.membership.leadership_messages import HandoverReply, HandoverRequest
-from swarm_consensus.core.membership.messages import TransferRequest, TransferResponse
+from swarm_consensus.core.membership.messages import (
+    HandoverReply,
+    HandoverRequest,
+    TransferRequest,
+    TransferResponse,
+)
 from swarm_consensus.core.raft.effects import TransferEnd, TransferResult
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Output

@@ -5,12 +5,11 @@ from __future__ import annotations
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.coordinator import SUBJECT_CHARACTERS_MAX
 from swarm_consensus.core.membership.admission import Admission
-from swarm_consensus.core.membership.forks import ForkNotices
 from swarm_consensus.core.membership.link_health import LinkHealth
 from swarm_consensus.core.membership.protocol.swim import MemberView
 from swarm_consensus.core.membership.service import MembershipService
 from swarm_consensus.core.raft.entry import Membership
-from swarm_consensus.core.raft.status import RaftStatus
+from swarm_consensus.core.raft.status import LogConflict, RaftStatus
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import (
     FlowNotification,
@@ -23,6 +22,42 @@ from swarm_consensus.core.runtime.events import (
 from swarm_consensus.core.runtime.feature_loader import FeatureSet
 from swarm_consensus.core.runtime.formats import Formats
 from swarm_consensus.core.transport.frame import FrameCounters, TrafficClass
+
+WHAT_TO_DO = (
+    'A disk was put back to an older copy while others were off. Both sides keep their data and '
+    'nothing is overwritten. Choose the side whose data counts. On each robot of the other side: '
+    'stop it, move its storage folder away, and start it with rejoin: true'
+)
+
+
+class ForkNotices:
+    """Reports once per peer that its log contradicts ours."""
+
+    def __init__(self) -> None:
+        self._told: set[str] = set()
+
+    def news(self, contradictions: tuple[LogConflict, ...]) -> bool:
+        """Return whether there is an unreported contradiction."""
+        return any(each.robot not in self._told for each in contradictions)
+
+    def tell(self, status: RaftStatus, outputs: list[Output]) -> None:
+        """Report new contradictions."""
+        for each in status.contradictions:
+            if each.robot not in self._told:
+                self._told.add(each.robot)
+                outputs.append(Notice(_text(each), error=True))
+
+
+def _text(found: LogConflict) -> str:
+    if found.other_term:
+        here = f'of term {found.term}' if found.term else 'missing'
+        what = f'entry {found.index} is {here} here and of term {found.other_term} there'
+    else:
+        what = f'its snapshot differs in what the entries up to {found.index} left'
+    return (
+        f'the log of {found.robot} contradicts what this robot has committed: {what}. Neither '
+        f'follows the other. {WHAT_TO_DO}'
+    )
 
 
 class Reporter:

@@ -22,7 +22,7 @@ from swarm_consensus.core.decisions.types import RobotEvidence
 from swarm_consensus.core.fusion.protocol import messages as fusion
 from swarm_consensus.core.manifest import Manifest, MessageKind, check_unique, manifests
 from swarm_consensus.core.membership.admission import NotNamed
-from swarm_consensus.core.membership.leadership_messages import HandoverReply, HandoverRequest
+from swarm_consensus.core.membership.messages import HandoverReply, HandoverRequest
 from swarm_consensus.core.membership.overlay import Reachability
 from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
 from swarm_consensus.core.membership.protocol import messages as swim
