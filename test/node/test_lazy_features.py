@@ -1,0 +1,90 @@
+"""A robot offers every feature, and loads one only when its parameters or a request need it."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+
+import pytest
+from swarm_testing import listing_node
+from swarm_testing.patience import WAIT_S
+from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.swarm_probe import SwarmProbe
+
+from swarm_consensus.client import Status, SwarmClient
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
+
+LINES_MAX = 42_000
+# Loaded by the first request to each feature.
+ON_REQUEST = (
+    'features.shared_state.node.services',
+    'features.shared_state.protocol.replica',
+    'features.tasks.node.services',
+    'features.missions.node.services',
+    'features.event_log.node.services',
+    'features.event_log.store',
+)
+# Prefixes of the modules that a robot without features must not load.
+BEHAVIOUR = (
+    *ON_REQUEST,
+    *('inference', 'simulation', 'views', 'client', 'core.client'),
+    *[
+        f'features.{name}.{role}'
+        for name in ('agreed', 'models', 'recall', 'objects', 'shared_state', 'event_log')
+        for role in ('protocol', 'runtime', 'store', 'map', 'perception')
+    ],
+    'features.missions.engine',
+    'features.missions.runtime',
+    'features.tasks.runtime',
+    'features.tasks.protocol.allocation.bidder',
+)
+
+
+@pytest.fixture
+def swarm(processes):
+    robots = RobotProcesses(processes, 3, {'event_streams': False})
+    for robot in robots.names:
+        robots.start(robot, module=listing_node.__name__)
+    for robot in robots.names:
+        robots[robot].wait_for_output(f'all robots know format {NEWEST_FORMAT}')
+    return robots
+
+
+def loaded_by(swarm: RobotProcesses, robot: str) -> dict[str, int]:
+    """End a robot, and return the line counts of its modules."""
+    assert swarm[robot].interrupt() == 0
+    line = swarm[robot].wait_for_output(listing_node.MARK)
+    return json.loads(line.partition(listing_node.MARK)[2])
+
+
+def test_a_robot_without_features_loads_the_core_and_the_stop(swarm):
+    with SwarmProbe(swarm.names) as probe:
+        probe.wait_until_ready()
+        for robot in swarm.names:
+            probe.believe(robot, 'dog', probability=0.8)
+        probe.wait_for_decision('animal')
+        leader = probe.leader()
+    for robot in (leader, min(set(swarm.names) - {leader})):
+        loaded = loaded_by(swarm, robot)
+        assert {'features.stop.node.services', 'features.stop.runtime.feature'} <= set(loaded)
+        assert [name for name in loaded if name.startswith(BEHAVIOUR)] == []
+        assert sum(loaded.values()) <= LINES_MAX
+
+
+def test_the_first_request_loads_a_feature_at_the_robots_that_need_it(swarm):
+    async def use() -> None:
+        async with SwarmClient.connect('robot_1') as one, SwarmClient.connect('robot_2') as two:
+            assert (await one.shared.put('key', b'1', timeout=WAIT_S)).status is Status.DECIDED
+            async with asyncio.timeout(WAIT_S):
+                while not (await two.shared.list(timeout=WAIT_S)).items:
+                    await asyncio.sleep(0.05)
+            assert (await one.tasks.add('sweep', 1.0, 2.0, timeout=WAIT_S)).status is Status.DECIDED
+            assert (await one.missions(timeout=WAIT_S)).status is Status.DECIDED
+            assert (await one.log.list(timeout=WAIT_S)).status is Status.DECIDED
+
+    asyncio.run(use())
+    assert set(ON_REQUEST) <= set(loaded_by(swarm, 'robot_1'))
+    # No request reached the third robot, which publishes the task all the same.
+    third = loaded_by(swarm, 'robot_3')
+    assert 'features.tasks.node.services' in third
+    assert 'features.event_log.store' not in third

@@ -1,0 +1,64 @@
+"""A part that is loaded late catches up with the lifecycle of its node."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from unittest.mock import Mock, call
+
+from swarm_consensus.core.node.node_part import LazyPart
+from swarm_consensus.features.stop.messages import StopNotification
+from swarm_consensus.features.tasks.messages import TaskChanged
+
+FOLDER = Path('data')
+
+
+class Lazy(LazyPart):
+    __module__ = 'swarm_consensus.features.tasks.node.interface'
+
+    def __init__(self) -> None:
+        super().__init__(Mock())
+        self.creations = Mock()
+
+    def create(self):
+        return self.creations()
+
+
+def test_a_whole_lifecycle_without_a_request_loads_nothing():
+    lazy = Lazy()
+    lazy.begin(Mock())
+    assert lazy.runtime_arguments(FOLDER, 1) == {}
+    assert not lazy.handles(StopNotification)
+    assert lazy.leave(heard=True)()
+    lazy.end()
+    lazy.destroy()
+    assert not lazy.creations.called
+
+
+def test_an_output_of_its_feature_loads_it_once_into_the_current_boot():
+    lazy, driver = Lazy(), Mock()
+    lazy.begin(driver)
+    lazy.runtime_arguments(FOLDER, 7)
+    assert lazy.handles(TaskChanged)
+    lazy.deliver('output')
+    lazy.end()
+    lazy.destroy()
+    assert lazy.creations.call_count == 1
+    assert lazy.load().mock_calls == [
+        call.begin(driver),
+        call.runtime_arguments(FOLDER, 7),
+        call.handles(TaskChanged),
+        call.deliver('output'),
+        call.end(),
+        call.destroy(),
+    ]
+
+
+def test_a_part_that_is_loaded_while_inactive_starts_with_the_next_boot():
+    lazy, driver = Lazy(), Mock()
+    lazy.begin(Mock())
+    lazy.runtime_arguments(FOLDER, 1)
+    lazy.end()
+    assert lazy.load().mock_calls == []
+    lazy.begin(driver)
+    lazy.runtime_arguments(FOLDER, 2)
+    assert lazy.load().mock_calls == [call.begin(driver), call.runtime_arguments(FOLDER, 2)]
