@@ -2,6 +2,6 @@
 
 import sys
 
-from swarm_consensus.features.event_log.store import files
+from swarm_consensus.core.storage import files
 
 sys.modules[__name__] = files

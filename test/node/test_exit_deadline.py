@@ -7,7 +7,7 @@ from swarm_testing.patience import WAIT_S
 
 NODE = """
 import atexit, ctypes, sys, time
-from swarm_consensus.nodes import exit_deadline
+from swarm_consensus.core.ros import exit_deadline
 from swarm_consensus.core.ros.executor import run
 from swarm_consensus.core.ros.managed import ManagedNode
 
@@ -50,7 +50,7 @@ def test_it_ends_but_not_before_its_work_is_saved(processes, case, code):
 def test_a_deadline_that_was_cancelled_ends_nothing(processes):
     program = """
 import time
-from swarm_consensus.nodes import exit_deadline
+from swarm_consensus.core.ros import exit_deadline
 exit_deadline.DEADLINE_S = 2
 deadline = exit_deadline.ExitDeadline()
 deadline.start(7)

@@ -1,5 +1,5 @@
 """
-Text form of a topic's publisher QoS, and the QoS for playback.
+The QoS that a topic's publishers offer: its text form, and the QoS for subscribing and playback.
 
 The text is rosbag2's `offered_qos_profiles` in metadata version 9, which rosbag2 assumes for files
 from other writers. It is one line of JSON, which is also valid YAML.
@@ -7,11 +7,30 @@ from other writers. It is one line of JSON, which is also valid YAML.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 import json
 
 from rclpy.duration import Duration
-from rclpy.qos import DurabilityPolicy, LivelinessPolicy, QoSProfile, ReliabilityPolicy
+from rclpy.qos import (
+    DurabilityPolicy,
+    HistoryPolicy,
+    LivelinessPolicy,
+    QoSProfile,
+    ReliabilityPolicy,
+)
+
+
+def matching_qos(offered: Sequence[QoSProfile], depth: int) -> QoSProfile:
+    """Return the strongest QoS that all publishers offer."""
+    reliable = all(each.reliability == ReliabilityPolicy.RELIABLE for each in offered)
+    latched = all(each.durability == DurabilityPolicy.TRANSIENT_LOCAL for each in offered)
+    return QoSProfile(
+        history=HistoryPolicy.KEEP_LAST,
+        depth=depth,
+        reliability=ReliabilityPolicy.RELIABLE if reliable else ReliabilityPolicy.BEST_EFFORT,
+        durability=DurabilityPolicy.TRANSIENT_LOCAL if latched else DurabilityPolicy.VOLATILE,
+    )
+
 
 # Discovery does not report a publisher's depth. This one lets playback run ahead of a subscriber.
 PLAYBACK_DEPTH = 1_000

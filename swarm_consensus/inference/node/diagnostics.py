@@ -9,7 +9,7 @@ import math
 from diagnostic_msgs.msg import DiagnosticStatus, KeyValue
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.models.node.adoption import AdoptionCounters
+from swarm_consensus.inference.node.model_adoption import AdoptionCounters
 from swarm_consensus.inference.session import ModelInfo
 from swarm_consensus.inference.statistics import Counters, Quantiles, Window
 

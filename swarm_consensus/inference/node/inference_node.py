@@ -28,8 +28,6 @@ from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
 from swarm_consensus.core.settings.parameter import Value
-from swarm_consensus.features.models.node.adoption import AdoptionRequest, ModelAdoption
-from swarm_consensus.features.models.node.following import ModelFollowing, accuracy
 from swarm_consensus.inference.adoption import AdoptionAttempt
 from swarm_consensus.inference.errors import (
     FrameError,
@@ -42,6 +40,8 @@ from swarm_consensus.inference.errors import (
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.node.belief_rate import BeliefRate
 from swarm_consensus.inference.node.diagnostics import Diagnostics, InferenceReport, numbers
+from swarm_consensus.inference.node.model_adoption import AdoptionRequest, ModelAdoption
+from swarm_consensus.inference.node.model_following import ModelFollowing, accuracy
 from swarm_consensus.inference.node.output import Arrival, InferenceOutput, Loaded
 from swarm_consensus.inference.node.sensors import TOPICS, Sensor, sensor_for, stamp_and_frame
 from swarm_consensus.inference.node.validation import TEXT_CHARACTERS_MAX, validate_inference

@@ -23,8 +23,7 @@ from rclpy.qos import DurabilityPolicy, ReliabilityPolicy
 
 from swarm_consensus.core.ros.definitions import message_type
 from swarm_consensus.core.ros.managed import Polled
-from swarm_consensus.core.ros.matching_qos import matching_qos
-from swarm_consensus.core.ros.offered_qos import qos_text
+from swarm_consensus.core.ros.offered_qos import matching_qos, qos_text
 
 # DDS queue depth and polling interval.
 DEPTH, POLL_S = 4_000, 0.1

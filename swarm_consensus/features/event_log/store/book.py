@@ -14,6 +14,7 @@ from typing import Protocol
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.storage.errors import StorageError
+from swarm_consensus.core.storage.files import Files, Folder
 from swarm_consensus.core.storage.folder import (
     FolderLock,
     make_folder,
@@ -23,7 +24,6 @@ from swarm_consensus.core.storage.folder import (
 )
 from swarm_consensus.features.event_log.protocol.records import StreamSettings
 from swarm_consensus.features.event_log.store.errors import StreamError
-from swarm_consensus.features.event_log.store.files import Files, Folder
 from swarm_consensus.features.event_log.store.stream import Stream
 
 # Prefix of the per-writer directories that hold copies; no stream name starts with it.

@@ -11,6 +11,7 @@ from collections import OrderedDict
 from collections.abc import Iterator
 import errno
 
+from swarm_consensus.core.storage.files import Files
 from swarm_consensus.features.event_log.protocol import chunks, segments
 from swarm_consensus.features.event_log.protocol.batches import RecordBatch, checksum_of, runs_from
 from swarm_consensus.features.event_log.protocol.producers import ProducerRun
@@ -22,7 +23,6 @@ from swarm_consensus.features.event_log.protocol.records import (
 )
 from swarm_consensus.features.event_log.protocol.segments import Contents, FormatError, Gap, Origin
 from swarm_consensus.features.event_log.store.errors import NoSuchOffsetError, StreamError
-from swarm_consensus.features.event_log.store.files import Files
 
 # Most origins are much smaller; with many long producer names, the whole file is read.
 _ORIGIN_BYTES = 1 << 17

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 import errno
 
+from swarm_consensus.core.storage.files import UNFINISHED, Files
 from swarm_consensus.features.event_log.protocol import chunks, segments
 from swarm_consensus.features.event_log.protocol.batches import RecordBatch
 from swarm_consensus.features.event_log.protocol.mcap import END
@@ -29,7 +30,6 @@ from swarm_consensus.features.event_log.store.errors import (
     StreamError,
     StreamFullError,
 )
-from swarm_consensus.features.event_log.store.files import UNFINISHED, Files
 from swarm_consensus.features.event_log.store.reading import Segment, StreamReader
 
 _FULL = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)

@@ -25,7 +25,7 @@ from swarm_consensus.core.ros.action_client import ActionClient, goal_id
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.message_fields import fill, plain
 from swarm_consensus.core.runtime.events import Input
-from swarm_consensus.features.event_log.store.files import Folder
+from swarm_consensus.core.storage.files import Folder
 from swarm_consensus.features.missions.engine.errors import MissionError
 from swarm_consensus.features.missions.engine.payload import pack
 from swarm_consensus.features.missions.node.action_types import action_of

@@ -10,8 +10,8 @@ from __future__ import annotations
 import errno
 from random import Random
 
+from swarm_consensus.core.storage.files import UNFINISHED
 from swarm_consensus.core.storage.memory import SimulatedCrash
-from swarm_consensus.features.event_log.store.files import UNFINISHED
 
 SECTOR = 512
 

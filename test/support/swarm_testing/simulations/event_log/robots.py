@@ -14,6 +14,7 @@ from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.storage.files import Files
 from swarm_consensus.core.storage.memory import SimulatedCrash
 from swarm_consensus.features.event_log.messages import (
     StreamLetters,
@@ -29,7 +30,6 @@ from swarm_consensus.features.event_log.protocol.records import (
 from swarm_consensus.features.event_log.store.book import Key, StreamBook
 from swarm_consensus.features.event_log.store.copies import Copies
 from swarm_consensus.features.event_log.store.errors import StreamError
-from swarm_consensus.features.event_log.store.files import Files
 from swarm_consensus.features.event_log.store.transfers import OutgoingBatch
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.world import World

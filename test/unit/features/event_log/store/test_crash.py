@@ -19,6 +19,7 @@ import time
 import pytest
 from swarm_testing.simulations.event_log.fragile_folder import FragileFolder
 
+from swarm_consensus.core.storage.files import Folder
 from swarm_consensus.core.storage.memory import SimulatedCrash
 from swarm_consensus.features.event_log.protocol.records import (
     Channel,
@@ -28,7 +29,6 @@ from swarm_consensus.features.event_log.protocol.records import (
     StreamSettings,
 )
 from swarm_consensus.features.event_log.store.errors import StreamFullError
-from swarm_consensus.features.event_log.store.files import Folder
 from swarm_consensus.features.event_log.store.stream import Stream
 
 SECOND = 1_000_000_000

@@ -15,6 +15,7 @@ from mcap.stream_reader import StreamReader as McapRecords
 import pytest
 from swarm_testing.simulations.event_log.fragile_folder import FragileFolder
 
+from swarm_consensus.core.storage.files import Files
 from swarm_consensus.features.event_log.protocol.records import (
     Appended,
     Channel,
@@ -25,7 +26,6 @@ from swarm_consensus.features.event_log.protocol.records import (
     StreamSettings,
 )
 from swarm_consensus.features.event_log.store.errors import NoSuchOffsetError, RefusedError
-from swarm_consensus.features.event_log.store.files import Files
 from swarm_consensus.features.event_log.store.stream import Stream
 
 SECOND = 1_000_000_000

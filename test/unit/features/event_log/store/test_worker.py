@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 from swarm_testing.patience import WAIT_S
 
+from swarm_consensus.core.storage.files import Folder
 from swarm_consensus.core.storage.turns import Turns
 from swarm_consensus.features.event_log.protocol.records import (
     Appended,
@@ -21,7 +22,6 @@ from swarm_consensus.features.event_log.protocol.records import (
     StreamSettings,
 )
 from swarm_consensus.features.event_log.store import worker
-from swarm_consensus.features.event_log.store.files import Folder
 from swarm_consensus.features.event_log.store.worker import (
     StreamRefusal,
     StreamReport,

@@ -1,4 +1,4 @@
-"""File system interface of a stream, with explicit durability guarantees."""
+"""A directory of files, with explicit durability guarantees."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ UNFINISHED = '.new'
 
 class Files(Protocol):
     """
-    Files of one stream; not thread-safe. Any call may raise OSError.
+    Files of one directory; not thread-safe. Any call may raise OSError.
 
     Only the effects of `create` and `remove`, and synced writes, survive a power failure.
     """
@@ -47,7 +47,7 @@ class Files(Protocol):
 
 class Folder:
     """
-    A stream directory on disk.
+    A directory on disk.
 
     :param path: an existing directory.
     """

@@ -15,8 +15,8 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.ordered_tasks import OrderedTasks
-from swarm_consensus.features.models.node.adoption import AdoptionRequest, ModelAdoption
 from swarm_consensus.inference.adoption import AdoptionAttempt
+from swarm_consensus.inference.node.model_adoption import AdoptionRequest, ModelAdoption
 from swarm_consensus.inference.trial import Score
 from swarm_consensus.msg import ModelTrial, ModelVersion
 
