@@ -11,9 +11,9 @@ from typing import Any
 
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.graph.topic_names import resolve_topic
-from swarm_consensus.core.node.consensus_settings import with_defaults
 from swarm_consensus.core.node.consensus_validation import validate_consensus
 from swarm_consensus.core.processes.node_spec import NodeSpec
+from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS
 from swarm_consensus.features.agents.judge.validation import validate_judge
 from swarm_consensus.features.agents.manifest import AGENT_NODE

@@ -186,6 +186,21 @@ class RuntimePart:
     arguments: tuple[str, ...] = ()
 
 
+@dataclass(frozen=True)
+class NodeSettings:
+    """
+    The feature's parameters of consensus_node, which are also its part of `RuntimeConfig`.
+
+    :param group: a subclass of `FeatureSettings`. Every robot imports it, so keep its module light.
+    :param rank: orders the features in the list of parameters, lowest first.
+    :param before: the core's parameter that follows them in that list; '' for the end.
+    """
+
+    group: str
+    rank: int = 100
+    before: str = ''
+
+
 @dataclass(frozen=True, kw_only=True)
 class Manifest:
     """
@@ -199,6 +214,7 @@ class Manifest:
 
     name: str
     requires: tuple[str, ...] = ()
+    consensus_settings: NodeSettings | None = None
     messages: tuple[MessageKind, ...] = ()
     commands: tuple[CommandKind, ...] = ()
     records: tuple[RecordKind, ...] = ()

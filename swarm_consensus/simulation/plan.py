@@ -11,6 +11,8 @@ from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.features.agreed.settings import AgreedSettings
+from swarm_consensus.features.shared_state.settings import SharedStateSettings
 
 
 @value
@@ -154,15 +156,16 @@ def _draw_shared(seed: int, common: RuntimeConfig) -> tuple[int, RuntimeConfig]:
     if seed % 7 != 1:
         return 0, common
     random = Random(f'{seed}/shared')
-    return random.choice([1, 2, 4]), replace(
-        common,
+    sharers = random.choice([1, 2, 4])
+    settings = SharedStateSettings(
         # With a budget that barely covers heartbeats, digests must not use it up.
-        shared_digest_ns=random.choice([20, 20, 100, 500]) * MILLISECOND
+        digest_ns=random.choice([20, 20, 100, 500]) * MILLISECOND
         if not common.rate_per_peer
         else SECOND // 2,
         # Short values also retire robots that are only temporarily away.
-        shared_retire_ns=random.choice([0, SECOND // 5, SECOND // 2, 86_400 * SECOND]),
+        retire_ns=random.choice([0, SECOND // 5, SECOND // 2, 86_400 * SECOND]),
     )
+    return sharers, common.having(settings)
 
 
 def _draw_budget(seed: int, common: RuntimeConfig) -> RuntimeConfig:
@@ -221,15 +224,14 @@ def _draw_agreed(seed: int, common: RuntimeConfig) -> _Agreed:
         fusion='plurality',
         support=1,
     )
-    common = replace(
-        common,
-        policies=(policy,),
-        agreed_lies=lies,
-        agreed_faults=faults,
-        agreed_resend_ns=random.choice([50, 100, 300]) * MILLISECOND,
-        agreed_window=random.choice([1, 2, 4]),
-        agreed_instances_max=random.choice([8, 256]),
+    settings = AgreedSettings(
+        lies=lies,
+        faults=faults,
+        resend_ns=random.choice([50, 100, 300]) * MILLISECOND,
+        window=random.choice([1, 2, 4]),
+        instances_max=random.choice([8, 256]),
     )
+    common = replace(common, policies=(policy,)).having(settings)
     dealt = None
     if random.random() < 0.2:
         dealt = deal(common.swarm, common.robots, faults, random.randbytes)

@@ -13,9 +13,10 @@ from typing import Any
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.node.consensus_settings import robot_from, with_defaults
+from swarm_consensus.core.node.consensus_settings import robot_from
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.missions.engine.registry import Registry, RegistryError, named_entry

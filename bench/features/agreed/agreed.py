@@ -24,6 +24,7 @@ from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.frame import Frame, TrafficClass
 from swarm_consensus.core.transport.key_files import write_keys
+from swarm_consensus.features.agreed.settings import AgreedSettings
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.world import World
 
@@ -138,11 +139,8 @@ def value_bytes(robots: int) -> list[dict[str, Any]]:
         *('goal', (), 0, Level.AGREED, 1, 0.0, 0, SECOND, True, False, 0, 'plurality'), support=1
     )
     configs = [
-        RuntimeConfig(
-            *('bench', name, names, (policy,)),
-            name_probe_ns=0,
-            agreed_lies=True,
-            agreed_faults=faults,
+        RuntimeConfig(*('bench', name, names, (policy,)), name_probe_ns=0).having(
+            AgreedSettings(lies=True, faults=faults)
         )
         for name in names
     ]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
+from swarm_consensus.core.settings.consensus import ConsensusSettings
 from swarm_consensus.core.settings.parameter import Parameter
 
 
@@ -42,4 +42,4 @@ def setting_limit(parameters: Iterable[Parameter], name: str) -> SizeLimit:
     return SizeLimit(parameter.maximum, described=described)
 
 
-VALUE = setting_limit(CONSENSUS_PARAMETERS, 'value_bytes_max')
+VALUE = setting_limit(ConsensusSettings.parameters(), 'value_bytes_max')

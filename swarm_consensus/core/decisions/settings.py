@@ -1,114 +1,66 @@
-"""The policy keys of a subject, each declared once, as node parameters `subject.<name>.<key>`."""
+"""The policy keys of a subject, as node parameters `subject.<name>.<key>`."""
 
 from __future__ import annotations
 
 from collections.abc import Container
+from typing import Annotated, Literal
 
-from swarm_consensus.core.decisions.types import Gossip
-from swarm_consensus.core.settings.parameter import Parameter
-
-SUBJECT_PARAMETERS: tuple[Parameter, ...] = (
-    Parameter(
-        'labels',
-        [],
-        'The possible answers, in the order of the outputs of the models. Empty: the labels that '
-        'its classifiers record, or without classifiers it is decided only by proposals.',
-        element=str,
-    ),
-    Parameter(
-        'level',
-        'committed',
-        'How firm an answer is: `fused` never waits for a majority, `agreed` needs no leader and '
-        'tolerates robots that lie, `committed` goes into the replicated log.',
-        choices=('fused', 'agreed', 'committed'),
-    ),
-    Parameter(
-        'confidence', 0.8, 'Probability that the best label must reach.', minimum=0.0, maximum=1.0
-    ),
-    Parameter(
-        'quorum', 'majority', 'How many robots must have evidence: `majority`, `all` or a number.'
-    ),
-    Parameter(
-        'settle',
-        0.05,
-        'Once there is a quorum, wait so long for robots that are alive and have no evidence yet.',
-        's',
-        minimum=0.0,
-        maximum=60.0,
-    ),
-    Parameter(
-        'deadline',
-        1.0,
-        'Time from the first evidence until `on_deadline` applies.',
-        's',
-        minimum=0.01,
-        maximum=3600.0,
-    ),
-    Parameter(
-        'on_deadline',
-        'decide',
-        'At the deadline with a quorum: `decide` takes the best label although it has less than '
-        '`confidence`, `give_up` decides nothing.',
-        choices=('decide', 'give_up'),
-    ),
-    Parameter(
-        'revise',
-        'never',
-        '`on_change`: decide again when new evidence favours another label. `never`: a decision '
-        'stays.',
-        choices=('never', 'on_change'),
-    ),
-    Parameter(
-        'evidence_age_max',
-        2.0,
-        'Older evidence does not count. 0: no limit.',
-        's',
-        minimum=0.0,
-        maximum=86_400.0,
-    ),
-    Parameter(
-        'half_life',
-        0.0,
-        'Evidence of this age counts half, of twice this age a quarter. 0: it does not fade. Not '
-        'for level `agreed`.',
-        's',
-        minimum=0.0,
-        maximum=86_400.0,
-    ),
-    Parameter(
-        'gossip',
-        'exact',
-        'How evidence spreads: `exact` sends that of each robot to all (up to a few hundred '
-        'robots), `averaging` sends sums (swarms of any size), `robust` also outvotes `liars`. '
-        'The last two are for level `fused`.',
-        choices=tuple(each.value for each in Gossip),
-    ),
-    Parameter(
-        'liars',
-        0,
-        'With `gossip: robust`: how many robots may lie. 0: a quarter of the others. The status '
-        'is NOT_ROBUST while too few robots hear each other for that.',
-        'robots',
-        minimum=0,
-        maximum=127,
-    ),
-    Parameter(
-        'fusion',
-        'log_linear',
-        'How evidence is combined: `log_linear` (product of likelihoods), `linear` (mean, more '
-        'cautious) or `median`. Level `agreed` also has `plurality`, `weighted_plurality`, '
-        '`trimmed_mean` and your own rules as `package.module:function`.',
-    ),
-    Parameter(
-        'support',
-        0,
-        'Level `agreed`: how many robots must make the same proposal. 0: one more than may lie, '
-        'or one if none does.',
-        'robots',
-        minimum=0,
-        maximum=256,
-    ),
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.settings.parameter import (
+    MILLISECOND,
+    SECOND,
+    Option,
+    Parameter,
+    SettingsGroup,
 )
+
+
+@value
+class SubjectSettings(SettingsGroup):
+    """The policy of a subject, as users write it."""
+
+    labels: tuple[str, ...] = ()
+    """The possible answers, in the order of the outputs of the models. Empty: the labels that its
+    classifiers record, or without classifiers it is decided only by proposals."""
+    level: Literal['fused', 'agreed', 'committed'] = 'committed'
+    """How firm an answer is: `fused` never waits for a majority, `agreed` needs no leader and
+    tolerates robots that lie, `committed` goes into the replicated log."""
+    confidence: Annotated[float, Option(0.0, 1.0)] = 0.8
+    """Probability that the best label must reach."""
+    quorum: str = 'majority'
+    """How many robots must have evidence: `majority`, `all` or a number."""
+    settle_ns: Annotated[int, Option(0.0, 60.0, 's')] = 50 * MILLISECOND
+    """Once there is a quorum, wait so long for robots that are alive and have no evidence yet."""
+    deadline_ns: Annotated[int, Option(0.01, 3600.0, 's')] = SECOND
+    """Time from the first evidence until `on_deadline` applies."""
+    on_deadline: Literal['decide', 'give_up'] = 'decide'
+    """At the deadline with a quorum: `decide` takes the best label although it has less than
+    `confidence`, `give_up` decides nothing."""
+    revise: Literal['never', 'on_change'] = 'never'
+    """`on_change`: decide again when new evidence favours another label. `never`: a decision
+    stays."""
+    evidence_age_max_ns: Annotated[int, Option(0.0, 86_400.0, 's')] = 2 * SECOND
+    """Older evidence does not count. 0: no limit."""
+    half_life_ns: Annotated[int, Option(0.0, 86_400.0, 's')] = 0
+    """Evidence of this age counts half, of twice this age a quarter. 0: it does not fade. Not for
+    level `agreed`."""
+    gossip: Literal['exact', 'averaging', 'robust'] = 'exact'
+    """How evidence spreads: `exact` sends that of each robot to all (up to a few hundred robots),
+    `averaging` sends sums (swarms of any size), `robust` also outvotes `liars`. The last two are
+    for level `fused`."""
+    liars: Annotated[int, Option(0, 127, 'robots')] = 0
+    """With `gossip: robust`: how many robots may lie. 0: a quarter of the others. The status is
+    NOT_ROBUST while too few robots hear each other for that."""
+    fusion: str = 'log_linear'
+    """How evidence is combined: `log_linear` (product of likelihoods), `linear` (mean, more
+    cautious) or `median`. Level `agreed` also has `plurality`, `weighted_plurality`, `trimmed_mean`
+    and your own rules as `package.module:function`."""
+    support: Annotated[int, Option(0, 256, 'robots')] = 0
+    """Level `agreed`: how many robots must make the same proposal. 0: one more than may lie, or one
+    if none does."""
+
+
+SUBJECT_PARAMETERS = SubjectSettings.parameters()
 
 # Exists only in swarm.yaml; the nodes receive the file's content as `labels`.
 LABELS_FILE = Parameter(

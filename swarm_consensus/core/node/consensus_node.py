@@ -21,12 +21,7 @@ from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPo
 from rclpy.subscription import Subscription
 
 from swarm_consensus.core.node.belief_topics import BeliefTopics
-from swarm_consensus.core.node.consensus_settings import (
-    folder_from,
-    named_parameters,
-    on_damage_from,
-    tuned_from,
-)
+from swarm_consensus.core.node.consensus_settings import folder_from, on_damage_from, tuned_from
 from swarm_consensus.core.node.consensus_validation import enabled_parts, validate_consensus
 from swarm_consensus.core.node.frame_topics import FrameTopics
 from swarm_consensus.core.node.inbox_topics import expected_receivers
@@ -47,7 +42,10 @@ from swarm_consensus.core.runtime.driver import Driver, Steppable
 from swarm_consensus.core.runtime.events import BeginAgain, NameTaken, Notice, Outdated, Output
 from swarm_consensus.core.runtime.ports import Clock, Transport
 from swarm_consensus.core.runtime.robot import RobotRuntime
-from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
+from swarm_consensus.core.settings.consensus_parameters import (
+    CONSENSUS_PARAMETERS,
+    named_parameters,
+)
 from swarm_consensus.core.storage.errors import (
     StorageDamaged,
     StorageError,

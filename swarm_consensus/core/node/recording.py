@@ -25,11 +25,7 @@ if TYPE_CHECKING:
 # The newest format that the recorded robot supported. A replay must announce the same one.
 KNOWN_FORMAT = 'known_format'
 # The settings that recordings of release 0.2 lack.
-_ADDED: Mapping[str, Any] = {
-    KNOWN_FORMAT: 12,
-    'harmless_activities': [],
-    'radio_bytes_per_second': 0,
-}
+_ADDED: Mapping[str, Any] = {KNOWN_FORMAT: 12}
 
 
 def record_folder_from(values: Mapping[str, Value]) -> Path | None:

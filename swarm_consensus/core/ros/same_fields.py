@@ -1,5 +1,5 @@
 """
-Copies fields by name between values, ROS messages and parameters. Needs no ROS.
+Copies fields by name between values and ROS messages. Needs no ROS.
 
 The caller passes only the fields that differ. A missing field is an error, unless it belongs to a
 value class and has a default.
@@ -8,7 +8,7 @@ value class and has a default.
 from __future__ import annotations
 
 from array import array
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import fields, is_dataclass
 from enum import IntEnum
 from functools import cache, partial
@@ -40,24 +40,6 @@ def from_message(kind: Callable[..., T], message: object, /, **others: object) -
     for name, read in _readers(kind):
         if name not in others and hasattr(message, name):
             others[name] = read(getattr(message, name))
-    return kind(**others)
-
-
-def from_parameters(
-    kind: Callable[..., T], values: Mapping[str, Any], prefix: str = '', /, **others: object
-) -> T:
-    """
-    Build settings from `others` and the parameters named like their fields.
-
-    The field `tick_ns` takes the parameter `tick`, which is in seconds.
-
-    :param prefix: prefix of the parameter names.
-    :raises KeyError: there is no parameter for a field.
-    """
-    for name, read in _readers(kind):
-        if name not in others:
-            found = values[prefix + name.removesuffix('_ns')]
-            others[name] = nanoseconds(found) if name.endswith('_ns') else read(found)
     return kind(**others)
 
 

@@ -1,11 +1,45 @@
-"""Declaration of a node parameter, used for rclpy, swarm.yaml, the default YAML and docs."""
+"""
+Settings are declared once, as the annotated fields of a `SettingsGroup`::
+
+    @value
+    class BeaconSettings(SettingsGroup):
+        period_ns: Annotated[int, Option(0.1, 60.0, 's', tunable=True)] = SECOND
+        '''Time between two flashes.'''
+        color: Literal['red', 'green'] = 'red'
+        '''Colour of the light.'''
+
+Each field yields a `Parameter`, from which the ROS parameter, the key in swarm.yaml and the row in
+the documentation are made. The string below a field is its description. A `Literal` or an `Enum`
+lists the choices, a tuple is a list parameter, and a field `x_ns` is the parameter `x` in seconds.
+"""
 
 from __future__ import annotations
 
+import ast
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+from enum import Enum
+from functools import cache
+from itertools import pairwise
+import linecache
 import math
-from typing import Union
+import sys
+from typing import (
+    Annotated,
+    Any,
+    ClassVar,
+    Literal,
+    Self,
+    Union,
+    get_args,
+    get_origin,
+    get_type_hints,
+)
 
 from swarm_consensus.core.base.values import value
+
+MILLISECOND = 1_000_000
+SECOND = 1_000_000_000
 
 # The supported ROS parameter types. A list parameter holds strings or floats.
 Value = Union[bool, int, float, str, 'list[str]', 'list[float]']
@@ -44,3 +78,144 @@ class Parameter:
     required: bool = False
     alike: bool = False
     file: bool = False
+
+
+# Compared by identity, because `Annotated` caches equal arguments and 1 == 1.0.
+@dataclass(frozen=True, eq=False)
+class Option:
+    """
+    The properties of a `Parameter` that do not follow from the field's name, type and default.
+
+    :param name: name of the parameter, if it differs from the field's.
+    :param words: for a bool field that users set by a word: the words for False and True.
+    :param entries: for a list of names: a prefix and the settings that each name has, as the
+        parameters `<prefix>.<name>.<key>`.
+    """
+
+    minimum: float = -math.inf
+    maximum: float = math.inf
+    unit: str = ''
+    name: str = ''
+    tunable: bool = False
+    required: bool = False
+    alike: bool = False
+    file: bool = False
+    words: tuple[str, ...] = ()
+    entries: tuple[str, type[SettingsGroup]] | None = None
+
+
+# Marks a field that is no parameter; the program computes it.
+DERIVED = Option()
+
+
+@value
+class SettingsGroup:
+    """
+    Base of all declarations of settings. Every field needs a default.
+
+    :cvar prefix: start of the names of all its parameters.
+    """
+
+    prefix: ClassVar[str] = ''
+
+    @classmethod
+    def parameters(cls) -> tuple[Parameter, ...]:
+        """Return the parameters, in the order of the fields."""
+        descriptions = _descriptions(cls.__module__)
+        defaults = cls()
+        return tuple(
+            each.parameter(
+                getattr(defaults, each.name), descriptions.get((cls.__name__, each.name), '')
+            )
+            for each in _fields(cls)
+        )
+
+    @classmethod
+    def entry_parameters(cls, values: Mapping[str, Any]) -> Iterator[Parameter]:
+        """Yield the parameters of each name that the values list, such as each subject."""
+        for each in _fields(cls):
+            if each.option.entries:
+                prefix, group = each.option.entries
+                keys = group.parameters()
+                for name in values.get(each.key, ()):
+                    yield from (replace(key, name=f'{prefix}.{name}.{key.name}') for key in keys)
+
+    @classmethod
+    def from_values(cls, values: Mapping[str, Any], prefix: str = '', /, **derived: Any) -> Self:
+        """
+        Return the settings for parameter values that `value_check` has accepted.
+
+        A missing parameter has its default, so recordings of earlier releases still replay.
+
+        :param prefix: precedes the parameter names in `values`, such as `subject.sign.`.
+        :param derived: values of the fields marked `DERIVED`.
+        """
+        given = {
+            each.name: each.read(values[prefix + each.key])
+            for each in _fields(cls)
+            if prefix + each.key in values
+        }
+        return cls(**given, **derived)
+
+
+@value
+class _Field:
+    """A field of a `SettingsGroup`, and the name (`key`) of its parameter."""
+
+    name: str
+    key: str
+    hint: Any
+    option: Option
+
+    def read(self, given: Any) -> Any:
+        """Convert a parameter value to the field's type."""
+        if self.name.endswith('_ns'):
+            return round(given * 1e9)
+        if self.option.words:
+            return given == self.option.words[True]
+        if get_origin(self.hint) is tuple:
+            return tuple(map(get_args(self.hint)[0], given))
+        return given if get_origin(self.hint) is Literal else self.hint(given)
+
+    def parameter(self, default: Any, description: str) -> Parameter:
+        option = self.option
+        choices, element = option.words, str
+        if self.name.endswith('_ns'):
+            default /= SECOND
+        elif option.words:
+            default = option.words[default]
+        elif get_origin(self.hint) is tuple:
+            default, element = list(default), get_args(self.hint)[0]
+        elif get_origin(self.hint) is Literal:
+            choices = get_args(self.hint)
+        elif isinstance(default, Enum):
+            default, choices = default.value, tuple(each.value for each in type(default))
+        return Parameter(
+            *(self.key, default, description, option.unit, option.minimum, option.maximum),
+            *(choices, element, option.tunable, option.required, option.alike, option.file),
+        )
+
+
+@cache
+def _fields(group: type[SettingsGroup]) -> tuple[_Field, ...]:
+    found = []
+    for name, hint in get_type_hints(group, include_extras=True).items():
+        hint, option = get_args(hint) if get_origin(hint) is Annotated else (hint, Option())
+        if option is not DERIVED and get_origin(hint) is not ClassVar:
+            key = group.prefix + (option.name or name.removesuffix('_ns'))
+            found.append(_Field(name, key, hint, option))
+    return tuple(found)
+
+
+@cache
+def _descriptions(module: str) -> dict[tuple[str, str], str]:
+    """Return the strings below a module's fields, by class and field; only the source has them."""
+    namespace = vars(sys.modules[module])
+    tree = ast.parse(''.join(linecache.getlines(namespace['__file__'], namespace)))
+    found = {}
+    for group in (node for node in tree.body if isinstance(node, ast.ClassDef)):
+        for pair in pairwise(group.body):
+            match pair:
+                case ast.AnnAssign(target=ast.Name(name)), ast.Expr(ast.Constant(str(text))):
+                    found[group.name, name] = ' '.join(text.split())
+    return found

@@ -2,7 +2,14 @@
 
 from functools import partial
 
-from swarm_consensus.core.manifest import Diagnostic, Manifest, MessageKind, RecordKind, RuntimePart
+from swarm_consensus.core.manifest import (
+    Diagnostic,
+    Manifest,
+    MessageKind,
+    NodeSettings,
+    RecordKind,
+    RuntimePart,
+)
 from swarm_consensus.core.transport.frame import TrafficClass
 
 # Frames of the class AGREEMENT are small enough for a proof to hold two; catching up is not urgent.
@@ -12,6 +19,7 @@ _bulk = partial(MessageKind, traffic_class=TrafficClass.BULK, named_only=True)
 
 MANIFEST = Manifest(
     name='agreed',
+    consensus_settings=NodeSettings('settings:AgreedSettings', rank=3, before='frame_bytes_max'),
     runtime=(
         RuntimePart(
             'runtime.feature:AgreedFeature',
@@ -20,7 +28,9 @@ MANIFEST = Manifest(
             needed=lambda core: any(each.level.name == 'AGREED' for each in core.config.policies),
             on_demand=False,
             status=lambda config: {
-                'agreed_quorum_size': len(config.robots) + config.guest - config.agreed_faults,
+                'agreed_quorum_size': (
+                    len(config.robots) + config.guest - config.features['agreed'].faults
+                ),
                 'agreed_open': 0,
                 'accused': (),
             },

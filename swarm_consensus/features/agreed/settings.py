@@ -1,56 +1,85 @@
-"""The parameters of consensus_node for the level `agreed`, each declared once."""
+"""The parameters of consensus_node for the level `agreed`."""
 
 from __future__ import annotations
 
-from swarm_consensus.core.decisions.tolerance import ASSUMPTIONS
-from swarm_consensus.core.settings.parameter import Parameter
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, Self
 
-AGREED_PARAMETERS: tuple[Parameter, ...] = (
-    Parameter(
-        'agreed_faults',
-        'auto',
-        'What faulty robots may do at level `agreed`: anything (`byzantine`, needs n >= 3f + 1 '
-        'robots for f faulty ones) or only stop (`crash`, n >= 2f + 1). `auto`: `byzantine` with '
-        'keys, `crash` without. Must be equal at all robots, like all `agreed_...`.',
-        choices=ASSUMPTIONS,
-    ),
-    Parameter(
-        'agreed_faults_max',
-        -1,
-        'How many robots may be faulty at level `agreed`. -1: as many as possible.',
-        'robots',
-        minimum=-1,
-        maximum=127,
-    ),
-    Parameter(
-        'agreed_resend',
-        0.1,
-        'At level `agreed`, a robot repeats itself after so much time without progress, and then '
-        'each time after twice as long.',
-        's',
-        minimum=0.005,
-        maximum=60.0,
-    ),
-    Parameter(
-        'agreed_window',
-        4,
-        'How many epochs of one subject may run at once at level `agreed`.',
-        'epochs',
-        minimum=1,
-        maximum=64,
-    ),
-    Parameter(
-        'agreed_instances_max',
-        256,
-        'How many epochs may run at once at level `agreed`, over all subjects.',
-        minimum=1,
-        maximum=10_000,
-    ),
-    Parameter(
-        'agreed_on_equivocation',
-        'report',
-        'What happens to a robot that is proved to have signed contradicting statements: `report` '
-        'publishes the proof, `exclude` also removes the robot from the swarm.',
-        choices=('report', 'exclude'),
-    ),
-)
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.tolerance import tolerance, tolerance_problem, too_many
+from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.settings.consensus import ConsensusSettings, FeatureSettings
+from swarm_consensus.core.settings.parameter import DERIVED, MILLISECOND, Option
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.transport.keys import Keys
+
+
+@value
+class AgreedSettings(FeatureSettings):
+    """Fault tolerance and timing of the level `agreed`."""
+
+    prefix: ClassVar[str] = 'agreed_'
+
+    assumption: Annotated[Literal['auto', 'byzantine', 'crash'], Option(name='faults')] = 'auto'
+    """What faulty robots may do at level `agreed`: anything (`byzantine`, needs n >= 3f + 1 robots
+    for f faulty ones) or only stop (`crash`, n >= 2f + 1). `auto`: `byzantine` with keys, `crash`
+    without. Must be equal at all robots, like all `agreed_...`."""
+    faults_max: Annotated[int, Option(-1, 127, 'robots')] = -1
+    """How many robots may be faulty at level `agreed`. -1: as many as possible."""
+    resend_ns: Annotated[int, Option(0.005, 60.0, 's')] = 100 * MILLISECOND
+    """At level `agreed`, a robot repeats itself after so much time without progress, and then each
+    time after twice as long."""
+    window: Annotated[int, Option(1, 64, 'epochs')] = 4
+    """How many epochs of one subject may run at once at level `agreed`."""
+    instances_max: Annotated[int, Option(1, 10_000)] = 256
+    """How many epochs may run at once at level `agreed`, over all subjects."""
+    exclude: Annotated[bool, Option(name='on_equivocation', words=('report', 'exclude'))] = False
+    """What happens to a robot that is proved to have signed contradicting statements: `report`
+    publishes the proof, `exclude` also removes the robot from the swarm."""
+    # The tolerance that `assumption` and `faults_max` give in this swarm.
+    lies: Annotated[bool, DERIVED] = False
+    faults: Annotated[int, DERIVED] = 0
+
+    def __post_init__(self) -> None:
+        if min(self.resend_ns, self.window, self.instances_max) < 1:
+            raise ValueError(
+                'agreed_resend, agreed_window and agreed_instances_max must be above 0: '
+                f'{self.resend_ns} ns, {self.window}, {self.instances_max}'
+            )
+
+    @classmethod
+    def for_robot(
+        cls, values: Mapping[str, Any], policies: tuple[Policy, ...], has_keys: bool
+    ) -> Self:
+        """Compute the fault tolerance; it is 0 faults if the level is unused."""
+        given = cls.from_values(values)
+        asked = given.assumption, given.faults_max
+        if asked == ('auto', -1) and not _is_used(policies):
+            return replace(given, lies=has_keys)
+        found = tolerance(*asked, len(values['robots']), has_keys=has_keys)
+        return replace(given, lies=found.lies, faults=found.faults)
+
+    def check(self, core: ConsensusSettings) -> None:
+        """Check that the swarm's size allows the fault tolerance."""
+        robots = len(core.robots)
+        if _is_used(core.policies) and (problem := too_many(robots)):
+            raise ValueError(problem)
+        if problem := tolerance_problem(robots, self.faults, self.lies):
+            raise ValueError(problem)
+
+    def check_keys(self, core: ConsensusSettings, keys: Keys) -> None:
+        """Check that liars cannot predict the common coin, and that the others can flip it."""
+        dealt, borne, robots = keys.public.faults_max, self.faults, len(core.robots)
+        if self.lies and (dealt < borne or dealt + 1 > robots - borne):
+            raise ValueError(
+                f'the keys in keys_folder were dealt for {dealt} robots that lie, but these '
+                f'{robots} bear {borne}: deal them again with `swarm keys FILE --force` and copy '
+                f'them to all robots, or write `agreed_faults_max: {dealt}`'
+            )
+
+
+def _is_used(policies: tuple[Policy, ...]) -> bool:
+    return any(policy.level is Level.AGREED for policy in policies)

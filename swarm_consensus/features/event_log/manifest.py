@@ -7,6 +7,7 @@ from swarm_consensus.core.manifest import (
     ClientAttribute,
     Manifest,
     MessageKind,
+    NodeSettings,
     Part,
     RuntimePart,
     Verb,
@@ -18,13 +19,14 @@ _message = partial(MessageKind, traffic_class=TrafficClass.BULK, format=12)
 
 MANIFEST = Manifest(
     name='event_log',
+    consensus_settings=NodeSettings('settings:EventLogSettings', rank=1, before='autostart'),
     runtime=(
         RuntimePart(
             'runtime.feature:EventLogFeature',
             order=120,
             requests=('messages:StreamLetters',),
             receives=True,
-            needed=lambda core: core.config.copies,
+            needed=lambda core: core.config.features['event_log'].copies,
             on_demand=False,
         ),
         RuntimePart(

@@ -1,73 +1,74 @@
-"""The settings of a stream, each declared once, as node parameters `stream.<name>.<key>`."""
+"""The settings of the event log; those of a stream are the parameters `stream.<name>.<key>`."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from typing import Annotated, Any, Self
 
-from swarm_consensus.core.settings.parameter import Parameter, Value
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.settings.consensus import FeatureSettings
+from swarm_consensus.core.settings.parameter import DERIVED, Option, SettingsGroup, Value
 
-STREAM_PARAMETERS: tuple[Parameter, ...] = (
-    Parameter(
-        'topic',
-        '',
-        'ROS topic whose messages are captured into the stream, relative to the namespace of the '
-        'robot. Empty: only what programs write.',
-    ),
-    Parameter(
-        'bytes_max',
-        67_108_864,
-        'Size of the stream on the disk. Beyond it, the oldest records go.',
-        'bytes',
-        minimum=1_000_000,
-        maximum=1_000_000_000_000,
-    ),
-    Parameter(
-        'age_max',
-        0.0,
-        'Older records go. 0: none goes for its age.',
-        's',
-        minimum=0.0,
-        maximum=3_153_600_000.0,
-    ),
-    Parameter(
-        'record_bytes_max',
-        1_048_576,
-        'Largest record. Larger ones are refused.',
-        'bytes',
-        minimum=1,
-        maximum=16_777_216,
-    ),
-    Parameter('compacted', False, 'Keep only the newest record of each key.'),
-    Parameter(
-        'copies',
-        1,
-        'How many robots hold the stream: the one that writes it, and others that keep it in case '
-        'that one is lost.',
-        minimum=1,
-        maximum=9,
-    ),
-    Parameter(
-        'acks',
-        1,
-        'An append is answered when so many robots have the records on their disks, up to '
-        '`copies`. 0: at once, before any has.',
-        minimum=0,
-        maximum=9,
-    ),
-    Parameter(
-        'play',
-        '',
-        'ROS topic on which the messages of the stream are published, from the oldest on, while '
-        'somebody subscribes. Empty: none.',
-    ),
-    Parameter(
-        'play_speed',
-        1.0,
-        'Pace of `play`, times that of the original.',
-        minimum=0.01,
-        maximum=1_000_000.0,
-    ),
-)
+
+@value
+class StreamOptions(SettingsGroup):
+    """The settings of one stream."""
+
+    topic: str = ''
+    """ROS topic whose messages are captured into the stream, relative to the namespace of the
+    robot. Empty: only what programs write."""
+    bytes_max: Annotated[int, Option(1_000_000, 1_000_000_000_000, 'bytes')] = 67_108_864
+    """Size of the stream on the disk. Beyond it, the oldest records go."""
+    age_max: Annotated[float, Option(0.0, 3_153_600_000.0, 's')] = 0.0
+    """Older records go. 0: none goes for its age."""
+    record_bytes_max: Annotated[int, Option(1, 16_777_216, 'bytes')] = 1_048_576
+    """Largest record. Larger ones are refused."""
+    compacted: bool = False
+    """Keep only the newest record of each key."""
+    copies: Annotated[int, Option(1, 9)] = 1
+    """How many robots hold the stream: the one that writes it, and others that keep it in case that
+    one is lost."""
+    acks: Annotated[int, Option(0, 9)] = 1
+    """An append is answered when so many robots have the records on their disks, up to `copies`. 0:
+    at once, before any has."""
+    play: str = ''
+    """ROS topic on which the messages of the stream are published, from the oldest on, while
+    somebody subscribes. Empty: none."""
+    play_speed: Annotated[float, Option(0.01, 1_000_000.0)] = 1.0
+    """Pace of `play`, times that of the original."""
+
+
+@value
+class EventLogSettings(FeatureSettings):
+    """The streams of a robot."""
+
+    streams: Annotated[tuple[str, ...], Option(entries=('stream', StreamOptions))] = ()
+    """Names of the streams of the event log; `stream.<name>.<key>` has the settings of each."""
+    event_streams: bool = True
+    """Keep what happens as the streams `decisions`, `evidence`, `objects`, `tasks`, `missions`,
+    `mission_steps` and `members`."""
+    # Whether any stream is replicated to other robots.
+    copies: Annotated[bool, DERIVED] = False
+
+    @classmethod
+    def for_robot(
+        cls, values: Mapping[str, Any], policies: tuple[Policy, ...], has_keys: bool
+    ) -> Self:
+        """Check that no stream needs more acknowledgements than it has copies."""
+        copies = False
+        for name in values.get('streams', ()):
+            stream = StreamOptions.from_values(values, f'stream.{name}.')
+            if stream.acks > stream.copies:
+                raise ValueError(
+                    f'stream.{name}.acks is {stream.acks}, and {stream.copies} robots hold the '
+                    f'stream; raise stream.{name}.copies, or lower acks'
+                )
+            copies = copies or stream.copies > 1
+        return cls.from_values(values, copies=copies)
+
+
+STREAM_PARAMETERS = StreamOptions.parameters()
 
 # Built-in streams of every robot, and the topic that each captures. The node writes those without a
 # topic directly.

@@ -1,10 +1,11 @@
 """Manifest of the key-value store."""
 
 from swarm_consensus.core.graph.name import OUT, service, topic
-from swarm_consensus.core.manifest import Manifest, Part, RuntimePart, Verb
+from swarm_consensus.core.manifest import Manifest, NodeSettings, Part, RuntimePart, Verb
 
 MANIFEST = Manifest(
     name='keyvalue',
+    consensus_settings=NodeSettings('settings:KeyValueSettings', rank=4, before='record'),
     runtime=(
         RuntimePart(
             'runtime:KeyValueRequests',

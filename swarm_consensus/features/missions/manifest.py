@@ -1,10 +1,11 @@
 """Manifest of missions."""
 
 from swarm_consensus.core.graph.name import OUT, action, service, topic
-from swarm_consensus.core.manifest import Manifest, Part, RuntimePart, Verb
+from swarm_consensus.core.manifest import Manifest, NodeSettings, Part, RuntimePart, Verb
 
 MANIFEST = Manifest(
     name='missions',
+    consensus_settings=NodeSettings('settings:MissionSettings', rank=8),
     runtime=(
         RuntimePart(
             'runtime.feature:MissionFeature',

@@ -1,44 +1,28 @@
-"""The parameters of consensus_node for missions, each declared once."""
+"""The parameters of consensus_node for missions."""
 
 from __future__ import annotations
 
-from swarm_consensus.core.settings.parameter import Parameter
+from typing import Annotated
 
-MISSION_PARAMETERS: tuple[Parameter, ...] = (
-    Parameter(
-        'missions',
-        [],
-        'Missions that this robot can run: `package.module:function`, or '
-        '`<name>=package.module:function`.',
-        element=str,
-    ),
-    Parameter(
-        'activities',
-        [],
-        'Activities that this robot can do for missions, written like `missions`, or '
-        '`<name>=action:<ROS action>:<package>/action/<Type>`. Add `{<field>: $token}` to put the '
-        'token of the activity into a field of the goal.',
-        element=str,
-    ),
-    Parameter(
-        'harmless_activities',
-        [],
-        'Names of activities that move nothing, and go on during a stop of all robots.',
-        element=str,
-    ),
-    Parameter(
-        'mission_lease',
-        5.0,
-        'If a robot is silent for so long, another one takes over its missions.',
-        's',
-        minimum=0.5,
-        maximum=3600.0,
-    ),
-    Parameter(
-        'mission_activities_max',
-        16,
-        'How many activities run on this robot at once.',
-        minimum=1,
-        maximum=1000,
-    ),
-)
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.settings.consensus import FeatureSettings
+from swarm_consensus.core.settings.parameter import SECOND, Option
+
+
+@value
+class MissionSettings(FeatureSettings):
+    """The missions and activities of a robot."""
+
+    missions: tuple[str, ...] = ()
+    """Missions that this robot can run: `package.module:function`, or
+    `<name>=package.module:function`."""
+    activities: tuple[str, ...] = ()
+    """Activities that this robot can do for missions, written like `missions`, or
+    `<name>=action:<ROS action>:<package>/action/<Type>`. Add `{<field>: $token}` to put the token
+    of the activity into a field of the goal."""
+    harmless_activities: tuple[str, ...] = ()
+    """Names of activities that move nothing, and go on during a stop of all robots."""
+    mission_lease_ns: Annotated[int, Option(0.5, 3600.0, 's')] = 5 * SECOND
+    """If a robot is silent for so long, another one takes over its missions."""
+    mission_activities_max: Annotated[int, Option(1, 1000)] = 16
+    """How many activities run on this robot at once."""

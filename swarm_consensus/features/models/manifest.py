@@ -3,7 +3,7 @@
 from functools import partial
 
 from swarm_consensus.core.graph.name import IN, OUT, service, topic
-from swarm_consensus.core.manifest import Manifest, MessageKind, Part, RuntimePart
+from swarm_consensus.core.manifest import Manifest, MessageKind, NodeSettings, Part, RuntimePart
 from swarm_consensus.core.transport.frame import TrafficClass
 
 _message = partial(MessageKind, traffic_class=TrafficClass.BULK, named_only=True, log_guests=True)
@@ -11,6 +11,7 @@ _message = partial(MessageKind, traffic_class=TrafficClass.BULK, named_only=True
 
 MANIFEST = Manifest(
     name='models',
+    consensus_settings=NodeSettings('settings:ModelSettings', rank=2, before='tick'),
     runtime=(
         RuntimePart(
             'runtime.feature:ModelFeature',

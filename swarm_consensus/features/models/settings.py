@@ -1,49 +1,34 @@
-"""The parameters of consensus_node for shared models, each declared once."""
+"""The parameters of consensus_node for shared models."""
 
 from __future__ import annotations
 
-from swarm_consensus.core.settings.parameter import Parameter
+from typing import Annotated, Literal
 
-MODEL_PARAMETERS: tuple[Parameter, ...] = (
-    Parameter('models', [], 'Names of the models whose parameters the robots share.', element=str),
-    Parameter('model_files', [], 'Paths of their ONNX files, in the same order.', element=str),
-    Parameter(
-        'model_trials',
-        [],
-        'Inference nodes of this robot that try new parameters before they are proposed, as '
-        '`<model>/<node>`. Empty: none.',
-        element=str,
-    ),
-    Parameter(
-        'model_encoding',
-        'float16',
-        'Number format in which robots send updates of parameters. The rounding error is added to '
-        'the next update.',
-        choices=('float32', 'float16', 'int8'),
-    ),
-    Parameter(
-        'model_merge',
-        'weighted_mean',
-        'How contributions are merged: `weighted_mean`, or `trimmed_mean`, which leaves out the '
-        '`model_trim` largest and smallest values of each number.',
-        choices=('weighted_mean', 'trimmed_mean'),
-    ),
-    Parameter(
-        'model_trim',
-        0,
-        'With `trimmed_mean`: how many contributions to leave out at each end. As many robots may '
-        'be poisoned.',
-        'robots',
-        minimum=0,
-        maximum=100,
-    ),
-    Parameter(
-        'model_merge_at',
-        0,
-        'The leader merges by itself when there are so many contributions. 0: only when somebody '
-        'asks.',
-        'robots',
-        minimum=0,
-        maximum=256,
-    ),
-)
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.settings.consensus import FeatureSettings
+from swarm_consensus.core.settings.parameter import Option
+
+
+@value
+class ModelSettings(FeatureSettings):
+    """The models that the robots share, and how updates are merged."""
+
+    models: tuple[str, ...] = ()
+    """Names of the models whose parameters the robots share."""
+    model_files: tuple[str, ...] = ()
+    """Paths of their ONNX files, in the same order."""
+    model_trials: tuple[str, ...] = ()
+    """Inference nodes of this robot that try new parameters before they are proposed, as
+    `<model>/<node>`. Empty: none."""
+    model_encoding: Literal['float32', 'float16', 'int8'] = 'float16'
+    """Number format in which robots send updates of parameters. The rounding error is added to the
+    next update."""
+    model_merge: Literal['weighted_mean', 'trimmed_mean'] = 'weighted_mean'
+    """How contributions are merged: `weighted_mean`, or `trimmed_mean`, which leaves out the
+    `model_trim` largest and smallest values of each number."""
+    model_trim: Annotated[int, Option(0, 100, 'robots')] = 0
+    """With `trimmed_mean`: how many contributions to leave out at each end. As many robots may be
+    poisoned."""
+    model_merge_at: Annotated[int, Option(0, 256, 'robots')] = 0
+    """The leader merges by itself when there are so many contributions. 0: only when somebody
+    asks."""

@@ -1,10 +1,18 @@
 """Manifest of the object map."""
 
 from swarm_consensus.core.graph.name import BOTH, IN, OUT, topic
-from swarm_consensus.core.manifest import ClientAttribute, Manifest, Part, RuntimePart, Verb
+from swarm_consensus.core.manifest import (
+    ClientAttribute,
+    Manifest,
+    NodeSettings,
+    Part,
+    RuntimePart,
+    Verb,
+)
 
 MANIFEST = Manifest(
     name='objects',
+    consensus_settings=NodeSettings('settings:ObjectSettings', rank=10),
     runtime=(
         RuntimePart(
             'runtime.feature:ObjectFeature',

@@ -7,6 +7,7 @@ from swarm_consensus.core.manifest import (
     ClientAttribute,
     Manifest,
     MessageKind,
+    NodeSettings,
     Part,
     RuntimePart,
     Verb,
@@ -18,13 +19,14 @@ _message = partial(MessageKind, traffic_class=TrafficClass.BULK, format=11, name
 
 MANIFEST = Manifest(
     name='recall',
+    consensus_settings=NodeSettings('settings:RecallSettings', rank=7),
     runtime=(
         RuntimePart(
             'runtime:RecallFeature',
             order=110,
             requests=('messages:RecallInput',),
             receives=True,
-            needed=lambda core: core.config.memory,
+            needed=lambda core: core.config.features['recall'].memory,
         ),
     ),
     messages=(

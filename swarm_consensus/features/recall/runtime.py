@@ -38,6 +38,7 @@ from swarm_consensus.features.recall.protocol.effects import (
 from swarm_consensus.features.recall.protocol.messages import Message, RecallQuestion, RecallReply
 from swarm_consensus.features.recall.protocol.team import TeamRecall
 from swarm_consensus.features.recall.protocol.words import analyzer_for
+from swarm_consensus.features.recall.settings import RecallSettings
 
 # Interval at which a question is resent to robots that have not answered.
 REPEAT_NS = SECOND // 10
@@ -54,7 +55,7 @@ class RecallFeature(Feature):
         config = core.config
         self._robot = config.robot
         self._robots = config.robots
-        self._has_memory = config.memory
+        self._has_memory = config.of(RecallSettings).memory
         self._tick_ns = config.tick_ns
         self._state = core.state
         self._members = core.members

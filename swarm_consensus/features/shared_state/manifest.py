@@ -5,6 +5,7 @@ from swarm_consensus.core.manifest import (
     ClientAttribute,
     Manifest,
     MessageKind,
+    NodeSettings,
     Part,
     RecordKind,
     RuntimePart,
@@ -14,6 +15,7 @@ from swarm_consensus.core.transport.frame import TrafficClass
 
 MANIFEST = Manifest(
     name='shared_state',
+    consensus_settings=NodeSettings('settings:SharedStateSettings', rank=6, before='record'),
     runtime=(
         RuntimePart(
             'runtime.feature:SharedFeature',

@@ -7,6 +7,7 @@ from swarm_consensus.core.manifest import (
     Executable,
     Manifest,
     MessageKind,
+    NodeSettings,
     Part,
     RecordKind,
     RuntimePart,
@@ -18,6 +19,7 @@ VELOCITY_GATE = 'velocity_gate'
 
 MANIFEST = Manifest(
     name='stop',
+    consensus_settings=NodeSettings('settings:StopSettings', rank=5, before='record'),
     runtime=(
         RuntimePart(
             'runtime.feature:StopFeature',

@@ -1,11 +1,13 @@
-"""The parameters of velocity_gate, each declared once."""
+"""The settings of stops and of velocity_gate."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Annotated, Any, Literal
 
-from swarm_consensus.core.settings.parameter import Parameter
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.settings.consensus import FeatureSettings
+from swarm_consensus.core.settings.parameter import Option, Parameter, SettingsGroup
 
 # A shorter timeout would mistake a busy computer for a dead node.
 SILENCE_S_MIN = 0.3
@@ -15,34 +17,35 @@ GATE_ENABLED = Parameter(
     'enabled', False, 'Run `velocity_gate` between the controller and the base of each robot.'
 )
 
-VELOCITY_GATE_PARAMETERS: tuple[Parameter, ...] = (
-    Parameter('autostart', True, 'Configure and activate at start, without a lifecycle manager.'),
-    Parameter(
-        'message',
-        'auto',
-        'Type of the velocities for the base. `auto`: the type that the base subscribes to. The '
-        'input always follows its publishers.',
-        choices=('auto', 'twist', 'twist_stamped'),
-    ),
-    Parameter(
-        'silence',
-        1.0,
-        'A robot stops when its `consensus_node` is silent, or has heard no majority, for longer. '
-        '0: it may go on alone.',
-        's',
-        minimum=0.0,
-        maximum=60.0,
-    ),
-    Parameter(
-        'linear_at_rest',
-        0.01,
-        'A robot that is slower by both the twist and the pose of its odometry is at rest.',
-        'm/s',
-        minimum=0.0,
-        maximum=1.0,
-    ),
-    Parameter('angular_at_rest', 0.02, 'Likewise, turning.', 'rad/s', minimum=0.0, maximum=1.0),
-)
+
+@value
+class StopSettings(FeatureSettings):
+    """The parameters of consensus_node for stops."""
+
+    stop_button_timeout: Annotated[float, Option(0.0, 60.0, 's')] = 0.0
+    """All robots stop when `stop_button` of this robot is silent for longer. 0: it may be
+    silent."""
+
+
+@value
+class VelocityGateSettings(SettingsGroup):
+    """The parameters of velocity_gate."""
+
+    autostart: bool = True
+    """Configure and activate at start, without a lifecycle manager."""
+    message: Literal['auto', 'twist', 'twist_stamped'] = 'auto'
+    """Type of the velocities for the base. `auto`: the type that the base subscribes to. The input
+    always follows its publishers."""
+    silence: Annotated[float, Option(0.0, 60.0, 's')] = 1.0
+    """A robot stops when its `consensus_node` is silent, or has heard no majority, for longer. 0:
+    it may go on alone."""
+    linear_at_rest: Annotated[float, Option(0.0, 1.0, 'm/s')] = 0.01
+    """A robot that is slower by both the twist and the pose of its odometry is at rest."""
+    angular_at_rest: Annotated[float, Option(0.0, 1.0, 'rad/s')] = 0.02
+    """Likewise, turning."""
+
+
+VELOCITY_GATE_PARAMETERS = VelocityGateSettings.parameters()
 
 
 def validate_gate(values: Mapping[str, Any]) -> None:

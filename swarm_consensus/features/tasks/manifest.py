@@ -9,6 +9,7 @@ from swarm_consensus.core.manifest import (
     Executable,
     Manifest,
     MessageKind,
+    NodeSettings,
     Part,
     RuntimePart,
     Verb,
@@ -21,6 +22,7 @@ NAV_WORKER = 'nav_worker'
 
 MANIFEST = Manifest(
     name='tasks',
+    consensus_settings=NodeSettings('settings:TaskSettings', rank=9),
     runtime=(
         RuntimePart(
             'runtime.feature:TaskFeature',

@@ -1,5 +1,5 @@
 """
-The parameters of consensus_node for tasks, each declared once.
+The parameters of consensus_node for tasks.
 
 Robots compare bids or compute the whole assignment, so the inputs of those steps are marked
 `alike`. How long a robot keeps its tasks and how it receives bids may differ per robot.
@@ -7,146 +7,141 @@ Robots compare bids or compute the whole assignment, so the inputs of those step
 
 from __future__ import annotations
 
-from swarm_consensus.core.settings.parameter import Parameter
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self
 
-TASK_PARAMETERS: tuple[Parameter, ...] = (
-    Parameter(
-        'tasks_method',
-        'cbba',
-        'How robots share out tasks: `cbba` by bids; `greedy` and `optimal` by the same '
-        'calculation on each robot, greedily or as the best assignment of one task to each robot.',
-        choices=('cbba', 'greedy', 'optimal'),
-        alike=True,
-    ),
-    Parameter(
-        'tasks_scoring',
-        'time_discounted',
-        'What a path of tasks is worth: `time_discounted`, `path_length`, or your own '
-        '`package.module:function`.',
-        alike=True,
-    ),
-    Parameter(
-        'tasks_discount',
-        0.999,
-        'For `time_discounted`: the part of the worth of a task that is left after a second.',
-        minimum=0.000001,
-        maximum=1.0,
-        alike=True,
-    ),
-    Parameter(
-        'tasks_cost_per_m',
-        0.01,
-        'For `path_length`: what each metre takes off the worth of a path.',
-        minimum=0.0,
-        maximum=1_000_000_000.0,
-        alike=True,
-    ),
-    Parameter(
-        'tasks_bundle_max',
-        5,
-        'How many tasks a robot plans ahead.',
-        minimum=1,
-        maximum=64,
-        alike=True,
-    ),
-    Parameter(
-        'tasks_duty',
-        5.0,
-        'How long a robot keeps its tasks if the log does not hear from it.',
-        's',
-        minimum=0.1,
-        maximum=3600.0,
-    ),
-    Parameter(
-        'tasks_renew_period',
-        1.0,
-        'How often a robot tells the log that it is still on duty.',
-        's',
-        minimum=0.02,
-        maximum=1800.0,
-    ),
-    Parameter(
-        'tasks_stop_time',
-        1.0,
-        'How long a robot needs to stop when it is told to.',
-        's',
-        minimum=0.001,
-        maximum=1800.0,
-    ),
-    Parameter(
-        'tasks_leave_time',
-        3.0,
-        'How long a robot that is shut down waits for its node to stop and hand back its tasks. '
-        'After that its duty has to run out first.',
-        's',
-        minimum=0.0,
-        maximum=60.0,
-    ),
-    Parameter(
-        'tasks_silence',
-        5.0,
-        'A robot whose node is silent on `worker` for so long goes off duty.',
-        's',
-        minimum=0.1,
-        maximum=3600.0,
-    ),
-    Parameter(
-        'tasks_drift_percent',
-        5,
-        'How much faster the clock of one robot may run than that of another. If this is wrong, '
-        'two robots may have the same task.',
-        '%',
-        minimum=0,
-        maximum=49,
-    ),
-    Parameter(
-        'tasks_settle',
-        0.3,
-        'How long a robot must look like the winner before it asks for the task. Raise it in '
-        'swarms with many hops, where bids come late.',
-        's',
-        minimum=0.0,
-        maximum=3600.0,
-    ),
-    Parameter(
-        'tasks_rebid_period',
-        40.0,
-        'How often a robot renews its bids from its present position. 0: only for new tasks.',
-        's',
-        minimum=0.0,
-        maximum=86_400.0,
-    ),
-    Parameter(
-        'tasks_compare_period',
-        1.0,
-        'How often robots compare the bids that they know, to replace lost messages.',
-        's',
-        minimum=0.02,
-        maximum=3600.0,
-    ),
-    Parameter(
-        'tasks_relay_window',
-        0.04,
-        'Robots pass on bids of others after a random time up to this. Longer: fewer repetitions. '
-        '0: at once.',
-        's',
-        minimum=0.0,
-        maximum=60.0,
-    ),
-    Parameter(
-        'tasks_relay_heard',
-        3,
-        'A robot does not pass on bids that it heard others pass on so often. 0: it always does.',
-        minimum=0,
-        maximum=1000,
-    ),
-    Parameter(
-        'tasks_patience',
-        60.0,
-        'A task for several robots that does not find them for so long is left alone for as long. '
-        '0: never.',
-        's',
-        minimum=0.0,
-        maximum=86_400.0,
-    ),
-)
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.rule_names import is_entry_point
+from swarm_consensus.core.settings.consensus import FeatureSettings
+from swarm_consensus.core.settings.parameter import MILLISECOND, SECOND, Option
+from swarm_consensus.features.tasks.protocol.allocation.config import BidderConfig, Method
+from swarm_consensus.features.tasks.protocol.operations import TTL_MS_MAX
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.tasks.protocol.allocation.scoring import Scoring
+
+
+@value
+class TaskSettings(FeatureSettings):
+    """Task allocation, and the duty during which a robot keeps its tasks."""
+
+    prefix: ClassVar[str] = 'tasks_'
+
+    method: Annotated[Method, Option(alike=True)] = Method.CBBA
+    """How robots share out tasks: `cbba` by bids; `greedy` and `optimal` by the same calculation on
+    each robot, greedily or as the best assignment of one task to each robot."""
+    scoring: Annotated[str, Option(alike=True)] = 'time_discounted'
+    """What a path of tasks is worth: `time_discounted`, `path_length`, or your own
+    `package.module:function`."""
+    discount: Annotated[float, Option(1e-6, 1.0, alike=True)] = 0.999
+    """For `time_discounted`: the part of the worth of a task that is left after a second."""
+    cost_per_m: Annotated[float, Option(0.0, 1e9, alike=True)] = 0.01
+    """For `path_length`: what each metre takes off the worth of a path."""
+    bundle_max: Annotated[int, Option(1, 64, alike=True)] = 5
+    """How many tasks a robot plans ahead."""
+    duty_ns: Annotated[int, Option(0.1, 3600.0, 's')] = 5 * SECOND
+    """How long a robot keeps its tasks if the log does not hear from it."""
+    renew_ns: Annotated[int, Option(0.02, 1800.0, 's', name='renew_period')] = SECOND
+    """How often a robot tells the log that it is still on duty."""
+    stop_ns: Annotated[int, Option(0.001, 1800.0, 's', name='stop_time')] = SECOND
+    """How long a robot needs to stop when it is told to."""
+    leave_ns: Annotated[int, Option(0.0, 60.0, 's', name='leave_time')] = 3 * SECOND
+    """How long a robot that is shut down waits for its node to stop and hand back its tasks. After
+    that its duty has to run out first."""
+    silence_ns: Annotated[int, Option(0.1, 3600.0, 's')] = 5 * SECOND
+    """A robot whose node is silent on `worker` for so long goes off duty."""
+    drift_percent: Annotated[int, Option(0, 49, '%')] = 5
+    """How much faster the clock of one robot may run than that of another. If this is wrong, two
+    robots may have the same task."""
+    settle_ns: Annotated[int, Option(0.0, 3600.0, 's')] = 300 * MILLISECOND
+    """How long a robot must look like the winner before it asks for the task. Raise it in swarms
+    with many hops, where bids come late."""
+    rebid_ns: Annotated[int, Option(0.0, 86_400.0, 's', name='rebid_period')] = 40 * SECOND
+    """How often a robot renews its bids from its present position. 0: only for new tasks."""
+    compare_ns: Annotated[int, Option(0.02, 3600.0, 's', name='compare_period')] = SECOND
+    """How often robots compare the bids that they know, to replace lost messages."""
+    relay_ns: Annotated[int, Option(0.0, 60.0, 's', name='relay_window')] = 40 * MILLISECOND
+    """Robots pass on bids of others after a random time up to this. Longer: fewer repetitions. 0:
+    at once."""
+    relay_heard: Annotated[int, Option(0, 1000)] = 3
+    """A robot does not pass on bids that it heard others pass on so often. 0: it always does."""
+    patience_ns: Annotated[int, Option(0.0, 86_400.0, 's')] = 60 * SECOND
+    """A task for several robots that does not find them for so long is left alone for as long. 0:
+    never."""
+
+    def __post_init__(self) -> None:
+        if min(self.renew_ns, self.stop_ns, self.silence_ns, self.compare_ns) <= 0:
+            raise ValueError('renew, stop, silence and compare must be above 0 s')
+        least = min(self.settle_ns, self.rebid_ns, self.patience_ns, self.relay_ns, self.leave_ns)
+        if least < 0:
+            raise ValueError('settle, rebid, patience, relay and leave must not be negative')
+        if not 0 <= self.drift_percent < 50:
+            raise ValueError(f'drift_percent is {self.drift_percent}, give 0..49')
+        if self.duty_ns // MILLISECOND > TTL_MS_MAX:
+            raise ValueError(f'duty is {self.duty_ns * 1e-9:g} s, an hour is the most')
+        least_ns = 2 * self.renew_ns + self.stop_ns
+        if self.sure_ns < least_ns:
+            raise ValueError(
+                f'duty ({self.duty_ns * 1e-9:g} s) must be longer: less {self.drift_percent} % for '
+                f'the clocks it has to hold two times renew and stop ({least_ns * 1e-9:g} s)'
+            )
+
+    @property
+    def sure_ns(self) -> int:
+        """Return how long a robot can rely on a duty, measured on its own clock."""
+        return self.duty_ns * (100 - self.drift_percent) // 100
+
+    @property
+    def going_ns(self) -> int:
+        """
+        Return the interval between `TaskRenewal` notifications.
+
+        It is no longer than the duty renewal interval, so a notification never expires before the
+        next one.
+        """
+        return min(SECOND // 2, self.renew_ns)
+
+    def bidder(self, robot: str, incarnation: int, tick_ns: int) -> BidderConfig:
+        """Return the configuration of the bidding protocol."""
+        return BidderConfig(
+            robot,
+            incarnation,
+            self.method,
+            self.bundle_max,
+            relay_ticks=-(-self.relay_ns // tick_ns),
+            relay_heard=self.relay_heard,
+            compare_ticks=max(1, self.compare_ns // tick_ns),
+            patience_ticks=self.patience_ns // tick_ns,
+        )
+
+    @classmethod
+    def for_robot(
+        cls, values: Mapping[str, Any], policies: tuple[Policy, ...], has_keys: bool
+    ) -> Self:
+        """Also load the scoring, so that a wrong one is reported before the first task."""
+        try:
+            settings = cls.from_values(values)
+            if settings.scoring != cls().scoring:
+                settings.load_scoring()
+        except ValueError as error:
+            raise ValueError(f'tasks: {error}') from None
+        return settings
+
+    def load_scoring(self) -> Scoring:
+        """
+        Return the scoring of paths.
+
+        :raises ValueError: there is no such scoring, or its function cannot be imported.
+        """
+        # Imported late, because robots without tasks do not need them.
+        from swarm_consensus.core.decisions.entry_point import load_scoring
+        from swarm_consensus.features.tasks.protocol.allocation import scoring
+
+        if not is_entry_point(self.scoring):
+            setting = scoring.ScoringSetting(self.scoring, self.discount, self.cost_per_m)
+            return scoring.RuleScoring(setting)
+        try:
+            return scoring.UserPathScoring(self.scoring, load_scoring(self.scoring))
+        except ValueError as error:
+            raise ValueError(f'tasks_scoring {error}') from None

@@ -26,7 +26,7 @@ from std_msgs.msg import Float32MultiArray, Header
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithPose
 
-from swarm_consensus.features.objects.place_settings import PLACE_PARAMETERS
+from swarm_consensus.inference.settings import PLACE_PARAMETERS
 
 WIDTH, HEIGHT, FOCAL_PX = 64, 48, 50.0
 CAMERA_HEIGHT_M, BARREL_M, WALL_M = 0.35, 2.0, 4.0

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import fields, replace
 import itertools
 import math
 from types import MappingProxyType
@@ -52,6 +52,21 @@ from swarm_consensus.simulation.world import World
 
 LABELS = ('cat', 'dog', 'fox')
 OutputT = TypeVar('OutputT')
+
+
+def changed(config: RuntimeConfig, **changes: object) -> RuntimeConfig:
+    """
+    Return a configuration with other settings, of the core or of any feature.
+
+    :param changes: fields, with the prefix of their class (`agreed_window=2`), or all settings of a
+        feature (`tasks=TaskSettings()`).
+    """
+    features = {}
+    for feature, old in config.features.items():
+        base = changes.pop(feature) if type(changes.get(feature)) is type(old) else old
+        own = [each.name for each in fields(old) if old.prefix + each.name in changes]
+        features[feature] = replace(base, **{name: changes.pop(old.prefix + name) for name in own})
+    return replace(config, features=features, **changes)
 
 
 def policy(robots: int, **changes: object) -> Policy:
@@ -105,7 +120,7 @@ class Swarm:
         self.told: list[tuple[int, str, Output]] = []
         self._keys = itertools.count(1)
         configs = [
-            replace(
+            changed(
                 RuntimeConfig(
                     swarm='zoo',
                     robot=robot,
@@ -113,7 +128,7 @@ class Swarm:
                     policies=tuple(policies or [policy(robots)]),
                     name_probe_ns=0,
                 ),
-                **{**changes, **own.get(robot, {})},  # type: ignore[arg-type]
+                **{**changes, **own.get(robot, {})},
             )
             for robot in self.robots
         ]
@@ -275,7 +290,7 @@ class Swarm:
 
     def reconfigure(self, robot: str, **changes: object) -> None:
         """Give a robot other settings, from its next boot on."""
-        self.world.configure(robot, lambda config: replace(config, **changes))  # type: ignore[arg-type]
+        self.world.configure(robot, lambda config: changed(config, **changes))
 
     def proposed(self, key: int) -> Decision | None:
         """The answer to a proposal."""

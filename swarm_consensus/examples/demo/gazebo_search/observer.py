@@ -15,7 +15,7 @@ from swarm_consensus.features.objects.node.convert import look_from_serialized
 from swarm_consensus.features.objects.node.track_topics import DETECTIONS, settings_from
 from swarm_consensus.features.objects.perception.tracker import Tracks
 from swarm_consensus.features.objects.perception.tracking import Tracking
-from swarm_consensus.features.objects.settings import TRACK_PARAMETERS
+from swarm_consensus.features.objects.settings import ObjectSettings
 from swarm_consensus.inference.node.camera_topic import camera_taker
 from swarm_consensus.inference.places.camera import Camera
 
@@ -35,7 +35,7 @@ class Baselines:
     def __init__(self, node: Node, robots: Iterable[str], values: Mapping[str, object]) -> None:
         self._node = node
         self.tracks: dict[str, Tracks] = {}
-        defaults = {each.name: each.default for each in TRACK_PARAMETERS}
+        defaults = {each.name: each.default for each in ObjectSettings.parameters()}
         settings = settings_from({**defaults, **values})
         centre = Tracking(settings)
         self._trackers = {CENTRE: centre}

@@ -27,6 +27,7 @@ from swarm_consensus.features.agreed.protocol.effects import Contradiction
 from swarm_consensus.features.agreed.protocol.messages import Piece, Statement
 from swarm_consensus.features.agreed.protocol.slots import contradiction
 from swarm_consensus.features.agreed.protocol.subject import standing_hash
+from swarm_consensus.features.agreed.settings import AgreedSettings
 
 KEY = 'accused/'
 # Ticks between the leader's attempts to remove a robot from the membership.
@@ -59,6 +60,7 @@ class Accusations:
         verifier: Verifier | None,
     ) -> None:
         self._config = config
+        self._excludes = config.of(AgreedSettings).exclude
         self._swarm = swarm
         self._agreement = agreement
         self._messages = messages
@@ -85,7 +87,7 @@ class Accusations:
     @property
     def excluded(self) -> tuple[str, ...]:
         """Return the robots that this robot ignores."""
-        return self.accused if self._config.agreed_exclude else ()
+        return self.accused if self._excludes else ()
 
     def restore(self, accusation: Accusation) -> None:
         """Restore a persisted proof without verifying it again."""
@@ -144,7 +146,7 @@ class Accusations:
     def _note(self, accusation: Accusation) -> None:
         robot = accusation.first.sender
         self._proofs[robot] = accusation
-        if self._config.agreed_exclude and robot in self._config.robots:
+        if self._excludes and robot in self._config.robots:
             self._agreement.mute(robot)
 
     def _judge(self, accusation: Accusation) -> str | None:

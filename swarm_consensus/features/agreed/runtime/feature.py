@@ -42,6 +42,7 @@ from swarm_consensus.features.agreed.runtime.outcomes import (
     OUTCOME_OVERHEAD_BYTES,
 )
 from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
+from swarm_consensus.features.agreed.settings import AgreedSettings
 
 PIECE_BYTES_MAX = 8192
 # How long a robot waits to batch similar messages, unless all peers have been heard from. Robots
@@ -68,15 +69,16 @@ def agreement_config(config: RuntimeConfig, lost: bool) -> AgreementConfig:
     :param lost: whether the records of this robot's earlier messages were lost.
     """
     frame_bytes = batch_bytes_max(TrafficClass.AGREEMENT, config.frame_bytes_max)
+    settings = config.of(AgreedSettings)
     return AgreementConfig(
         robot=config.robot,
         # A guest gets its own slot in an agreement that never runs.
         robots=config.robots + ((config.robot,) if config.guest else ()),
-        faults_max=config.agreed_faults,
-        lies=config.agreed_lies,
-        resend_ticks=max(1, config.agreed_resend_ns // config.tick_ns),
-        window=config.agreed_window,
-        instances_max=config.agreed_instances_max,
+        faults_max=settings.faults,
+        lies=settings.lies,
+        resend_ticks=max(1, settings.resend_ns // config.tick_ns),
+        window=settings.window,
+        instances_max=settings.instances_max,
         value_bytes_max=config.value_bytes_max + BALLOT_OVERHEAD_BYTES,
         outcome_bytes_max=min(
             config.value_bytes_max + OUTCOME_OVERHEAD_BYTES, config.frame_bytes_max - 2_000

@@ -32,7 +32,7 @@ from swarm_consensus.features.event_log.messages import (
     TrailRequest,
 )
 from swarm_consensus.features.event_log.node.capture import POLL_S, Capture
-from swarm_consensus.features.event_log.settings import stream_settings
+from swarm_consensus.features.event_log.settings import EventLogSettings, stream_settings
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
 if TYPE_CHECKING:
@@ -122,7 +122,7 @@ class StreamServices(NodePart):
     def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
         """Set the stream directory, now that this robot has locked its data directory."""
         self._folder, self._incarnation = folder / FOLDER, incarnation
-        if self._config.copies or self._played:
+        if self._config.of(EventLogSettings).copies or self._played:
             self._begin_soon()
         return {}
 

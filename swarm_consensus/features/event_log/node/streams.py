@@ -42,6 +42,7 @@ from swarm_consensus.features.event_log.protocol.records import (
     StreamSettings,
 )
 from swarm_consensus.features.event_log.runtime.feature import copy_sizes
+from swarm_consensus.features.event_log.settings import EventLogSettings
 from swarm_consensus.features.event_log.store.book import StreamBook
 from swarm_consensus.features.event_log.store.copies import Copies
 from swarm_consensus.features.event_log.store.stream import Stream
@@ -105,7 +106,7 @@ class StreamStore:
             {name: 'ros2' for name, topic in self._captured.items() if topic},
             warn,
             failed,
-            self._copying(config, incarnation) if config.copies else None,
+            self._copying(config, incarnation) if config.of(EventLogSettings).copies else None,
             lambda letters: send(StreamLetters(letters)),
         )
 

@@ -50,6 +50,7 @@ from swarm_consensus.features.missions.protocol.operations import (
     MissionResultStatus as ResultStatus,
 )
 from swarm_consensus.features.missions.runtime.requests import WATCHES_MAX
+from swarm_consensus.features.missions.settings import MissionSettings
 from swarm_consensus.msg import MissionState
 from swarm_consensus.srv import ChangeMission, ListMissions, QueryMission
 
@@ -75,7 +76,7 @@ class MissionServices(NodePart):
         missions, activities = context.values['missions'], context.values['activities']
         try:
             self._register(missions, activities)
-            self._registry.check_harmless(context.config.harmless_activities)
+            self._registry.check_harmless(context.config.of(MissionSettings).harmless_activities)
         except RegistryError as error:
             self._actions.destroy()
             raise StartError(str(error)) from None

@@ -50,6 +50,7 @@ from swarm_consensus.features.missions.protocol.operations import (
 from swarm_consensus.features.missions.protocol.rows import Activity, ActivityState, MissionRow
 from swarm_consensus.features.missions.runtime.lease import MissionLease
 from swarm_consensus.features.missions.runtime.requests import MISSIONS
+from swarm_consensus.features.missions.settings import MissionSettings
 
 RETRY_NS = SECOND // 5
 # Minimum interval between heartbeats in the log, unless the activity requires a shorter one.
@@ -97,8 +98,8 @@ class ActivityHost:
         self._registry = registry
         self._lease = lease
         self._proposals = core.proposals
-        self._parallel_max = core.config.mission_activities_max
-        self._harmless = core.config.harmless_activities
+        self._parallel_max = core.config.of(MissionSettings).mission_activities_max
+        self._harmless = core.config.of(MissionSettings).harmless_activities
         self._interlock = core.interlock
         self._running: dict[ActivityKey, _Running] = {}
         # Attempts that this robot wants to start, with their retry time; 0 while the proposal is in

@@ -50,6 +50,7 @@ from swarm_consensus.features.missions.runtime.observer import MissionObserver
 from swarm_consensus.features.missions.runtime.pauses import MissionPauses
 from swarm_consensus.features.missions.runtime.requests import MISSIONS, MissionRequests
 from swarm_consensus.features.missions.runtime.robots import MissionRobots
+from swarm_consensus.features.missions.settings import MissionSettings
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 
 # Limits of one append to a mission, which must fit into a frame.
@@ -97,7 +98,7 @@ class MissionFeature(Feature):
         self._members = core.members
         self._log_members = core.log_members
         self._proposals = proposals
-        self._lease = MissionLease(proposals, config.mission_lease_ns)
+        self._lease = MissionLease(proposals, config.of(MissionSettings).mission_lease_ns)
         self._activities = ActivityHost(core, registry, self._lease)
         self._pauses = MissionPauses(core, self._interpreter)
         self._orphan_goals = 0

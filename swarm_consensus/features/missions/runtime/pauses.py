@@ -13,6 +13,7 @@ from swarm_consensus.features.missions.protocol.bounds import APPEND_EVENTS_MAX
 from swarm_consensus.features.missions.protocol.operations import PAUSE_FORMAT, PAUSE_MS, Pause
 from swarm_consensus.features.missions.protocol.rows import MissionRow
 from swarm_consensus.features.missions.runtime.requests import MISSIONS
+from swarm_consensus.features.missions.settings import MissionSettings
 
 RENEW_NS = PAUSE_MS * MILLISECOND // 3
 
@@ -26,6 +27,7 @@ class MissionPauses:
 
     def __init__(self, core: Core, interpreter: Callable[[MissionRow], Interpreter | None]) -> None:
         self._core = core
+        self._harmless = core.config.of(MissionSettings).harmless_activities
         self._interpreter = interpreter
         # The pauses that were proposed, and when each is due again.
         self._due_ns: dict[Pause, int] = {}
@@ -65,7 +67,7 @@ class MissionPauses:
         return [
             number
             for number, activity in row.activities.items()
-            if activity.scheduled.name not in self._core.config.harmless_activities
+            if activity.scheduled.name not in self._harmless
             and not (activity.scheduled.name == ROBOT_ACTIVITY and activity.robot)
         ]
 

@@ -20,7 +20,6 @@ from rclpy.task import Future
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.messages import ProposeRequest
 from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
-from swarm_consensus.core.node.consensus_settings import models_from, trials_from
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.ros import convert
@@ -36,6 +35,7 @@ from swarm_consensus.features.models.messages import (
     ModelReady,
     ModelReport,
 )
+from swarm_consensus.features.models.node.config import models_from, trials_from
 from swarm_consensus.features.models.node.worker import Candidate, ModelWorker, SharedModel
 from swarm_consensus.features.models.protocol.contributions import Manifest
 from swarm_consensus.features.models.protocol.errors import ParametersError

@@ -47,6 +47,7 @@ from swarm_consensus.features.shared_state.protocol.state import items_at, page
 from swarm_consensus.features.shared_state.runtime.records import SETTLEMENTS, records_of, restored
 from swarm_consensus.features.shared_state.runtime.standby import SETTLED_KEY, replica_config
 from swarm_consensus.features.shared_state.runtime.watches import SharedWatches
+from swarm_consensus.features.shared_state.settings import SharedStateSettings
 
 # Request key of this robot's settlement proposal; user request keys are never negative.
 PROPOSAL = -1
@@ -292,7 +293,7 @@ class SharedFeature(Feature):
         leads = self._raft.role is Role.LEADER
         if not leads or self._held is not None or not self.replica.used:
             return
-        retire_ns = self._config.shared_retire_ns
+        retire_ns = self._config.of(SharedStateSettings).retire_ns
 
         def is_gone(robot: str) -> bool:
             if self._sender.overlay.large and robot in self._members.alive(now_ns):

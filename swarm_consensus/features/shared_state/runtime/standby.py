@@ -12,6 +12,7 @@ from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.feature_loader import Standby
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.features.shared_state.protocol.config import BACKOFF_MAX, ReplicaConfig
+from swarm_consensus.features.shared_state.settings import SharedStateSettings
 
 # Key of the latest settlement record in the committed key-value store; its version is the level.
 SETTLED_KEY = 'swarm_consensus/shared_state/settled'
@@ -28,7 +29,8 @@ REQUESTS_MAX = 2048
 
 def replica_config(config: RuntimeConfig) -> ReplicaConfig:
     """Return the settings of the replica."""
-    digest_ticks = max(1, config.shared_digest_ns // config.tick_ns)
+    settings = config.of(SharedStateSettings)
+    digest_ticks = max(1, settings.digest_ns // config.tick_ns)
     return ReplicaConfig(
         robot=config.robot,
         others=tuple(robot for robot in config.robots if robot != config.robot),
@@ -38,9 +40,9 @@ def replica_config(config: RuntimeConfig) -> ReplicaConfig:
         flush_ticks=max(1, digest_ticks // 2),
         listen_ticks=2 * digest_ticks,
         value_bytes_max=config.value_bytes_max,
-        bytes_max=config.shared_bytes_max,
+        bytes_max=settings.bytes_max,
         message_bytes_max=config.frame_bytes_max - FRAME_OVERHEAD_BYTES,
-        ahead_ms_max=max(1, config.shared_ahead_ns // MILLISECOND),
+        ahead_ms_max=max(1, settings.ahead_ns // MILLISECOND),
         requests_max=max(1, REQUESTS_MAX // len(config.robots)),
     )
 
@@ -61,7 +63,7 @@ class SharedStandby(Standby):
         self._state = core.state
         # Invalid settings fail here, at boot, and not at the first write.
         self._idle_ticks = BACKOFF_MAX * replica_config(core.config).digest_ticks
-        self._look_period_ns = LOOK_DIGESTS * core.config.shared_digest_ns
+        self._look_period_ns = LOOK_DIGESTS * core.config.of(SharedStateSettings).digest_ns
         self._look_ns = core.now_ns + self._look_period_ns
         self._ticks = 0
 

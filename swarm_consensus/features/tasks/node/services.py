@@ -39,6 +39,7 @@ from swarm_consensus.features.tasks.protocol.operations import (
 )
 from swarm_consensus.features.tasks.protocol.operations import AddTaskWithData as AddWithData
 from swarm_consensus.features.tasks.protocol.operations import CancelTask as CancelOperation
+from swarm_consensus.features.tasks.settings import TaskSettings
 from swarm_consensus.msg import WorkerState
 from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, ReportTask
 
@@ -67,7 +68,7 @@ class TaskServices(NodePart):
         super().__init__(context)
         self._robot = context.config.robot
         self._has_objects = context.config.objects
-        self._leave_s = context.config.tasks.leave_ns * 1e-9 + LEAVE_MARGIN_S
+        self._leave_s = context.config.of(TaskSettings).leave_ns * 1e-9 + LEAVE_MARGIN_S
         # Whether this robot's tasks have been handed back, and the deadline for that.
         self._handed_back = threading.Event()
         self._deadline: DepartureDeadline | None = None

@@ -15,9 +15,9 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.features.tasks.protocol.operations import Award
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.features.tasks.runtime.commands import TASKS
-from swarm_consensus.features.tasks.runtime.config import TaskSettings
 from swarm_consensus.features.tasks.runtime.held_tasks import way_s
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
+from swarm_consensus.features.tasks.settings import TaskSettings
 
 # Delay before retrying an award that was not committed.
 RETRY_NS = SECOND // 4

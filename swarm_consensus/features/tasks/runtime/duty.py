@@ -19,8 +19,8 @@ from swarm_consensus.core.runtime.proposals import Proposals
 from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.tasks.protocol.operations import Renew, TaskResult, TaskResultStatus
 from swarm_consensus.features.tasks.runtime.commands import TASKS
-from swarm_consensus.features.tasks.runtime.config import TaskSettings
 from swarm_consensus.features.tasks.runtime.held_tasks import HeldTask
+from swarm_consensus.features.tasks.settings import TaskSettings
 
 # Delay before retrying a request to end the duty that was not committed.
 RETRY_NS = SECOND // 4

@@ -50,6 +50,7 @@ from swarm_consensus.features.tasks.runtime.late_reports import LateReports
 from swarm_consensus.features.tasks.runtime.reports import TaskReports
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.features.tasks.runtime.work import TaskWork
+from swarm_consensus.features.tasks.settings import TaskSettings
 
 # Maximum number of tasks per page.
 RECORDS_MAX = 1_000
@@ -71,7 +72,7 @@ class TaskFeature(Feature):
 
     def __init__(self, core: Core) -> None:
         self._config = config = core.config
-        self._settings = settings = config.tasks
+        self._settings = settings = config.of(TaskSettings)
         self._state = state = core.state
         self._incarnation = core.incarnation
         self._proposals = core.proposals
@@ -80,8 +81,9 @@ class TaskFeature(Feature):
         self._log_members = core.log_members
         self._log_held = core.log_held
         bidder_config = settings.bidder(config.robot, core.incarnation, config.tick_ns)
-        self.bidder = Bidder(bidder_config, settings.scoring, core.random_for('tasks'))
-        self._reports = TaskReports(self.bidder, settings.scoring)
+        scoring = settings.load_scoring()
+        self.bidder = Bidder(bidder_config, scoring, core.random_for('tasks'))
+        self._reports = TaskReports(self.bidder, scoring)
         self._searches = core.shared(RobotSearches)
         self._claims = TaskClaims(
             config.robot, settings, state, core.proposals, self.bidder, self._searches

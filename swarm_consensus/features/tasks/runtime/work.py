@@ -20,6 +20,7 @@ from swarm_consensus.features.tasks.runtime.duty import TaskDuty
 from swarm_consensus.features.tasks.runtime.held_tasks import HeldTask, needs_s
 from swarm_consensus.features.tasks.runtime.late_reports import LateReports
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
+from swarm_consensus.features.tasks.settings import TaskSettings
 
 # Delay before retrying a report that was not committed.
 RETRY_NS = SECOND // 4
@@ -36,7 +37,7 @@ class TaskWork:
     def __init__(self, core: Core, duty: TaskDuty, late: LateReports) -> None:
         self._robot = core.config.robot
         self._incarnation = core.incarnation
-        self._settings = core.config.tasks
+        self._settings = core.config.of(TaskSettings)
         self._proposals = core.proposals
         self._searches = core.shared(RobotSearches)
         self._duty = duty

@@ -5,29 +5,25 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from swarm_testing.virtual_swarm import changed
 
 from swarm_consensus.core.decisions.entry_point import load_rule
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.settings import SUBJECT_PARAMETERS
+from swarm_consensus.core.decisions.settings import SubjectSettings
 from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.node.consensus_settings import (
-    check_coin,
-    config_from,
-    keys_from,
-    policy_from,
-)
+from swarm_consensus.core.node.consensus_settings import config_from, keys_from, policy_from
 from swarm_consensus.core.runtime.config import MILLISECOND, RuntimeConfig
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.errors import KeysError
 from swarm_consensus.core.transport.key_files import write_keys
-from swarm_consensus.features.tasks.runtime.config import TaskSettings
+from swarm_consensus.features.agreed.settings import AgreedSettings
+from swarm_consensus.features.tasks.settings import TaskSettings
 
 
 def policy(**changes: Value) -> Policy:
-    values = {parameter.name: parameter.default for parameter in SUBJECT_PARAMETERS}
-    return policy_from('sign', values | {'level': 'agreed'} | changes, 4)
+    return policy_from('sign', SubjectSettings.from_values({'level': 'agreed'} | changes), 4)
 
 
 def config(
@@ -107,7 +103,7 @@ def test_as_many_faults_as_the_swarm_bears(
     made = config(
         robots, policies=(AGREED,), has_keys=has_keys, agreed_faults=kind, agreed_faults_max=most
     )
-    assert (made.agreed_lies, made.agreed_faults) == borne
+    assert (made.of(AgreedSettings).lies, made.of(AgreedSettings).faults) == borne
 
 
 @pytest.mark.parametrize(
@@ -143,8 +139,8 @@ def test_faults_that_are_not_borne_are_refused_with_the_reason(
 def test_swarm_that_agrees_on_nothing_bears_what_it_is() -> None:
     """Keys serve every level, and swarms of any size."""
     committed = policy(level='committed')
-    assert config(3, policies=(committed,), has_keys=True).agreed_faults == 0
-    assert config(300, policies=(committed,)).agreed_faults == 0
+    assert config(3, policies=(committed,), has_keys=True).of(AgreedSettings).faults == 0
+    assert config(300, policies=(committed,)).of(AgreedSettings).faults == 0
 
 
 def test_settings_of_the_level_agreed_reach_the_runtime() -> None:
@@ -157,9 +153,10 @@ def test_settings_of_the_level_agreed_reach_the_runtime() -> None:
         agreed_on_equivocation='exclude',
     )
     assert made.weights == (1.0, 2.0, 0.5)
-    assert made.agreed_resend_ns == 50 * MILLISECOND
-    assert (made.agreed_window, made.agreed_instances_max, made.agreed_exclude) == (2, 9, True)
-    assert not config(3).agreed_exclude
+    agreed = made.of(AgreedSettings)
+    assert agreed.resend_ns == 50 * MILLISECOND
+    assert (agreed.window, agreed.instances_max, agreed.exclude) == (2, 9, True)
+    assert not config(3).of(AgreedSettings).exclude
 
 
 @pytest.mark.parametrize(
@@ -178,7 +175,7 @@ def test_settings_of_the_level_agreed_reach_the_runtime() -> None:
 )
 def test_runtime_refuses_what_contradicts_itself(changes: dict[str, object], message: str) -> None:
     with pytest.raises(ValueError, match=message):
-        RuntimeConfig('team', 'a', ('a', 'b', 'c'), (), **changes)  # type: ignore[arg-type]
+        changed(RuntimeConfig('team', 'a', ('a', 'b', 'c')), **changes)
 
 
 # -- keys ------------------------------------------------------------------------------------------
@@ -217,23 +214,23 @@ def test_keys_fit_what_the_swarm_bears(robots: int, dealt: int, most: int, fits:
     settings = config(robots, policies=(AGREED,), has_keys=True, agreed_faults_max=most)
     keys = deal('team', settings.robots, dealt)['r0']
     if fits:
-        check_coin(keys, settings)
+        settings.of(AgreedSettings).check_keys(settings, keys)
     else:
         with pytest.raises(ValueError, match=f'were dealt for {dealt} robots that lie, but these'):
-            check_coin(keys, settings)
+            settings.of(AgreedSettings).check_keys(settings, keys)
 
 
 def test_robots_that_only_stop_throw_no_common_coin() -> None:
     settings = config(7, policies=(AGREED,), has_keys=True, agreed_faults='crash')
-    check_coin(deal('team', settings.robots, 0)['r0'], settings)
+    settings.of(AgreedSettings).check_keys(settings, deal('team', settings.robots, 0)['r0'])
 
 
 def test_settings_for_tasks() -> None:
-    settings = config(3, tasks_method='greedy', tasks_duty=8.0, tasks_bundle_max=2).tasks
+    settings = config(3, tasks_method='greedy', tasks_duty=8.0, tasks_bundle_max=2).of(TaskSettings)
     assert (settings.method.value, settings.bundle_max) == ('greedy', 2)
     assert settings.duty_ns == 8 * 10**9
-    defaults = config(3).tasks
-    assert defaults == TaskSettings(scoring=defaults.scoring)
+    defaults = config(3).of(TaskSettings)
+    assert defaults == TaskSettings()
     tuned = config(
         3,
         tasks_drift_percent=20,
@@ -241,7 +238,7 @@ def test_settings_for_tasks() -> None:
         tasks_compare_period=0.4,
         tasks_relay_window=0.05,
         tasks_relay_heard=1,
-    ).tasks
+    ).of(TaskSettings)
     assert (tuned.drift_percent, tuned.settle_ns) == (20, 700_000_000)
     # Less a fifth for the clocks.
     assert tuned.sure_ns == 4 * 10**9
@@ -265,5 +262,5 @@ def test_settings_for_tasks_that_cannot_be(changes: dict[str, Value], message: s
 
 
 def test_a_scoring_of_the_users_own() -> None:
-    gains = config(3, tasks_scoring='math:dist').tasks.scoring
+    gains = config(3, tasks_scoring='math:dist').of(TaskSettings).load_scoring()
     assert type(gains).__name__ == 'UserPathScoring'

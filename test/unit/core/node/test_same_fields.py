@@ -9,7 +9,7 @@ from rclpy.serialization import deserialize_message, serialize_message
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.ros.same_fields import from_message, from_parameters, to_message
+from swarm_consensus.core.ros.same_fields import from_message, to_message
 from swarm_consensus.features.keyvalue.protocol.operations import Item
 from swarm_consensus.msg import KeyValueItem
 from swarm_consensus.srv import ChangeMembership, Range
@@ -22,13 +22,6 @@ class Answer:
     voters: tuple[str, ...] = ()
     learners: tuple[str, ...] = ()
     items: tuple[Item, ...] = ()
-
-
-@value
-class Settings:
-    tick_ns: int
-    robots: tuple[str, ...]
-    weight: float = 1.0
 
 
 def test_a_value_comes_over_the_wire_whole() -> None:
@@ -58,15 +51,8 @@ def test_a_field_that_nobody_gives_is_an_error() -> None:
         to_message(Range.Response(), Answer(Status.DECIDED, ''))
     with pytest.raises(TypeError, match='status'):
         from_message(Answer, KeyValueItem())
-    with pytest.raises(KeyError, match='weight'):
-        from_parameters(Settings, {'tick': 1.0, 'robots': []})
 
 
 def test_a_status_of_a_newer_release_is_an_error() -> None:
     with pytest.raises(ValueError, match='99'):
         from_message(Answer, Range.Response(status=99))
-
-
-def test_parameters_in_seconds_become_nanoseconds() -> None:
-    values = {'x_tick': 0.02, 'x_robots': ['a'], 'tick': 5.0}
-    assert from_parameters(Settings, values, 'x_', weight=2.0) == Settings(20_000_000, ('a',), 2.0)

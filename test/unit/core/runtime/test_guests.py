@@ -31,7 +31,7 @@ from swarm_consensus.features.missions.protocol.operations import (
 from swarm_consensus.features.tasks.messages import TaskGo, TaskRequest, TaskResponse, WorkerUpdate
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask, Operation
-from swarm_consensus.features.tasks.runtime.config import TaskSettings
+from swarm_consensus.features.tasks.settings import TaskSettings
 from swarm_consensus.missions import ANY_ROBOT, Mission, Registry, Retry
 
 GUEST = 'scout'

@@ -19,7 +19,7 @@ from swarm_consensus.features.tasks.protocol.allocation.config import Method
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
-from swarm_consensus.features.tasks.runtime.config import TaskSettings
+from swarm_consensus.features.tasks.settings import TaskSettings
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.world import World
@@ -84,8 +84,7 @@ class Storm:
                 name_probe_ns=0,
                 snapshot_entries=random.choice((50, 10_000)),
                 trailing_entries=10,
-                tasks=settings,
-            )
+            ).having(settings)
             for robot in self._robots
         ]
         self._digest = hashlib.blake2b(digest_size=16)

@@ -22,6 +22,7 @@ from swarm_consensus.features.event_log.protocol.records import (
     StreamSettings,
 )
 from swarm_consensus.features.event_log.runtime.feature import copy_sizes
+from swarm_consensus.features.event_log.settings import EventLogSettings
 from swarm_consensus.features.event_log.store.book import Key
 from swarm_consensus.features.event_log.store.transfers import OutgoingBatch
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
@@ -68,8 +69,8 @@ class CatchingUp(RobotLogs):
         configs = [
             RuntimeConfig(
                 swarm='late', robot=robot, robots=ROBOTS, policies=(), name_probe_ns=0,
-                bytes_per_second=rate, copies=True,
-            )
+                bytes_per_second=rate,
+            ).having(EventLogSettings(copies=True))
             for robot in ROBOTS
         ]  # fmt: skip
         self._contents = Random(seed)

@@ -22,6 +22,7 @@ from swarm_consensus.features.event_log.protocol.records import (
     RecordAppend,
     StreamSettings,
 )
+from swarm_consensus.features.event_log.settings import EventLogSettings
 from swarm_consensus.features.event_log.store.book import Key
 from swarm_consensus.features.event_log.store.stream import Stream
 from swarm_consensus.simulation.checks.facts import InvariantBroken
@@ -105,8 +106,7 @@ class StreamStorm:
                 policies=(),
                 name_probe_ns=random.choice((0, SECOND // 4)),
                 bytes_per_second=random.choice((0, 0, 200_000)),
-                copies=True,
-            )
+            ).having(EventLogSettings(copies=True))
             for robot in robots
         ]
         self._logs = RobotLogs(seed, configs, {STREAM: self._copies}, SETTINGS, random)

@@ -16,6 +16,7 @@ from swarm_consensus.features.event_log.protocol.records import (
     RecordAppend,
     StreamSettings,
 )
+from swarm_consensus.features.event_log.settings import EventLogSettings
 from swarm_consensus.features.event_log.store.book import Key
 
 ROBOTS = ('r1', 'r2', 'r3')
@@ -25,9 +26,9 @@ OTHER = holders('r1', 'notes', 2, ROBOTS)[1]
 def swarm(format_max: int = 0) -> RobotLogs:
     configs = [
         RuntimeConfig(
-            swarm='zoo', robot=robot, robots=ROBOTS, policies=(), name_probe_ns=0, copies=True,
+            swarm='zoo', robot=robot, robots=ROBOTS, policies=(), name_probe_ns=0,
             format_max=format_max if robot == 'r3' else 0,
-        )
+        ).having(EventLogSettings(copies=True))
         for robot in ROBOTS
     ]  # fmt: skip
     logs = RobotLogs(1, configs, {'notes': 2}, StreamSettings())

@@ -11,7 +11,6 @@ import pytest
 from swarm_testing.onnx_models import linear_model
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.core.node.consensus_settings import models_from, trials_from
 from swarm_consensus.core.runtime.events import Input
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.core.settings.parameter import Value
@@ -22,6 +21,7 @@ from swarm_consensus.features.models.messages import (
     ModelMade,
     ModelReady,
 )
+from swarm_consensus.features.models.node.config import models_from, trials_from
 from swarm_consensus.features.models.node.worker import ModelWorker, SharedModel
 from swarm_consensus.features.models.protocol.blobs import Blob, chunks_of, cut, join
 from swarm_consensus.features.models.protocol.errors import ParametersError

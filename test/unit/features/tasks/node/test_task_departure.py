@@ -6,7 +6,7 @@ import pytest
 
 from swarm_consensus.features.tasks.node import departure as task_departure
 from swarm_consensus.features.tasks.node.services import TaskServices
-from swarm_consensus.features.tasks.runtime.config import TaskSettings
+from swarm_consensus.features.tasks.settings import TaskSettings
 
 
 @pytest.mark.parametrize(('clock_stops_s', 'left_s'), [(0.0, 0.75), (1.0, 1.75), (99.0, 4.25)])
@@ -15,7 +15,7 @@ def test_the_wait_ends_early_when_the_clock_stops(
 ) -> None:
     now_s = 0.0
     monkeypatch.setattr(task_departure, 'time', Mock(monotonic=lambda: now_s))
-    context = Mock(config=Mock(tasks=TaskSettings()))
+    context = Mock(config=Mock(of=lambda group: TaskSettings()))
     context.node.get_clock().now = lambda: min(now_s, clock_stops_s)
     services = TaskServices(context, Mock(), Mock())
     services.begin(Mock())

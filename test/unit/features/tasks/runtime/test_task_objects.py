@@ -22,7 +22,7 @@ from swarm_consensus.features.tasks.object_messages import (
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskAtObject, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, object_key
-from swarm_consensus.features.tasks.runtime.config import TaskSettings
+from swarm_consensus.features.tasks.settings import TaskSettings
 
 _keys = itertools.count(1)
 

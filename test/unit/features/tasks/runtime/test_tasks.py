@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 import itertools
+import sys
+from types import SimpleNamespace
 
 import pytest
 from swarm_testing.virtual_swarm import Swarm
@@ -25,15 +27,10 @@ from swarm_consensus.features.tasks.messages import (
     WorkerUpdate,
 )
 from swarm_consensus.features.tasks.protocol.allocation.config import Method
-from swarm_consensus.features.tasks.protocol.allocation.scoring import (
-    RuleScoring,
-    ScoringSetting,
-    UserPathScoring,
-)
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
-from swarm_consensus.features.tasks.runtime.config import TaskSettings
+from swarm_consensus.features.tasks.settings import TaskSettings
 
 # The user's nodes of these tests say but once where they are.
 PATIENT = TaskSettings(silence_ns=3600 * SECOND)
@@ -586,9 +583,10 @@ def test_thousands_of_tasks_are_listed_by_pages_whatever_becomes_of_them() -> No
     assert page(name='unknown').records == ()
 
 
-def test_a_scoring_whose_gains_rise_is_told_once_with_the_numbers() -> None:
-    rising = UserPathScoring('mine:score', lambda robot, path: float(len(path) ** 2))
-    swarm = Swarm(1, tasks=TaskSettings(scoring=rising, silence_ns=3600 * SECOND))
+def test_a_scoring_whose_gains_rise_is_told_once_with_the_numbers(monkeypatch) -> None:
+    mine = SimpleNamespace(score=lambda robot, path: float(len(path) ** 2))
+    monkeypatch.setitem(sys.modules, 'mine', mine)
+    swarm = Swarm(1, tasks=TaskSettings(scoring='mine:score', silence_ns=3600 * SECOND))
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -607,7 +605,7 @@ def test_a_scoring_whose_gains_rise_is_told_once_with_the_numbers() -> None:
 def test_robots_that_bid_by_different_settings_name_each_other_and_the_setting() -> None:
     other = TaskSettings(
         silence_ns=3600 * SECOND,
-        scoring=RuleScoring(ScoringSetting(discount=0.9)),
+        discount=0.9,
         # Of no account where robots bid for themselves.
         bundle_max=2,
     )
@@ -647,7 +645,7 @@ def test_a_robot_that_comes_back_with_the_settings_of_the_others_is_told_of_no_m
     (problem,) = status.task_problems
     assert 'tasks_method is greedy there and cbba here. Who' in problem
     swarm.world.crash('r3')
-    swarm.world.configure('r3', lambda config: replace(config, tasks=PATIENT))
+    swarm.world.configure('r3', lambda config: config.having(PATIENT))
     swarm.world.start('r3')
     on_duty(swarm)
     swarm.run(8.0)
