@@ -21,7 +21,7 @@ from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.subscription import Subscription
 
 from swarm_consensus.core.client.calls import FirstMessageCall, FoundCall, GoalCall, ServiceCall
-from swarm_consensus.core.client.discovery import robots_there
+from swarm_consensus.core.client.discovery import foreign, robots_there
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import Robots, watch_robots
 from swarm_consensus.core.client.given import maker, namespace_of
@@ -30,7 +30,6 @@ from swarm_consensus.core.client.loops import NodeLoop
 from swarm_consensus.core.client.open_calls import OpenCalls
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.robot_topics import RobotTopics, errors_to
-from swarm_consensus.core.client.vendors import foreign
 from swarm_consensus.core.client.watches import Watch, WatchIterator
 from swarm_consensus.core.ros.action_client import ActionClient
 from swarm_consensus.core.ros.message_fields import fit

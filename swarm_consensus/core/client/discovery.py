@@ -7,9 +7,15 @@ import time
 import rclpy
 from rclpy.context import Context
 from rclpy.node import Node, NodeNameNonExistentError
+from rclpy.utilities import get_rmw_implementation_identifier
 
 from swarm_consensus.core.ros.participant import destroy_last_node
 
+# OMG vendor ids, with which every participant's GUID starts (RTPS 2.5, 9.3.1.5).
+_VENDORS = {
+    b'\x01\x0f': ('Fast DDS', 'rmw_fastrtps_cpp'),
+    b'\x01\x10': ('Cyclone DDS', 'rmw_cyclonedds_cpp'),
+}
 SERVICE_TYPE = 'swarm_consensus/srv/Propose'
 # Discovery is complete when no new robot has appeared for this long.
 SETTLED_S = 1.0
@@ -52,3 +58,30 @@ def find_robots(timeout_s: float) -> list[str]:
     finally:
         destroy_last_node(node)
         context.try_shutdown()
+
+
+def foreign(node: Node, topic: str) -> str:
+    """
+    Describe a DDS vendor mismatch and its fix; return '' if none is detected.
+
+    Topics work between Fast DDS and Cyclone DDS. Services do not, because each identifies the
+    sender of a request differently.
+
+    :param topic: a topic that the robot publishes.
+    """
+    ours = get_rmw_implementation_identifier()
+    if ours not in {middleware for _, middleware in _VENDORS.values()}:
+        return ''
+    found = {
+        _VENDORS.get(bytes(info.endpoint_gid[:2]))
+        for info in node.get_publishers_info_by_topic(topic)
+    }
+    if len(found) != 1:
+        return ''
+    (theirs,) = found
+    if theirs is None or theirs[1] == ours:
+        return ''
+    return (
+        f'it speaks {theirs[0]}, which is heard here but takes no requests of {ours}: '
+        f'set RMW_IMPLEMENTATION={theirs[1]}'
+    )

@@ -19,7 +19,7 @@ from mcp.server.mcpserver.exceptions import ToolError
 
 from swarm_consensus.client import LogRecord, Status, SwarmClientError
 from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.features.agents.texts import KEPT, quoted
+from swarm_consensus.features.agents.texts import quoted
 
 MEANINGS = {
     Status.DECIDED: 'decided',
@@ -41,6 +41,8 @@ EMPTY = ('', b'', (), None)
 DEPTH_MAX = 50
 
 Result = dict[str, Any]
+# Keep line breaks and tabs, and the two joiners that some languages require.
+KEPT = '\n\t\u200c\u200d'
 
 
 def plain(value: Any, *, digits: int | None = 4, depth: int = 0) -> Any:

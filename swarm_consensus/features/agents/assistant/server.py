@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from functools import wraps
 from typing import Any
 
@@ -20,7 +20,6 @@ from swarm_consensus.features.agents.assistant.grants import Grants
 from swarm_consensus.features.agents.assistant.pages import bounded, bounded_text
 from swarm_consensus.features.agents.assistant.robot_link import RobotLink
 from swarm_consensus.features.agents.assistant.tools import SwarmTools
-from swarm_consensus.features.agents.assistant.usage import unknown, usage
 from swarm_consensus.features.agents.settings import CHANGES
 from swarm_consensus.features.agents.texts import quoted
 from swarm_consensus.features.recall.store.sharing import stored_kind
@@ -61,7 +60,7 @@ class SwarmServer(MCPServer[None]):
             hint = did_you_mean(name, tools) or f'; there are {listed(tools)}'
             raise ToolError(f'NO SUCH TOOL, and nothing has changed: {quoted(name)}{hint}')
         schema = tools[name].input_schema
-        problems = unknown(arguments, schema)
+        problems = _unknown(arguments, schema)
         if not problems:
             try:
                 return await super().call_tool(name, arguments, context)
@@ -73,7 +72,7 @@ class SwarmServer(MCPServer[None]):
                 problems = [f'{".".join(map(str, each["loc"]))}: {each["msg"]}' for each in found()]
         raise ToolError(
             f'WRONG ARGUMENTS, and nothing has changed: {"; ".join(problems)}. '
-            f'Call it so: {usage(name, schema)}'
+            f'Call it so: {_usage(name, schema)}'
         )
 
 
@@ -149,3 +148,31 @@ def _as_received(arguments: dict[str, Any]) -> dict[str, Any]:
     if 'kind' in arguments:
         return arguments | {'kind': stored_kind(arguments['kind'])}
     return arguments
+
+
+def _unknown(arguments: Iterable[str], schema: Mapping[str, Any]) -> list[str]:
+    """Return an error for each unknown argument name, which the tool would silently ignore."""
+    known = schema.get('properties', {})
+    return [
+        f'there is no {quoted(name)}{did_you_mean(name, known).rstrip("?")}'
+        for name in arguments
+        if name not in known
+    ]
+
+
+def _usage(tool: str, schema: Mapping[str, Any]) -> str:
+    """Return a tool's signature, such as `recall(text?: string, minutes?: number)`."""
+    required = schema.get('required', ())
+    arguments = [
+        f'{name}{"" if name in required else "?"}: {_type(each)}'
+        for name, each in schema.get('properties', {}).items()
+    ]
+    return f'{tool}({", ".join(arguments)})'
+
+
+def _type(schema: Mapping[str, Any]) -> str:
+    choices = [_type(each) for each in schema.get('anyOf', ()) if each.get('type') != 'null']
+    if choices:
+        return ' or '.join(choices)
+    kind = str(schema.get('type', 'any JSON'))
+    return f'{_type(schema["items"])}[]' if kind == 'array' and 'items' in schema else kind
