@@ -33,9 +33,9 @@ from bench.swarm_processes import Robots, loopback
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.transport.frame import Frame
 from swarm_consensus.features.recall.protocol.messages import (
-    MESSAGE_TYPES,
     Memory,
     MemoryNotification,
+    Message,
     Query,
     RecallQuestion,
 )
@@ -99,7 +99,7 @@ class Traffic(Observer):
         """Count what a robot sends."""
         for frame in frames:
             for item in MESSAGES.inspect_batch(frame.batch):
-                if isinstance(item.message, MESSAGE_TYPES):
+                if isinstance(item.message, Message):
                     self.bytes += len(MESSAGES.encode(item.message, item.to))
 
 

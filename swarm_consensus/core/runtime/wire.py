@@ -38,18 +38,13 @@ Coalescing = Callable[[Any, tuple[str, ...]], object]
 
 @value
 class MessageRules:
-    """
-    How a message type is sent and accepted; the fields are those of `MessageKind`.
-
-    :param feature: name of the feature that declares the message, or '' for the core.
-    """
+    """How a message type is sent and accepted; `MessageKind` describes the fields."""
 
     traffic_class: TrafficClass = TrafficClass.LOG
     format: int = 1
     named_only: bool = False
     log_guests: bool = False
     coalescing: Coalescing | None = None
-    feature: str = ''
 
 
 def _by(*fields: str) -> Coalescing:
@@ -155,7 +150,7 @@ def _declared_rules(manifest: Manifest, kind: MessageKind) -> MessageRules:
     elif kind.coalescing is not None:
         coalescing = _by(*kind.coalescing)
     return MessageRules(
-        kind.traffic_class, kind.format, kind.named_only, kind.log_guests, coalescing, manifest.name
+        kind.traffic_class, kind.format, kind.named_only, kind.log_guests, coalescing
     )
 
 

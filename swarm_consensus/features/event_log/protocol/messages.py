@@ -103,6 +103,3 @@ class Letter:
 
     to: tuple[str, ...]
     message: StreamMessage
-
-
-MESSAGE_TYPES: tuple[type[StreamMessage], ...] = (StreamHoldings, StreamFetch, StreamPiece)

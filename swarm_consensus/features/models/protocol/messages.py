@@ -41,4 +41,3 @@ class ChunksNotHeld:
 
 
 Message = ChunksWanted | Chunk | ChunksNotHeld
-MESSAGE_TYPES: tuple[type[Message], ...] = (ChunksWanted, Chunk, ChunksNotHeld)

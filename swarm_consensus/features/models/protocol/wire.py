@@ -6,7 +6,7 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.models.protocol.messages import MESSAGE_TYPES, Message
+from swarm_consensus.features.models.protocol.messages import Message
 
 NAME_CHARACTERS_MAX = 128
 MANIFEST_BYTES_MAX = 1024
@@ -25,4 +25,3 @@ class ContributionNotification:
 
 
 ModelMessage = Message | ContributionNotification
-MODEL_MESSAGES: tuple[type[ModelMessage], ...] = (*MESSAGE_TYPES, ContributionNotification)

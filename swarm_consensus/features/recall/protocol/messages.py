@@ -261,9 +261,3 @@ class SketchAck:
 
 SketchMessage = SketchNotification | SketchRenewal | SketchAck
 Message = RecallQuestion | RecallReply | MemoriesWanted | MemoryNotification | SketchMessage
-
-# Ordered by wire number.
-MESSAGE_TYPES = (
-    *(RecallQuestion, RecallReply, MemoriesWanted, MemoryNotification),
-    *(SketchNotification, SketchRenewal, SketchAck),
-)

@@ -146,7 +146,6 @@ class Pulled:
 
 
 Message = Delta | StateDigest | Pull | Dots | Pulled
-MESSAGE_TYPES: tuple[type[Message], ...] = (Delta, StateDigest, Pull, Dots, Pulled)
 
 
 def check(message: Message) -> str:

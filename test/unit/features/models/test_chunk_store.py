@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from swarm_consensus.core.storage import chunks as module
+from swarm_consensus.features.models import chunks as module
 from swarm_consensus.features.models.chunks import FolderChunks, MemoryChunks
 from swarm_consensus.features.models.protocol.blobs import cut, join
 

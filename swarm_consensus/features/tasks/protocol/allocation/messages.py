@@ -107,6 +107,4 @@ class BidTerms:
     answer: bool = False
 
 
-# Ordered by wire number.
-MESSAGE_TYPES: tuple[type, ...] = (Bids, BidsHash, BidsKnown, BidTerms)
 Message = Bids | BidsHash | BidsKnown | BidTerms

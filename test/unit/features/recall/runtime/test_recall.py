@@ -22,9 +22,9 @@ from swarm_consensus.features.recall.messages import (
     SketchSyncResponse,
 )
 from swarm_consensus.features.recall.protocol.messages import (
-    MESSAGE_TYPES,
     SCORE,
     Found,
+    Message,
     Query,
     RecallQuestion,
     SketchNotification,
@@ -165,7 +165,7 @@ def asked_everything(rules: KindRules, secrets: bool, askers: tuple[str, ...]) -
 
 
 def about_memories(team: Team, robot: str) -> list[Any]:
-    return [each for each in team.heard_by(robot) if isinstance(each, MESSAGE_TYPES)]
+    return [each for each in team.heard_by(robot) if isinstance(each, Message)]
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable
 from random import Random
 
 from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.features.shared_state.manifest import MANIFEST
 from swarm_consensus.features.shared_state.protocol.config import ReplicaConfig
 from swarm_consensus.features.shared_state.protocol.context import Dot
 from swarm_consensus.features.shared_state.protocol.effects import (
@@ -18,15 +19,13 @@ from swarm_consensus.features.shared_state.protocol.effects import (
     ReplicaMetadata,
 )
 from swarm_consensus.features.shared_state.protocol.kinds import Write
-from swarm_consensus.features.shared_state.protocol.messages import (
-    MESSAGE_TYPES,
-    Message,
-    StateDigest,
-)
+from swarm_consensus.features.shared_state.protocol.messages import Message, StateDigest
 from swarm_consensus.features.shared_state.protocol.replica import Replica
 from swarm_consensus.features.shared_state.protocol.settlement import Settlement
 
-CODEC: Codec[Message] = Codec(dict(enumerate(MESSAGE_TYPES, start=96)))
+CODEC: Codec[Message] = Codec(
+    {kind.number: MANIFEST.load(kind.reference) for kind in MANIFEST.messages}
+)
 TICK_MS = 20
 
 
