@@ -11,7 +11,7 @@ seen, e.g. with a new disk and a clock in the past, would be mistaken for an ear
 restarts with a higher number.
 
 Peers keep this information only in memory. If they were off too, the robot trusts its disk, and a
-fork is detected when the logs meet (forks.py).
+fork is detected when the logs meet (`ForkNotices`).
 
 For compatibility with every release, no new message type is used. A probing robot ignores all
 messages except `NameInUse`, and ignores that too if its name is empty. So a `NameInUse` with the

@@ -23,7 +23,7 @@ from swarm_consensus.core.runtime.feature_loader import FeatureSet
 from swarm_consensus.core.runtime.formats import Formats
 from swarm_consensus.core.transport.frame import FrameCounters, TrafficClass
 
-WHAT_TO_DO = (
+FORK_ADVICE = (
     'A disk was put back to an older copy while others were off. Both sides keep their data and '
     'nothing is overwritten. Choose the side whose data counts. On each robot of the other side: '
     'stop it, move its storage folder away, and start it with rejoin: true'
@@ -31,7 +31,12 @@ WHAT_TO_DO = (
 
 
 class ForkNotices:
-    """Reports once per peer that its log contradicts ours."""
+    """
+    Reports once per peer that its log contradicts ours.
+
+    A log forks when a disk is restored from an older copy and uninformed robots continue from
+    there. The robots cannot tell which data is right, so the operator chooses.
+    """
 
     def __init__(self) -> None:
         self._told: set[str] = set()
@@ -45,10 +50,10 @@ class ForkNotices:
         for each in status.contradictions:
             if each.robot not in self._told:
                 self._told.add(each.robot)
-                outputs.append(Notice(_text(each), error=True))
+                outputs.append(Notice(_fork_text(each), error=True))
 
 
-def _text(found: LogConflict) -> str:
+def _fork_text(found: LogConflict) -> str:
     if found.other_term:
         here = f'of term {found.term}' if found.term else 'missing'
         what = f'entry {found.index} is {here} here and of term {found.other_term} there'
@@ -56,7 +61,7 @@ def _text(found: LogConflict) -> str:
         what = f'its snapshot differs in what the entries up to {found.index} left'
     return (
         f'the log of {found.robot} contradicts what this robot has committed: {what}. Neither '
-        f'follows the other. {WHAT_TO_DO}'
+        f'follows the other. {FORK_ADVICE}'
     )
 
 

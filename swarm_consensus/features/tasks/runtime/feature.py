@@ -5,7 +5,7 @@ Robots allocate tasks by exchanging non-binding bids (features/tasks/protocol/al
 that has been the apparent winner for long enough proposes an award, and starts only once the award
 is committed.
 
-The guarantee that two robots never execute the same task relies on the robot's duty (task_duty.py):
+The guarantee that two robots never execute the same task relies on the robot's duty (duty.py):
 the user's node is told to stop `stop_ns` before the duty expires. A robot that is disconnected or
 whose log is stalled is therefore at rest before others can get its tasks.
 
