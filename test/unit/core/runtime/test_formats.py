@@ -12,14 +12,9 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.peer_tracker import Presence
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.events import Outdated
-from swarm_consensus.core.runtime.formats import (
-    FORMAT_KEY,
-    NEWEST_FORMAT,
-    PROPOSAL,
-    SILENT_NS,
-    KnownFormat,
-)
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, PROPOSAL, SILENT_NS, KnownFormat
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.state.replicated import FORMAT_KEY
 from swarm_consensus.core.transport.codec import Codec, Unknown
 from swarm_consensus.core.transport.compression import Expander
 from swarm_consensus.core.transport.errors import MalformedError
