@@ -16,6 +16,7 @@ from launch.events.process import ProcessExited, ShutdownProcess
 from launch.substitutions import LaunchConfiguration
 from launch_ros.actions import Node
 
+from swarm_consensus.cli._validation import require_valid
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.node_spec import NodeSpec
@@ -70,6 +71,7 @@ def actions_of(
     wanted = _names(context, 'robots', 'robot', 'guests')
     # Always keep the world nodes, which belong to no robot.
     specs = [spec for spec in specs if not wanted or spec.robot in ('', *wanted)]
+    require_valid(swarm, specs)
     actions: list[Action] = []
     if argument(context, 'view') == 'true':
         specs.append(compose_view(swarm, use_sim_time=use_sim_time))

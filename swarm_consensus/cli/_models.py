@@ -8,15 +8,13 @@ import functools
 from pathlib import Path
 from typing import Any
 
+from swarm_consensus.cli._validation import named_nodes
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.inference.manifest import INFERENCE_NODE
 from swarm_consensus.inference.providers import CPU
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
-
-# Maximum number of nodes listed for the same model.
-_NAMED_MAX = 3
 
 
 @value
@@ -113,9 +111,4 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
 
 
 def _listed(found: dict[str, list[str]]) -> list[str]:
-    lines = []
-    for text, labels in found.items():
-        more = len(labels) - _NAMED_MAX
-        who = ', '.join(labels[:_NAMED_MAX]) + (f' and {more} more' if more > 0 else '')
-        lines.append(f'{who}: {text}')
-    return lines
+    return [f'{named_nodes(labels)}: {text}' for text, labels in found.items()]

@@ -4,103 +4,142 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from importlib.util import find_spec
 import os
+import re
 import sys
-from typing import Any
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.graph.topic_names import resolve_topic
+from swarm_consensus.core.manifest import executables
 from swarm_consensus.core.node.consensus_validation import validate_consensus
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
-from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS
-from swarm_consensus.features.agents.judge.validation import validate_judge
-from swarm_consensus.features.agents.manifest import AGENT_NODE
-from swarm_consensus.features.missions.engine.registry import Registry, RegistryError, named_entry
-from swarm_consensus.features.missions.node.action_types import action_of
-from swarm_consensus.features.stop.manifest import VELOCITY_GATE
-from swarm_consensus.features.stop.settings import VELOCITY_GATE_PARAMETERS, validate_gate
-from swarm_consensus.features.tasks.manifest import NAV_WORKER
-from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS
-from swarm_consensus.features.tasks.worker.validation import validate_worker
-from swarm_consensus.inference.manifest import INFERENCE_NODE
-from swarm_consensus.inference.node.validation import validate_inference
-from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
-from swarm_consensus.simulation.manifest import SIM_NODE
-from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
-from swarm_consensus.simulation.node.settings import starts_from
+from swarm_consensus.core.settings.draft import Settings, SwarmDraft, text
+from swarm_consensus.core.settings.problems import MachineError, Problem, SwarmFileError
+from swarm_consensus.core.settings.schema import NamedSection, schemas, sections, sections_of
+from swarm_consensus.core.settings.swarm import Swarm, Values
 
-_VALIDATORS = {
-    INFERENCE_NODE: (INFERENCE_PARAMETERS, validate_inference),
-    AGENT_NODE: (JUDGE_PARAMETERS, validate_judge),
-    NAV_WORKER: (NAV_WORKER_PARAMETERS, validate_worker),
-    VELOCITY_GATE: (VELOCITY_GATE_PARAMETERS, validate_gate),
-    # Whether the poses are free depends on the world, which the file does not name.
-    SIM_NODE: (SIMULATION_PARAMETERS, starts_from),
-}
 # How many nodes with the same problem are named.
 _NAMED_MAX = 3
+_WORD = re.compile(r'\w[\w./-]*\w')
 
 
-def validate_nodes(specs: Iterable[NodeSpec]) -> tuple[list[NodeSpec], list[str]]:
-    """Return the valid nodes, and each problem of the others with the nodes that have it."""
+@value
+class NodeFindings:
+    """
+    The result of `validate_nodes`. Each problem names the nodes that have it.
+
+    :param valid: the nodes without errors.
+    :param warnings: what this machine lacks to run the nodes; the robots may have it.
+    """
+
+    valid: list[NodeSpec]
+    errors: list[Problem]
+    warnings: list[Problem]
+
+
+def validate_nodes(swarm: Swarm, specs: Iterable[NodeSpec]) -> NodeFindings:
+    """Validate the parameters of nodes of a swarm."""
     valid = []
-    wrong: dict[str, list[str]] = {}
+    labels: dict[tuple[bool, int, str], list[str]] = {}
     # Nodes run as modules, so they import user code from the working directory.
     sys.path.insert(0, os.getcwd())
     try:
         for spec in specs:
             problems = list(_problems(spec))
-            if not problems:
+            if all(local for local, _ in problems):
                 valid.append(spec)
-            for problem in problems:
-                wrong.setdefault(problem, []).append(spec.label)
+            for local, message in problems:
+                settings = _settings(swarm.source, spec)
+                key = _named_key(message, settings)
+                line = settings[key].line if key else 0
+                labels.setdefault((local, line, message), []).append(spec.label)
     finally:
         sys.path.pop(0)
-    return valid, [f'{_shown(labels)}: {problem}' for problem, labels in wrong.items()]
+    found = NodeFindings(valid, [], [])
+    for (local, line, message), nodes in labels.items():
+        problem = Problem(line, f'{"warning: " if local else ""}{named_nodes(nodes)}: {message}')
+        (found.warnings if local else found.errors).append(problem)
+    return found
 
 
-def _problems(spec: NodeSpec) -> Iterator[str]:
-    try:
-        if spec.executable == CONSENSUS_NODE:
-            values = with_defaults(spec.parameters)
-            yield from _mission_problems(values)
-            validate_consensus(values, partial(resolve_topic, spec))
-        else:
-            declared, validate = _VALIDATORS[spec.executable]
-            validate({each.name: each.default for each in declared} | dict(spec.parameters))
-    except ValueError as error:
-        yield str(error)
+def require_valid(swarm: Swarm, specs: Iterable[NodeSpec]) -> None:
+    """
+    Validate nodes before they start. A node reports by itself what this machine lacks.
+
+    :raises SwarmFileError: a node would refuse its parameters.
+    """
+    if errors := validate_nodes(swarm, specs).errors:
+        raise SwarmFileError(swarm.source.file, errors)
 
 
-def _mission_problems(values: Mapping[str, Any]) -> Iterator[str]:
-    """Fill a registry as the node does, but without action clients."""
-    registry = Registry()
-    for entry in values['missions']:
-        name, found = named_entry(entry)
-        try:
-            registry.add_mission(found, name)
-        except RegistryError as error:
-            yield f'missions: {error}'
-    for entry in values['activities']:
-        name, found = named_entry(entry)
-        try:
-            if not found.startswith('action:'):
-                registry.add_activity(found, name)
-                continue
-            # Action types exist only where ROS is installed.
-            if find_spec('rclpy') is not None:
-                action_of(entry, name, found)
-            registry.add_activity(lambda context, given: None, name)
-        except RegistryError as error:
-            yield f'activities: {error}'
-    try:
-        registry.check_harmless(values['harmless_activities'])
-    except RegistryError as error:
-        yield str(error)
-
-
-def _shown(labels: Sequence[str]) -> str:
+def named_nodes(labels: Sequence[str]) -> str:
+    """Name the first few nodes, and count the others."""
     more = len(labels) - _NAMED_MAX
     return ', '.join(labels[:_NAMED_MAX]) + (f' and {more} more' if more > 0 else '')
+
+
+def _problems(spec: NodeSpec) -> Iterator[tuple[bool, str]]:
+    """Yield each problem of a node, after whether it depends on this machine."""
+    given = dict(spec.parameters)
+    if spec.executable == CONSENSUS_NODE:
+        values = with_defaults(given)
+        yield from ((False, each) for schema in schemas() for each in schema.code_problems(values))
+    while True:
+        try:
+            _validate(spec, given)
+            return
+        except ValueError as error:
+            unusable = _unusable_here(error, given)
+            yield bool(unusable), str(error)
+            if not unusable:
+                return
+        # Validation stops at the first problem, so repeat it without these parameters.
+        given = {name: each for name, each in given.items() if name not in unusable}
+
+
+def _validate(spec: NodeSpec, given: Values) -> None:
+    if spec.executable == CONSENSUS_NODE:
+        validate_consensus(with_defaults(given), partial(resolve_topic, spec))
+        return
+    manifest, executable = executables()[spec.executable]
+    if executable.validator:
+        section = next(each for each in sections().values() if each.executable == spec.executable)
+        defaults = {each.name: each.default for each in section.parameters}
+        manifest.load(executable.validator)({**defaults, **given})
+
+
+def _unusable_here(error: ValueError, given: Values) -> set[str]:
+    """Return the parameters that caused an error only because this machine lacks something."""
+    if isinstance(error, MachineError):
+        return given.keys() & error.parameters
+    cause = error.__context__
+    while cause is not None and not isinstance(cause, ModuleNotFoundError):
+        cause = cause.__context__
+    return set() if cause is None else given.keys() & {_named_key(str(error), given)}
+
+
+def _named_key(message: str, keys: Mapping[str, object]) -> str:
+    """Return the first of `keys` that a message names, or ''."""
+    for number, word in enumerate(_WORD.findall(message)):
+        # After the first word, a key such as `model` may be ordinary English.
+        if word in keys and not (number and word.isalpha()):
+            return str(word)
+    return ''
+
+
+def _settings(draft: SwarmDraft, spec: NodeSpec) -> Settings:
+    """Return the settings that the file has for a node, by parameter name."""
+    key = next(each.key for each in sections().values() if each.executable == spec.executable)
+    if key in draft.sections:
+        return draft.sections[key]
+    robot = next((each for each in draft.robots if text(each.name) == spec.robot), draft.common)
+    if key in robot.nodes:
+        return next((n.settings for n in robot.nodes[key] if text(n.name) == spec.name), {})
+    found = dict(robot.sections[key])
+    for section in sections_of(NamedSection) if spec.executable == CONSENSUS_NODE else ():
+        for entry in draft.named[section.key]:
+            for name, setting in entry.settings.items():
+                found[section.parameter_name(text(entry.name), name)] = setting
+    return found

@@ -15,7 +15,7 @@ from swarm_consensus.core.processes.domains import domain_for
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.processes.parameter_file import parameter_yaml
 from swarm_consensus.core.settings.compose import compose
-from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.problems import Problem, SwarmFileError
 from swarm_consensus.core.settings.schema import schemas
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_checks import rule_warnings
@@ -57,11 +57,11 @@ def run(arguments: argparse.Namespace) -> int:
             print(error, file=sys.stderr)
             return 2
     world = simulated(swarm)[:1] if swarm.simulation else []
-    valid, wrong = validate_nodes([*specs, *world])
-    models = try_models(valid, picture)
-    for doubt in models.doubtful:
+    nodes = validate_nodes(swarm, [*specs, *world])
+    models = try_models(nodes.valid, picture)
+    for doubt in (*(_shown(swarm, each) for each in nodes.warnings), *models.doubtful):
         print(doubt, file=sys.stderr)
-    wrong += models.wrong
+    wrong = [_shown(swarm, each) for each in nodes.errors] + models.wrong
     if wrong:
         print('\n'.join(wrong), file=sys.stderr)
         print(_counted(len(wrong)), file=sys.stderr)
@@ -78,6 +78,10 @@ def run(arguments: argparse.Namespace) -> int:
             print()
             print(_node(spec), end='')
     return 0
+
+
+def _shown(swarm: Swarm, problem: Problem) -> str:
+    return problem.located(swarm.source.file) if problem.line else problem.message
 
 
 def _counted(problems: int) -> str:

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._console import Console, wants_color
 from swarm_consensus.cli._running import already_running
+from swarm_consensus.cli._validation import require_valid
 from swarm_consensus.core.cli.arguments import file_name, seconds
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.graph.renaming import resolved
@@ -160,6 +161,12 @@ def run_nodes(
         ]
         # Adopt the nodes' environment, so that the readiness check uses the same middleware.
         os.environ.update(commands[0].environment)
+        # Not earlier: the user's code may load the middleware when it is imported.
+        try:
+            require_valid(swarm, specs)
+        except SwarmFileError as error:
+            print(error, file=sys.stderr)
+            return 2
         return _Run(
             swarm,
             specs,

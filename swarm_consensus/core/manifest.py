@@ -209,7 +209,6 @@ class Manifest:
     :param name: name of its directory in `features/`.
     :param requires: features whose modules it may import.
     :param schema: its `Schema`: sections and checks of swarm.yaml.
-    :param preload: modules that the fork server imports once for all nodes.
     """
 
     name: str
@@ -226,7 +225,6 @@ class Manifest:
     schema: str = ''
     executables: tuple[Executable, ...] = ()
     names: tuple[Name, ...] = ()
-    preload: tuple[str, ...] = ()
 
     def own_records(self, records: Iterable[Record]) -> list[Record]:
         """Return the records that belong to this feature."""

@@ -21,7 +21,6 @@ import socket
 import sys
 from typing import Any, TextIO
 
-from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.processes import middleware
 
 _PR_SET_PDEATHSIG = 1
@@ -38,7 +37,6 @@ PRELOADED = (
     'swarm_consensus.core.decisions.settings',
     'swarm_consensus.core.node.consensus_settings',
     'swarm_consensus.core.ros.convert',
-    *(each.module_name(module) for each in manifests() for module in each.preload),
     'swarm_consensus.msg',
     'swarm_consensus.srv',
     'swarm_consensus.action',

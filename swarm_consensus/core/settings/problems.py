@@ -21,6 +21,10 @@ class Problem:
     line: int
     message: str
 
+    def located(self, file: str) -> str:
+        """Return the message with the file name and line in front."""
+        return f'{file}:{self.line}: {self.message}' if self.line else f'{file}: {self.message}'
+
 
 class SwarmFileError(Exception):
     """
@@ -32,12 +36,19 @@ class SwarmFileError(Exception):
     def __init__(self, file: str, problems: Iterable[Problem]) -> None:
         self.file = file
         self.problems = tuple(sorted(set(problems)))
-        super().__init__('\n'.join(_placed(file, problem) for problem in self.problems))
+        super().__init__('\n'.join(problem.located(file) for problem in self.problems))
 
 
-def _placed(file: str, problem: Problem) -> str:
-    place = f'{file}:{problem.line}' if problem.line else file
-    return f'{place}: {problem.message}'
+class MachineError(ValueError):
+    """
+    Valid parameters need something that this machine lacks; `swarm check` only warns about it.
+
+    Any ValueError that was raised because of a missing module counts as such an error too.
+    """
+
+    def __init__(self, message: str, *parameters: str) -> None:
+        super().__init__(message)
+        self.parameters = parameters
 
 
 def did_you_mean(given: str, known: Iterable[str]) -> str:

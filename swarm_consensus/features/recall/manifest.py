@@ -53,5 +53,4 @@ MANIFEST = Manifest(
         ),
         service('recall', 'Recall', 'Ask what the robots remember; with `memory`.', rank=13),
     ),
-    preload=('store.worker',),
 )

@@ -19,6 +19,7 @@ from urllib.parse import urlsplit
 
 import msgspec
 
+from swarm_consensus.core.settings.problems import MachineError
 from swarm_consensus.features.agents.judge.judge import OPTIONAL_PARAMETERS, EndpointError
 from swarm_consensus.features.agents.judge.replies import shown
 
@@ -39,22 +40,24 @@ def read_key(variable: str, file: str, environment: Mapping[str, str] = os.envir
 
     :param variable: name of an environment variable; '' to use `file`.
     :param file: path of a key file, or ''.
-    :raises ValueError: both are given, or the key is missing or invalid.
+    :raises ValueError: both are given.
+    :raises MachineError: the key is missing or invalid.
     """
     if variable and file:
         raise ValueError('key_variable and key_file are both set: leave one of them out')
     if not (variable or file):
         return ''
+    parameter = 'key_file' if file else 'key_variable'
     where = 'key_file' if file else 'the environment variable that key_variable names'
     try:
         key = Path(file).read_text() if file else environment.get(variable, '')
     except (OSError, UnicodeDecodeError):
-        raise ValueError('key_file cannot be read') from None
+        raise MachineError('key_file cannot be read', parameter) from None
     key = key.strip()
     if not key:
-        raise ValueError(f'{where} is empty: it must have the API key')
+        raise MachineError(f'{where} is empty: it must have the API key', parameter)
     if not key.isascii() or not key.isprintable() or ' ' in key:
-        raise ValueError(f'{where} has more than an API key in it')
+        raise MachineError(f'{where} has more than an API key in it', parameter)
     return key
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 import re
 from typing import Any
 
+from swarm_consensus.core.settings.problems import MachineError
 from swarm_consensus.features.models.node.worker import SharedModel
 from swarm_consensus.features.models.protocol.blobs import CHUNK_BYTES
 from swarm_consensus.features.models.protocol.errors import ParametersError
@@ -32,7 +33,7 @@ def models_from(values: Mapping[str, Any]) -> tuple[SharedModel, ...]:
     if not names:
         return ()
     if find_spec('onnx') is None:
-        raise ValueError('sharing a model needs onnx: pip install onnx')
+        raise MachineError('sharing a model needs onnx: pip install onnx', 'models', 'model_trials')
     # Imported late, because only robots that share a model need these modules.
     from swarm_consensus.inference.errors import ModelError
     from swarm_consensus.inference.initializers import Blueprint
