@@ -32,8 +32,8 @@ BEHAVIOUR = re.compile(
 )
 VALUES = {
     *('activity_policy', 'bounds', 'convert', 'entry', 'errors', 'events', 'feature_values'),
-    *('frame', 'kinds', 'messages', 'operations', 'record', 'records', 'settings', 'status'),
-    *('tolerance', 'types', 'values'),
+    *('frame', 'kinds', 'messages', 'operations', 'policy', 'record', 'records', 'settings'),
+    *('status', 'types', 'values'),
 }
 
 
