@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 import json
 
-import pytest
 from swarm_testing import listing_node
 from swarm_testing.patience import WAIT_S
+from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
@@ -40,9 +40,8 @@ BEHAVIOUR = (
 )
 
 
-@pytest.fixture
-def swarm(processes):
-    robots = RobotProcesses(processes, 3, {'event_streams': False})
+def started(processes: ProcessGroup, *, event_streams: bool = False) -> RobotProcesses:
+    robots = RobotProcesses(processes, 3, {'event_streams': event_streams})
     for robot in robots.names:
         robots.start(robot, module=listing_node.__name__)
     for robot in robots.names:
@@ -57,7 +56,8 @@ def loaded_by(swarm: RobotProcesses, robot: str) -> dict[str, int]:
     return json.loads(line.partition(listing_node.MARK)[2])
 
 
-def test_a_robot_without_features_loads_the_core_and_the_stop(swarm):
+def test_a_robot_without_features_loads_the_core_and_the_stop(processes):
+    swarm = started(processes)
     with SwarmProbe(swarm.names) as probe:
         probe.wait_until_ready()
         for robot in swarm.names:
@@ -71,7 +71,19 @@ def test_a_robot_without_features_loads_the_core_and_the_stop(swarm):
         assert sum(loaded.values()) <= LINES_MAX
 
 
-def test_the_first_request_loads_a_feature_at_the_robots_that_need_it(swarm):
+def test_the_event_streams_follow_missions_and_tasks_without_loading_them(processes):
+    loaded = loaded_by(started(processes, event_streams=True), 'robot_1')
+    assert {'features.event_log.node.services', 'features.missions.runtime.observer'} <= set(loaded)
+    assert not {
+        'features.missions.engine.interpreter',
+        'features.missions.node.services',
+        'features.tasks.runtime.feature',
+    } & set(loaded)
+
+
+def test_the_first_request_loads_a_feature_at_the_robots_that_need_it(processes):
+    swarm = started(processes)
+
     async def use() -> None:
         async with SwarmClient.connect('robot_1') as one, SwarmClient.connect('robot_2') as two:
             assert (await one.shared.put('key', b'1', timeout=WAIT_S)).status is Status.DECIDED

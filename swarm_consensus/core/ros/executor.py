@@ -33,7 +33,6 @@ from swarm_consensus.core.ros.host_addresses import loopback_too
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION, ManagedNode, StartError
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.ros.stall_watch import StallWatch
-from swarm_consensus.core.ros.usage import usage, wants_help
 from swarm_consensus.core.settings.given_parameters import why_unreadable
 from swarm_consensus.core.settings.parameter import Parameter
 
@@ -122,6 +121,20 @@ class StopOnSignal:
         os.close(self._read)
 
 
+def _wants_help(arguments: Sequence[str] | None = None) -> bool:
+    """
+    Return whether a command line asks for help, ignoring anything after --ros-args.
+
+    :param arguments: command line including ROS arguments; None uses `sys.argv`.
+    """
+    for argument in sys.argv if arguments is None else arguments:
+        if argument == '--ros-args':
+            return False
+        if argument in ('-h', '--help'):
+            return True
+    return False
+
+
 def program(
     build: Callable[[], ManagedNode],
     name: str,
@@ -136,7 +149,9 @@ def program(
     :param about: docstring of the node's module.
     :param parameters: parameters that the node declares.
     """
-    if wants_help(arguments):
+    if _wants_help(arguments):
+        from swarm_consensus.core.ros.usage import usage
+
         print(usage(name, about, parameters))
         return 0
     return run(build, arguments)

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-import sys
+from collections.abc import Iterable
 import textwrap
 
 from swarm_consensus.core.processes.parameter_file import yaml_value
@@ -11,20 +10,6 @@ from swarm_consensus.core.settings.parameter import Parameter
 from swarm_consensus.core.settings.value_check import describe_range
 
 WIDTH = 100
-
-
-def wants_help(arguments: Sequence[str] | None = None) -> bool:
-    """
-    Return whether a command line asks for help, ignoring anything after --ros-args.
-
-    :param arguments: command line including ROS arguments; None uses `sys.argv`.
-    """
-    for argument in sys.argv if arguments is None else arguments:
-        if argument == '--ros-args':
-            return False
-        if argument in ('-h', '--help'):
-            return True
-    return False
 
 
 def usage(program: str, about: str | None, parameters: Iterable[Parameter]) -> str:

@@ -17,6 +17,10 @@ MANIFEST = Manifest(
             ),
             arguments=('missions',),
         ),
+        RuntimePart(
+            'runtime.observer:MissionWatches',
+            requests=('messages:MissionWatchRequest', 'messages:MissionWatchCancelled'),
+        ),
     ),
     verbs=(Verb('missions', 'cli.missions'),),
     part=Part('node.interface:MissionInterface', replay='node.recording:replay_arguments'),

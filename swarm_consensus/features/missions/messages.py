@@ -116,13 +116,7 @@ class OrphanGoals(FeatureInput):
 
 
 MissionInput = (
-    MissionRequest
-    | MissionsRequest
-    | MissionQueryRequest
-    | MissionWatchRequest
-    | MissionWatchCancelled
-    | ActivityEnded
-    | ActivityHeartbeat
+    MissionRequest | MissionsRequest | MissionQueryRequest | ActivityEnded | ActivityHeartbeat
 )
 
 

@@ -19,7 +19,7 @@ def loaded() -> dict[str, int]:
     for name, module in tuple(sys.modules.items()):
         package, _, inner = name.partition('.')
         file = getattr(module, '__file__', None) if package == 'swarm_consensus' else None
-        if file and inner.partition('.')[0] not in GENERATED:
+        if file and file.endswith('.py') and inner.partition('.')[0] not in GENERATED:
             lines[inner] = Path(file).read_bytes().count(b'\n')
     return lines
 

@@ -13,12 +13,15 @@ from swarm_consensus.action import RunMission
 from swarm_consensus.core.node.node_part import LazyPart, PartContext
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.request_qos import REQUESTS
+from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.msg import MissionState
 from swarm_consensus.srv import ChangeMission, ListMissions, QueryMission
 
 if TYPE_CHECKING:
     from swarm_consensus.features.missions.node.services import MissionServices
 
+# Key of the watch on all missions, which feeds the topic; goal keys start at 1.
+EVENTS_KEY = 0
 EVENTS_DEPTH = 1000
 GOALS_DIRECTORY = 'goals'
 
@@ -31,6 +34,8 @@ class MissionInterface(LazyPart['MissionServices']):
         self._serve(ChangeMission, 'change_mission', self._forward(lambda part: part.on_change))
         self._serve(QueryMission, 'query_mission', self._forward(lambda part: part.on_query))
         self._serve(ListMissions, 'list_missions', self._forward(lambda part: part.on_list))
+        # Publish only while there are subscribers, since every mission step is an event.
+        self._listened = False
         self._events = self._advertise(
             MissionState,
             'mission_events',
@@ -66,6 +71,12 @@ class MissionInterface(LazyPart['MissionServices']):
 
         return MissionServices(self._context, self._events)
 
+    def begin(self, driver: Driver) -> None:
+        """Watch all missions if the topic has a subscriber."""
+        super().begin(driver)
+        if self._listened:
+            self._update_watch(driver)
+
     def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
         """Also load the services if an earlier boot may have left action goals running."""
         if (folder / GOALS_DIRECTORY).exists():
@@ -76,4 +87,15 @@ class MissionInterface(LazyPart['MissionServices']):
         return GoalResponse.REJECT if self._driver is None else GoalResponse.ACCEPT
 
     def _on_matched(self, info: QoSPublisherMatchedInfo) -> None:
-        self.load().on_matched(info)
+        before, self._listened = self._listened, info.current_count > 0
+        if self._driver is not None and before != self._listened:
+            self._update_watch(self._driver)
+
+    def _update_watch(self, driver: Driver) -> None:
+        from swarm_consensus.features.missions import messages
+
+        driver.put(
+            messages.MissionWatchRequest(EVENTS_KEY, '')
+            if self._listened
+            else messages.MissionWatchCancelled(EVENTS_KEY)
+        )

@@ -13,7 +13,6 @@ from typing import Any, ClassVar, get_args
 
 from rclpy.action import CancelResponse
 from rclpy.action.server import ServerGoalHandle
-from rclpy.event_handler import QoSPublisherMatchedInfo
 from rclpy.task import Future
 
 from swarm_consensus.action import RunMission
@@ -42,20 +41,18 @@ from swarm_consensus.features.missions.messages import (
 from swarm_consensus.features.missions.node import convert
 from swarm_consensus.features.missions.node.actions import RosActions
 from swarm_consensus.features.missions.node.activities import ActivityThreads
-from swarm_consensus.features.missions.node.interface import GOALS_DIRECTORY
+from swarm_consensus.features.missions.node.interface import EVENTS_KEY, GOALS_DIRECTORY
 from swarm_consensus.features.missions.node.recording import code_of
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.missions.protocol.operations import BeginMission, CancelMission
 from swarm_consensus.features.missions.protocol.operations import (
     MissionResultStatus as ResultStatus,
 )
-from swarm_consensus.features.missions.runtime.requests import WATCHES_MAX
+from swarm_consensus.features.missions.runtime.observer import WATCHES_MAX
 from swarm_consensus.features.missions.settings import MissionSettings
 from swarm_consensus.msg import MissionState
 from swarm_consensus.srv import ChangeMission, ListMissions, QueryMission
 
-# Key of the watch on all missions, which feeds the topic; goal keys start at 1.
-EVENTS_KEY = 0
 # Timeout of each cancel request; the request is retried until it is committed.
 CANCEL_S = 5.0
 # How long a shutdown waits for action servers to confirm that their goals have ended.
@@ -87,8 +84,6 @@ class MissionServices(NodePart):
         self._threads: ActivityThreads | None = None
         self._keys = itertools.count(1)
         self._goals: dict[int, tuple[ServerGoalHandle, Future]] = {}
-        # Publish only while there are subscribers, since every mission step is an event.
-        self._listeners = 0
         self._events = events
 
     def _register(self, missions: Sequence[str], activities: Sequence[str]) -> None:
@@ -109,8 +104,6 @@ class MissionServices(NodePart):
         """Start running activities."""
         super().begin(driver)
         self._threads = ActivityThreads(self._registry, driver.put, self._robot)
-        if self._listeners:
-            driver.put(MissionWatchRequest(EVENTS_KEY, ''))
 
     def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
         """Return the registry of mission code."""
@@ -155,17 +148,6 @@ class MissionServices(NodePart):
             self._requests.in_turn(self._advance, output)
         elif output.view is not None:
             self._events.publish(convert.state_to_message(output.view))
-
-    def on_matched(self, info: QoSPublisherMatchedInfo) -> None:
-        """Watch the missions only while the topic has a subscriber."""
-        before, self._listeners = self._listeners, info.current_count
-        driver = self._driver
-        if driver is not None and bool(before) != bool(self._listeners):
-            driver.put(
-                MissionWatchRequest(EVENTS_KEY, '')
-                if self._listeners
-                else MissionWatchCancelled(EVENTS_KEY)
-            )
 
     def _advance(self, notification: MissionNotification) -> None:
         """Publish feedback for a goal, or complete its future."""

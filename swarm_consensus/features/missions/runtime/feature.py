@@ -116,6 +116,7 @@ class MissionFeature(Feature):
             self._interpreter,
             self._pauses.reason,
         )
+        self._observer.view = self._requests.view_of
         self._locals: dict[str, _Local] = {}
         # Missions to revisit even though they have not changed.
         self._unfinished: dict[str, None] = {}
@@ -177,7 +178,7 @@ class MissionFeature(Feature):
     def installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Handle the installation of a snapshot."""
         self.dormant = not self._state.missions.used
-        self._requests.installed(outputs)
+        self._observer.installed(outputs)
         # Missions that ended or were forgotten in the meantime produce no other notification.
         for mission in {**self._locals, **self._free_ns, **dict.fromkeys(sorted(self._mine))}:
             if mission not in self._state.missions.running:
@@ -190,7 +191,7 @@ class MissionFeature(Feature):
         missions = self._state.missions
         touched = missions.take_touched()
         if touched:
-            self._requests.touched(touched, outputs)
+            self._observer.notify(touched, outputs)
             self._observer.touched(touched)
         if not self._works:
             return

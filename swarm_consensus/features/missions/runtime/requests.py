@@ -1,8 +1,8 @@
-"""Serves local requests to start, signal, cancel, query and watch missions."""
+"""Serves local requests to start, signal, cancel and query missions."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable
 from dataclasses import replace
 
 from swarm_consensus.core.base.reasons import EXPIRED
@@ -16,7 +16,6 @@ from swarm_consensus.features.missions.engine.errors import MissionError
 from swarm_consensus.features.missions.engine.interpreter import Interpreter
 from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.missions.messages import (
-    MissionNotification,
     MissionQueryRequest,
     MissionQueryResponse,
     MissionRequest,
@@ -24,8 +23,6 @@ from swarm_consensus.features.missions.messages import (
     MissionsRequest,
     MissionsResponse,
     MissionView,
-    MissionWatchCancelled,
-    MissionWatchRequest,
 )
 from swarm_consensus.features.missions.protocol.activity_policy import ANY_ROBOT, ROBOT_ACTIVITY
 from swarm_consensus.features.missions.protocol.events import (
@@ -42,7 +39,6 @@ from swarm_consensus.features.missions.protocol.operations import (
 )
 from swarm_consensus.features.missions.protocol.rows import MissionRow
 
-WATCHES_MAX = 1024
 # Maximum number of items in one response.
 MISSIONS_COUNT_MAX = 1_000
 HISTORY_COUNT_MAX = 1_000
@@ -67,13 +63,7 @@ MISSIONS = OperationKind(
     _command, MissionResponse, MissionResult, MissionResultStatus.DONE, REASONS
 )
 
-Request = (
-    MissionRequest
-    | MissionsRequest
-    | MissionQueryRequest
-    | MissionWatchRequest
-    | MissionWatchCancelled
-)
+Request = MissionRequest | MissionsRequest | MissionQueryRequest
 
 
 class MissionRequests:
@@ -102,7 +92,6 @@ class MissionRequests:
         self._log_members = log_members
         self._running = running
         self._paused = paused
-        self._watches: dict[int, str] = {}
 
     def ask(self, request: Request, lease: int, now_ns: int, outputs: list[Output]) -> None:
         """
@@ -115,15 +104,8 @@ class MissionRequests:
             self._change(request, lease, now_ns, outputs)
         elif isinstance(request, MissionsRequest):
             outputs.append(self._look(request))
-        elif isinstance(request, MissionQueryRequest):
-            outputs.append(self._query(request))
-        elif isinstance(request, MissionWatchCancelled):
-            self._watches.pop(request.key, None)
         else:
-            if len(self._watches) < WATCHES_MAX:
-                self._watches[request.key] = request.mission
-            if request.mission:
-                self._tell(request.key, request.mission, outputs)
+            outputs.append(self._query(request))
 
     def _change(
         self, request: MissionRequest, lease: int, now_ns: int, outputs: list[Output]
@@ -134,36 +116,12 @@ class MissionRequests:
             request = replace(request, operation=operation)
         self._proposals.request(MISSIONS, request, now_ns, outputs)
 
-    def installed(self, outputs: list[Output]) -> None:
-        """Notify the watchers after a snapshot was installed."""
-        for key, mission in tuple(self._watches.items()):
-            if mission:
-                self._tell(key, mission, outputs)
+    # -- reads -------------------------------------------------------------------------------------
 
-    # -- reads and watches -------------------------------------------------------------------------
-
-    def touched(self, missions: Collection[str], outputs: list[Output]) -> None:
-        """Notify the watchers of the changed missions."""
-        if self._watches:
-            those = frozenset(missions)
-            for key, mission in tuple(self._watches.items()):
-                if not mission:
-                    self._tell_all(key, missions, outputs)
-                elif mission in those:
-                    self._tell(key, mission, outputs)
-
-    def _tell_all(self, key: int, missions: Iterable[str], outputs: list[Output]) -> None:
-        for mission in missions:
-            row = self._state.missions.get(mission)
-            if row is not None:
-                outputs.append(MissionNotification(key, self._view(row)))
-
-    def _tell(self, key: int, mission: str, outputs: list[Output]) -> None:
+    def view_of(self, mission: str) -> MissionView | None:
+        """Return a mission's state, or None if the mission is unknown."""
         row = self._state.missions.get(mission)
-        told = None if row is None else self._view(row)
-        outputs.append(MissionNotification(key, told))
-        if told is None or told.status.closed:
-            self._watches.pop(key, None)
+        return None if row is None else self._view(row)
 
     def _look(self, request: MissionsRequest) -> MissionsResponse:
         missions, index = self._state.missions, self._state.index
