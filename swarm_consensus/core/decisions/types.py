@@ -101,8 +101,8 @@ class Command:
     :param expected_revision: apply only if the subject has this revision; ANY_REVISION skips the
         check.
     :param elapsed_us: time from the first evidence to the proposal, measured by the proposer.
-    :param acked: as in protocols.sessions.Sessions.admit.
-    :param base_index: as in protocols.sessions.Sessions.admit.
+    :param acked: as in core.state.sessions.Sessions.admit.
+    :param base_index: as in core.state.sessions.Sessions.admit.
     """
 
     request_id: str

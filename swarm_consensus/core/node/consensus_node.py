@@ -14,7 +14,7 @@ from random import Random, SystemRandom
 import sys
 import time
 import traceback
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from rclpy.callback_groups import ReentrantCallbackGroup
 from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPolicy
@@ -59,7 +59,9 @@ from swarm_consensus.core.storage.recovery import (
     StorageLocation,
     open_recovering,
 )
-from swarm_consensus.core.transport.keys import Keys
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.transport.keys import Keys
 
 # Permanent storage errors. A lock conflict or a full disk may be temporary.
 LASTING = (StorageDamaged, StorageForeign, StorageVersionError)

@@ -8,7 +8,7 @@ Errors are ValueError, with what to change.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.graph.topic_names import validate_topic
 from swarm_consensus.core.manifest import Manifest, Part, manifests
@@ -16,7 +16,9 @@ from swarm_consensus.core.node.consensus_settings import robot_from
 from swarm_consensus.core.node.recording import record_folder_from
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.transport.errors import KeysError
-from swarm_consensus.core.transport.keys import Keys
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.transport.keys import Keys
 
 
 def enabled_parts(values: Mapping[str, Any]) -> Iterator[tuple[Manifest, Part]]:

@@ -13,7 +13,6 @@ Equal states produce equal bytes: the image order and the encoding are canonical
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from functools import cache
 import hashlib
 from typing import Annotated, Any
 
@@ -86,6 +85,8 @@ class _ImageWithTypes:
 
 
 _IMAGES: Codec[Any] = Codec({1: StateImage, 2: StateImageWithMissions, 3: _ImageWithTypes})
+# Codec for the state and outcomes of each additional type, created on first use.
+_CODECS: dict[type[ReplicatedType], Codec[Any]] = {}
 
 
 class SnapshotError(Exception):
@@ -119,9 +120,10 @@ def continues(data: bytes, state: ReplicatedState) -> bool:
     return descends(_image(data, state.types), state.image())
 
 
-@cache
 def _codec_of(kind: type[ReplicatedType]) -> Codec[Any]:
-    return Codec({1: kind.image, 2: kind.outcome})
+    if kind not in _CODECS:
+        _CODECS[kind] = Codec({1: kind.image, 2: kind.outcome})
+    return _CODECS[kind]
 
 
 def _bytes(image: AnyImage, types: Mapping[int, type[ReplicatedType]]) -> bytes:

@@ -31,7 +31,7 @@ _NONE = Bounds()
 @value
 class Limits:
     """
-    Default bounds; a field can override them with `protocols.bounds.Bounds`.
+    Default bounds; a field can override them with `core.base.bounds.Bounds`.
 
     :param integer_max: largest int; the smallest is 0.
     :param text_characters_max: maximum length of a str in characters (up to 4 bytes each in UTF-8).

@@ -27,7 +27,7 @@ MANIFEST = Manifest(
         _message(104, 'protocol.messages:ChunksWanted'),
         _message(105, 'protocol.messages:Chunk'),
         _message(106, 'protocol.messages:ChunksNotHeld'),
-        _message(107, 'protocol.wire:ContributionNotification'),
+        _message(107, 'protocol.messages:ContributionNotification'),
     ),
     part=Part(
         'node.services:model_services',

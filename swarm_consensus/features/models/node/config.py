@@ -13,8 +13,8 @@ from swarm_consensus.features.models.node.worker import SharedModel
 from swarm_consensus.features.models.protocol.blobs import CHUNK_BYTES
 from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
+from swarm_consensus.features.models.protocol.messages import NAME_CHARACTERS_MAX
 from swarm_consensus.features.models.protocol.quantise import Encoding
-from swarm_consensus.features.models.protocol.wire import NAME_CHARACTERS_MAX
 from swarm_consensus.features.models.settings import ModelSettings
 
 MODEL_NAME = re.compile(rf'[A-Za-z0-9][A-Za-z0-9_.-]{{0,{NAME_CHARACTERS_MAX - 1}}}')

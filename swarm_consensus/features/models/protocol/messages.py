@@ -1,4 +1,4 @@
-"""Messages for exchanging chunks between robots."""
+"""Peer messages for sharing models and exchanging their chunks."""
 
 from __future__ import annotations
 
@@ -10,6 +10,8 @@ from swarm_consensus.features.models.protocol.blobs import CHUNK_BYTES, Hash
 
 # Maximum number of chunk hashes per message.
 HASHES_MAX = 64
+NAME_CHARACTERS_MAX = 128
+MANIFEST_BYTES_MAX = 1024
 
 Hashes = Annotated[tuple[Hash, ...], Bounds(length_max=HASHES_MAX)]
 
@@ -40,4 +42,17 @@ class ChunksNotHeld:
     hashes: Hashes
 
 
+@value
+class ContributionNotification:
+    """
+    Announcement of the sender's latest contribution to a model.
+
+    :param manifest: the result of `Manifest.encoded`.
+    """
+
+    model: Annotated[str, Bounds(length_max=NAME_CHARACTERS_MAX)]
+    manifest: Annotated[bytes, Bounds(length_max=MANIFEST_BYTES_MAX)]
+
+
 Message = ChunksWanted | Chunk | ChunksNotHeld
+ModelMessage = Message | ContributionNotification

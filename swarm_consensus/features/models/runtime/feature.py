@@ -46,9 +46,12 @@ from swarm_consensus.features.models.protocol.exchange import (
     Ready,
     Want,
 )
-from swarm_consensus.features.models.protocol.messages import Chunk
+from swarm_consensus.features.models.protocol.messages import (
+    Chunk,
+    ContributionNotification,
+    ModelMessage,
+)
 from swarm_consensus.features.models.protocol.transfer import BlobTransfer, TransferConfig
-from swarm_consensus.features.models.protocol.wire import ContributionNotification, ModelMessage
 from swarm_consensus.features.models.runtime.cleanup import ModelCleanup
 from swarm_consensus.features.models.runtime.setup import ModelSetup
 

@@ -92,8 +92,8 @@ show()
 """
     batch = MESSAGES.encode_batch([MESSAGES.table[67]('sign', 1)])
     output = subprocess.check_output([sys.executable, '-c', program, batch.hex()], text=True)
-    before, after = (set(line.split()) for line in output.splitlines())
-    assert after - before == {'agreed'}
+    # Every robot applies the releases of stops, which contain the stops' message types.
+    assert output.splitlines() == ['stop', 'stop agreed']
 
 
 # Released values: numbers, traffic class, format, named robots only, admitted guests too.

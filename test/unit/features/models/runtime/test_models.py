@@ -29,10 +29,10 @@ from swarm_consensus.features.models.protocol.blobs import Blob, cut, join
 from swarm_consensus.features.models.protocol.contributions import Manifest
 from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
+from swarm_consensus.features.models.protocol.messages import ContributionNotification
 from swarm_consensus.features.models.protocol.model_work import ContributionError, contribute, make
 from swarm_consensus.features.models.protocol.quantise import Encoding, ErrorFeedback
 from swarm_consensus.features.models.protocol.version import ModelVersion, version_from
-from swarm_consensus.features.models.protocol.wire import ContributionNotification
 from swarm_consensus.features.models.runtime import feature as model_feature
 from swarm_consensus.features.models.runtime.feature import ModelFeature
 from swarm_consensus.features.models.runtime.setup import ModelSetup
