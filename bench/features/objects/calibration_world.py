@@ -16,6 +16,7 @@ of a single image, except for the overconfident detector.
 from __future__ import annotations
 
 from collections.abc import Iterator
+import itertools
 import json
 import math
 import sys
@@ -24,10 +25,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.features.objects.map.matching import LikelyObjects
-from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
+from swarm_consensus.features.objects.map.object_map import MapSettings
+from swarm_consensus.features.objects.messages import ObjectPageNotification
 from swarm_consensus.features.objects.perception.assignment import assign
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
 from swarm_consensus.features.objects.perception.tracker import SECOND, Tracker, TrackerSettings
+from swarm_consensus.features.objects.runtime.sharing import MapSharing
 
 Floats = NDArray[np.float64]
 
@@ -119,7 +122,7 @@ def run(quality: str, seed: int) -> tuple[list[tuple[float, bool]], int]:
     """Return the judged objects of the map at regular times, and how many real ones there were."""
     random = np.random.default_rng(seed)
     room = Room(random, quality)
-    maps = {name: ObjectMap(MapSettings(name, ROBOTS), 1) for name in ROBOTS}
+    maps = {name: MapSharing(MapSettings(name, ROBOTS)) for name in ROBOTS}
     robots = [(name, Tracker(TrackerSettings()), views(random)) for name in ROBOTS]
     judged, real = [], 0
     for step in range(1, STEPS + 1):
@@ -128,13 +131,12 @@ def run(quality: str, seed: int) -> tuple[list[tuple[float, bool]], int]:
             view = next(route)
             tracker.update(room.look(view, now_ns), now_ns)
             tracks = tracker.tracks(now_ns, PERSISTENCE_MIN)
-            maps[name].look(tracks, view, now_ns)
-            for number, page in maps[name].publish(tracks, now_ns, now_ns):
-                for other in ROBOTS:
-                    if other != name:
-                        maps[other].receive(name, 1, number, page, now_ns)
+            # Without a subject for labels, the only input is the update of the pages.
+            for update in maps[name].share(tracks, now_ns, now_ns, view):
+                for (number, page), other in itertools.product(update.pages, maps.keys() - {name}):
+                    maps[other].receive(ObjectPageNotification(name, 1, number, page), now_ns)
         if not step % SCORED_EVERY:
-            objects = maps[ROBOTS[0]].objects()
+            objects = maps[ROBOTS[0]].map.objects()
             judged += room.judge(objects) if objects else []
             real += int((room.classes < len(LABELS)).sum())
     return judged, real

@@ -14,11 +14,11 @@ from typing import Any
 
 import numpy as np
 
-from bench.features.objects.objects_robots import PAGES
 from bench.rows import row
 from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
 from swarm_consensus.features.objects.map.pages import TRACKS_PER_PAGE, page, reports
 from swarm_consensus.features.objects.perception.tracker import Tracks
+from swarm_consensus.features.objects.runtime.pages import decode_page, encode_page
 
 ROBOTS, OBJECTS, RATE_HZ = 5, 50, 10
 SECONDS, SETTLED_S = 30.0, 5.0
@@ -74,11 +74,11 @@ def _anew(robots: int, objects: int) -> float:
             said = reports(tracks, ids, stamp_ns)
             for number, first in enumerate(range(0, objects, TRACKS_PER_PAGE), start=1):
                 some = page(stamp_ns, tracks.labels, said[first : first + TRACKS_PER_PAGE])
-                told.append((name, number, PAGES.encode(some)))
+                told.append((name, number, encode_page(some)))
         own = _tracks(random, places, np.zeros((objects, 3)), stamp_ns)
         begun = time.process_time()
         for name, number, body in told:
-            known.receive(name, 1, number, PAGES.decode(body), stamp_ns)
+            known.receive(name, 1, number, decode_page(body), stamp_ns)
         known.publish(own, stamp_ns, stamp_ns)
         found = known.objects()
         spent.append(1e3 * (time.process_time() - begun))
@@ -107,7 +107,7 @@ def _measured(moving: int) -> tuple[float, float]:
             tracks = _tracks(random, places, velocities, stamp_ns)
             begun = time.process_time()
             pages = [
-                (place, PAGES.encode(body))
+                (place, encode_page(body))
                 for place, body in each.publish(tracks, stamp_ns, stamp_ns)
             ]
             if not number and step >= SETTLED_S * RATE_HZ:
@@ -118,7 +118,7 @@ def _measured(moving: int) -> tuple[float, float]:
             for receiver, each in enumerate(maps):
                 begun = time.process_time()
                 for place, body in pages if receiver != number else ():
-                    each.receive(names[number], 1, place, PAGES.decode(body), stamp_ns)
+                    each.receive(names[number], 1, place, decode_page(body), stamp_ns)
                 if not receiver and step >= SETTLED_S * RATE_HZ:
                     spent += time.process_time() - begun
         begun = time.process_time()

@@ -18,13 +18,14 @@ from bench.features.objects.objects_data import ROBOTS, Floats, Recording
 from swarm_consensus.core.fusion.protocol.messages import RelayItem
 from swarm_consensus.core.fusion.protocol.relay import FOR_EVER, KNOWN, Relay
 from swarm_consensus.core.fusion.protocol.relay_records import RelayConfig
-from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.runtime.events import Input
 from swarm_consensus.features.objects.map.absences import Visibility
-from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
-from swarm_consensus.features.objects.map.pages import MapPage
+from swarm_consensus.features.objects.map.object_map import MapSettings
+from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
 from swarm_consensus.features.objects.perception.motion import MotionModel
 from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings, Tracks
+from swarm_consensus.features.objects.runtime.sharing import MapSharing
 
 SECOND = 1_000_000_000
 NAMES = {robot: f'robot_{robot}' for robot in ROBOTS}
@@ -39,7 +40,6 @@ MOTION = MotionModel(lasting=0.5, lasting_s=1.0, creep=0.0005, moves_off_s=3000.
 TRACKER = TrackerSettings(motion=MOTION, detection_probability=DETECTED, late_max_s=10.0)
 STEP_S = 1.0
 TICK_S = 0.1
-PAGES: Codec[MapPage] = Codec({1: MapPage})
 
 
 def settings(robot: str) -> MapSettings:
@@ -127,7 +127,8 @@ class Robot:
 
     def __init__(self, robot: int, seed: int, known: MapSettings) -> None:
         self.name = NAMES[robot]
-        self.map = ObjectMap(known, 1)
+        self.sharing = MapSharing(known)
+        self.map = self.sharing.map
         self.bytes = 0
         self._sequence = 0
         self._now_ns = 0
@@ -135,22 +136,23 @@ class Robot:
         self.relay = Relay(config, Random(f'{seed}/{robot}'), self._admit)
 
     def _admit(self, item: RelayItem) -> int:
-        page = PAGES.decode(item.body)
         number = int(item.topic.removeprefix('objects/'))
-        taken = self.map.receive(item.origin, item.incarnation, number, page, self._now_ns)
-        return FOR_EVER if taken else KNOWN
+        sent = ObjectPageNotification(item.origin, item.incarnation, number, item.body)
+        return FOR_EVER if self.sharing.receive(sent, self._now_ns) else KNOWN
 
     def step(self, moment: Moment) -> None:
-        """Look, and tell the others what is new."""
-        self._now_ns = moment.stamp_ns
-        if moment.view is not None:
-            self.map.look(moment.tracks, moment.view, moment.stamp_ns)
-        pages = self.map.publish(moment.tracks, moment.stamp_ns, moment.stamp_ns, moment.pose)
-        for number, page in pages:
-            self._sequence += 1
-            body = PAGES.encode(page)
-            self.bytes += len(body)
-            self.relay.put(RelayItem(self.name, 1, self._sequence, f'objects/{number}', body))
+        """Share the tracks of a moment."""
+        self.sharing.pose, now_ns = moment.pose, moment.stamp_ns
+        self.send(self.sharing.share(moment.tracks, now_ns, now_ns, moment.view), now_ns)
+
+    def send(self, inputs: list[Input], now_ns: int) -> None:
+        """Pass new pages to the relay."""
+        self._now_ns = now_ns
+        for each in inputs:
+            for number, body in each.pages if isinstance(each, ObjectPagesUpdate) else ():
+                self._sequence += 1
+                self.bytes += len(body)
+                self.relay.put(RelayItem(self.name, 1, self._sequence, f'objects/{number}', body))
 
 
 @dataclass(frozen=True, slots=True)

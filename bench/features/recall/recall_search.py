@@ -26,8 +26,7 @@ from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.examples.demo.search.eyes import RANGE_M
 from swarm_consensus.examples.demo.search.mission import STEP_S, Search, SearchOptions
 from swarm_consensus.examples.demo.search.robot import LOOK_S
-from swarm_consensus.features.objects.node.object_topics import REMEMBER_S
-from swarm_consensus.features.objects.node.sightings import sightings_of
+from swarm_consensus.features.objects.runtime.mapper import REMEMBER_S
 from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.embedding import Embedder, model_folder
 from swarm_consensus.features.recall.store.sightings import ObjectSightings
@@ -61,8 +60,7 @@ class Witness:
             if step % round(LOOK_S / STEP_S) == 1:
                 self._note_view(physics, name, now_s)
             if step % round(REMEMBER_S / STEP_S) == 0:
-                tracks = robot.tracker.tracks(now_ns)
-                seen = sightings_of(robot.objects, tracks, robot.labels.decided)
+                seen = robot.sharing.sightings()
                 self._robots.remember(name, self._sightings[name].take(seen, now_ns, now_ns))
 
     def _note_view(self, physics: Physics, robot: str, now_s: float) -> None:

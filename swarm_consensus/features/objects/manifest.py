@@ -25,9 +25,9 @@ MANIFEST = Manifest(
     verbs=(Verb('objects', 'cli.objects'),),
     client=ClientAttribute('objects', 'client:Objects', 'client:AsyncioObjects'),
     part=Part(
-        'node.parts:track_topics',
+        'node.part:ObjectPart',
         enabled_by=('tracks', 'objects', 'map_from_objects'),
-        validator='node.parts:validate',
+        validator='node.validation:validate',
     ),
     schema='checks:SCHEMA',
     names=(

@@ -4,25 +4,49 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from random import Random
+from typing import Any
 
 import numpy as np
 
-from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.runtime.events import Input
 from swarm_consensus.features.objects.map.identities import Remembered
 from swarm_consensus.features.objects.map.matching import LikelyObjects
-from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
-from swarm_consensus.features.objects.map.pages import MapPage
+from swarm_consensus.features.objects.map.object_map import MapSettings
+from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
 from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings
+from swarm_consensus.features.objects.runtime.sharing import MapSharing
 from swarm_testing.things import SECOND, Floats
 
-PAGES: Codec[MapPage] = Codec({1: MapPage})
 ALL_AROUND = FieldOfView(np.array([0.0, 0.0, 5.0]), np.eye(3), 7.0, 7.0, 100.0)
 NOWHERE = FieldOfView(np.array([0.0, 0.0, 500.0]), np.eye(3), 7.0, 7.0, 1.0)
 
 
-class Member:
-    """One robot: a tracker, a map, and the pages that it has told, newest of each."""
+class Sharer:
+    """A robot's shared map, and the newest of each page that it has sent."""
+
+    def __init__(self, name: str, boot: int, sharing: MapSharing) -> None:
+        self.name, self.boot, self.sharing, self.map = name, boot, sharing, sharing.map
+        self.told: dict[int, bytes] = {}
+        self.bytes = 0
+
+    def send(self, inputs: list[Input]) -> None:
+        """Take the place of the runtime."""
+        for each in inputs:
+            if isinstance(each, ObjectPagesUpdate):
+                self.told.update(each.pages)
+                self.bytes += sum(len(page) for _, page in each.pages)
+
+    def receive(self, sender: Sharer, number: int, now_ns: int) -> bool:
+        """Receive a page, which must be valid; return whether it was accepted."""
+        sent = ObjectPageNotification(sender.name, sender.boot, number, sender.told[number])
+        accepted = self.sharing.receive(sent, now_ns)
+        assert not self.sharing.problems.reasons
+        return accepted
+
+
+class Member(Sharer):
+    """One robot with a tracker."""
 
     def __init__(
         self,
@@ -30,18 +54,11 @@ class Member:
         names: Sequence[str],
         boot: int = 1,
         remembered: Sequence[Remembered] = (),
-        **settings: float,
+        **settings: Any,
     ) -> None:
-        self.name, self.boot = name, boot
+        known = MapSettings(name, tuple(names), **settings)
+        super().__init__(name, boot, MapSharing(known, boot, remembered))
         self.tracker = Tracker(TrackerSettings(tracks_max=1_000))
-        self.map = ObjectMap(
-            MapSettings(name, tuple(names), **settings),  # type: ignore[arg-type]
-            boot,
-            remembered,
-        )
-        self.told: dict[int, MapPage] = {}
-        self.bytes = 0
-        self.pose: tuple[float, ...] = ()
 
     def objects(self) -> LikelyObjects:
         found = self.map.objects()
@@ -93,11 +110,9 @@ class Team:
                 view,
             )
             assert robot.tracker.update(detections, stamp_ns) is None
-            tracks = robot.tracker.tracks(stamp_ns)
-            robot.map.look(tracks, view, stamp_ns)
-            for number, page in robot.map.publish(tracks, stamp_ns, stamp_ns, robot.pose):
-                robot.bytes += len(PAGES.encode(page))
-                robot.told[number] = page
+            robot.send(
+                robot.sharing.share(robot.tracker.tracks(stamp_ns), stamp_ns, stamp_ns, view)
+            )
         self.tell()
 
     def tell(self) -> None:
@@ -114,5 +129,4 @@ class Team:
         self.random.shuffle(messages)
         for sender, receiver, number in messages:
             if self.random.random() >= self.loss:
-                page = PAGES.decode(PAGES.encode(sender.told[number]))
-                receiver.map.receive(sender.name, sender.boot, number, page, now_ns)
+                receiver.receive(sender, number, now_ns)

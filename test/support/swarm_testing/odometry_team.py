@@ -8,47 +8,36 @@ import numpy as np
 
 from swarm_consensus.features.objects.landmarks.filter import rotation
 from swarm_consensus.features.objects.landmarks.frames import SavedLandmarks
-from swarm_consensus.features.objects.landmarks.localization import (
-    LandmarkLocalization,
-    LocalizationResult,
-    OdometryLook,
-)
+from swarm_consensus.features.objects.landmarks.localization import OdometryLook
 from swarm_consensus.features.objects.landmarks.slam import SlamSettings
-from swarm_consensus.features.objects.map.alignment import AlignmentSettings
-from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
-from swarm_consensus.features.objects.map.pages import MapPage
+from swarm_consensus.features.objects.map.object_map import MapSettings
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
-from swarm_testing.object_team import PAGES
+from swarm_consensus.features.objects.runtime.localization import MapLocalizer
+from swarm_consensus.features.objects.runtime.sharing import MapSharing
+from swarm_testing.object_team import Sharer
 from swarm_testing.things import LABELS, SECOND, Floats
 
 PERIOD_S, SPEED, RANGE_M, ANGLE = 0.5, 0.3, 5.0, 2.0
 
 
-class Rover:
+class Rover(Sharer):
     """
     One robot.
 
     :ivar pose: x, y and heading in truth; `odometry` by its wheels.
-    :ivar located: what it knows of where it is.
     """
 
     def __init__(
         self, name: str, names: tuple[str, ...], pose: Floats, seed: int, boot: int = 1,
         memory: SavedLandmarks | None = None,
     ) -> None:  # fmt: skip
-        self.name, self.boot = name, boot
+        remembered = () if memory is None else (memory.objects, memory.frame)
+        super().__init__(name, boot, MapSharing(MapSettings(name, names), boot, *remembered))
+        self.localizer = MapLocalizer(name, self.sharing, SlamSettings(range_m=RANGE_M))
         self.random = np.random.default_rng((seed, boot))
         self.pose = pose
         self.odometry = self.random.uniform(-3.0, 3.0, 3)
         self.scale = self.random.normal(1.0, 0.03)
-        self.localization = LandmarkLocalization(
-            name, SlamSettings(range_m=RANGE_M), AlignmentSettings(), memory
-        )
-        remembered = () if memory is None else (memory.objects, memory.frame)
-        self.map = ObjectMap(MapSettings(name, names), boot, *remembered)
-        self.map.place(1, None)
-        self.located: LocalizationResult | None = None
-        self.told: dict[int, MapPage] = {}
 
     def go(self, things: Floats, labels: list[str], time_s: float) -> None:
         """Drive on in a circle, and look."""
@@ -73,23 +62,16 @@ class Rover:
             np.full((len(found), 3), 0.3),
             view,
         )
-        self.localization.see(OdometryLook(detections, self.odometry[:2], self.odometry[2]))
+        self.localizer.looks.append(OdometryLook(detections, self.odometry[:2], self.odometry[2]))
 
     def tell(self, time_s: float) -> None:
-        """Find out where it is, and tell the others what is new, as consensus_node does."""
-        self.localization.align(self.map.told())
-        located = self.located = self.localization.located()
-        if located is not None:
-            self.map.place(located.frame, located.placed)
-            now_ns = round(time_s * SECOND)
-            x, y, heading = located.pose.tolist()
-            pages = self.map.publish(located.tracks, located.stamp_ns, now_ns, (x, y, 0.0, heading))
-            self.told.update(pages)
+        """Estimate the pose and send the changed pages."""
+        self.send(self.localizer.step(round(time_s * SECOND), time_s))
 
     @property
     def place(self) -> Floats | None:
         """Return where the robot is on the map, by map -> odom and its odometry."""
-        way = None if self.located is None else self.located.way
+        way = None if self.localizer.located is None else self.localizer.located.way
         return None if way is None else way.apply(self.odometry[None, :2])[0]
 
 
@@ -135,10 +117,8 @@ class OdometryTeam:
             for robot in self.robots:
                 if robot is sender or (robot.name in self.apart) != (sender.name in self.apart):
                     continue
-                for number, page in sender.told.items():
-                    heard = PAGES.decode(PAGES.encode(page))
-                    now_ns = round(self.time_s * SECOND)
-                    robot.map.receive(sender.name, sender.boot, number, heard, now_ns)
+                for number in sender.told:
+                    robot.receive(sender, number, round(self.time_s * SECOND))
 
 
 def _after(pose: Floats, way: float, turn: float) -> Floats:

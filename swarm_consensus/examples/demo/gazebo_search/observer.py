@@ -12,7 +12,7 @@ from vision_msgs.msg import Detection3DArray
 
 from swarm_consensus.core.ros.transform_topics import feed_transforms
 from swarm_consensus.features.objects.node.convert import look_from_serialized
-from swarm_consensus.features.objects.node.track_topics import DETECTIONS, settings_from
+from swarm_consensus.features.objects.node.part import DETECTIONS, settings_from
 from swarm_consensus.features.objects.perception.tracker import Tracks
 from swarm_consensus.features.objects.perception.tracking import Tracking
 from swarm_consensus.features.objects.settings import ObjectSettings

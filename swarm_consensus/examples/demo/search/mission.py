@@ -24,10 +24,10 @@ from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.examples.demo.search.eyes import Eyes, load_detector
 from swarm_consensus.examples.demo.search.movers import Movers
 from swarm_consensus.examples.demo.search.robot import DETECTED, SearchRobot
-from swarm_consensus.features.objects.node.convert import object_name
 from swarm_consensus.features.objects.perception.assignment import assign
 from swarm_consensus.features.objects.perception.detections import Detections
 from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings, Tracks
+from swarm_consensus.features.objects.runtime.labels import object_name
 from swarm_consensus.simulation.embedded.arena import LABELS, Arena, draw
 from swarm_consensus.simulation.embedded.physics import Physics
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
@@ -318,7 +318,7 @@ class Search:
                 return False
             if robot.uninspected():
                 return False
-            if any(robot.labels.decided(each) is None for _, each in robot.known()):
+            if any(robot.sharing.labels.decided(each) is None for _, each in robot.known()):
                 return False
         return True
 
@@ -363,14 +363,14 @@ class Search:
 
     def _things(self, robot: SearchRobot) -> Iterable[FoundObject]:
         """Yield the objects on a robot's map."""
-        objects = robot.objects.objects()
+        objects = robot.sharing.map.objects()
         if objects is None:
             return
         known = robot.known()
         truths = self._truths([objects.positions[place, :2].tolist() for place, _ in known])
         for (place, identity), truth in zip(known, truths, strict=True):
             x_m, y_m, _ = objects.positions[place].tolist()
-            made = robot.labels.decided(identity)
+            made = robot.sharing.labels.decided(identity)
             name = object_name(identity.id)
             if made is None:
                 yield FoundObject(name, x_m, y_m, truth, '', 0.0, ())

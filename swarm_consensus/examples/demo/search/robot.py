@@ -19,17 +19,14 @@ from swarm_consensus.core.decisions.messages import DecisionMade
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.events import Input, Output
-from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.examples.demo.search.eyes import Eyes
 from swarm_consensus.features.objects.map.identities import Identity
-from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
-from swarm_consensus.features.objects.map.pages import MapPage
-from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
-from swarm_consensus.features.objects.node.convert import object_name
-from swarm_consensus.features.objects.node.labels import ObjectLabels
-from swarm_consensus.features.objects.node.places import ObjectPlaces
+from swarm_consensus.features.objects.map.object_map import MapSettings
+from swarm_consensus.features.objects.messages import ObjectPageNotification
 from swarm_consensus.features.objects.perception.detections import Detections
 from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings
+from swarm_consensus.features.objects.runtime.labels import object_name
+from swarm_consensus.features.objects.runtime.sharing import MapSharing
 from swarm_consensus.features.tasks.messages import (
     TaskChanged,
     TaskEnded,
@@ -46,7 +43,6 @@ from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.simulation.embedded.physics import Physics
 from swarm_consensus.simulation.node.pilot import SPEED_MPS, Map, Pilot
 
-PAGES: Codec[MapPage] = Codec({1: MapPage})
 INSPECT, SEARCH = 'inspect/', 'search/'
 # Detection probability: one image in four misses an object, even a nearby one.
 DETECTED = 0.75
@@ -86,7 +82,7 @@ class SearchRobot:
     :param put: callback that passes an input to the robot's runtime.
     :param seen: callback for all of the robot's detections.
     :ivar tracker: the robot's own object tracks.
-    :ivar objects: the robot's copy of the shared map.
+    :ivar sharing: the robot's copy of the shared map.
     :ivar trail: the robot's position, sampled every second.
     """
 
@@ -103,11 +99,9 @@ class SearchRobot:
     ) -> None:
         self.name = name
         self.tracker = Tracker(TrackerSettings(detection_probability=DETECTED))
-        self.objects = ObjectMap(MapSettings(name, robots), 1)
-        self.labels = ObjectLabels(policy)
+        self.sharing = MapSharing(MapSettings(name, robots), policy=policy)
         self.records: dict[str, TaskRecord] = {}
         self.trail: list[tuple[float, float]] = []
-        self._places = ObjectPlaces()
         self._pilot = Pilot(ways)
         self._eyes = eyes
         self._home = home
@@ -136,11 +130,9 @@ class SearchRobot:
                 self._job = None
             self._put(TaskEnded(output.task, output.award, ReportKind.STOPPED))
         elif isinstance(output, ObjectPageNotification):
-            page = PAGES.decode(output.page)
-            now_ns = round(now_s * SECOND)
-            self.objects.receive(output.robot, output.incarnation, output.number, page, now_ns)
+            self.sharing.receive(output, round(now_s * SECOND))
         elif isinstance(output, DecisionMade):
-            self.labels.hear(output.decision.subject, output.decision)
+            self.sharing.labels.hear(output.decision.subject, output.decision)
 
     def add_searches(self, places: list[tuple[float, float]]) -> None:
         """Add a search task for each position; call this on only one robot."""
@@ -151,7 +143,7 @@ class SearchRobot:
 
     def known(self) -> list[tuple[int, Identity]]:
         """Return the objects worth visiting, each with its index in the map."""
-        objects = self.objects.objects()
+        objects = self.sharing.map.objects()
         if objects is None:
             return []
         return [
@@ -201,19 +193,10 @@ class SearchRobot:
         seen = self._eyes.look(physics, self.name, now_ns)
         self._seen(seen)
         self.tracker.update(seen, now_ns)
-        tracks = self.tracker.tracks(now_ns)
-        if seen.view is not None:
-            self.objects.look(tracks, seen.view, now_ns)
-        x_m, y_m, yaw = self._pose
-        pages = self.objects.publish(tracks, now_ns, now_ns, (x_m, y_m, 0.0, yaw))
-        if pages:
-            encoded = tuple((number, PAGES.encode(page)) for number, page in pages)
-            self._put(ObjectPagesUpdate(encoded))
-        for belief in self.labels.beliefs(tracks, self.objects.taken_for(), now_ns):
-            self._put(belief)
-        places = self._places.news(self.objects.objects(), now_ns / SECOND)
-        if places is not None:
-            self._put(places)
+        self.sharing.pose = (*self._pose[:2], 0.0, self._pose[2])
+        inputs = self.sharing.share(self.tracker.tracks(now_ns), now_ns, now_ns, seen.view)
+        for each in inputs + self.sharing.step(now_ns, now_ns / SECOND):
+            self._put(each)
         if self._job is not None and len(seen.positions):
             task = self._job.record.task
             apart = np.hypot(seen.positions[:, 0] - task.x_m, seen.positions[:, 1] - task.y_m)

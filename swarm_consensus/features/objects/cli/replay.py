@@ -9,8 +9,8 @@ from swarm_consensus.core.recording.replay import Begun
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
 from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
-from swarm_consensus.features.objects.node.convert import object_name
-from swarm_consensus.features.objects.node.pages import decode_page
+from swarm_consensus.features.objects.runtime.labels import object_name
+from swarm_consensus.features.objects.runtime.pages import decode_page
 
 
 def pages_in(begun: Begun, values: Iterable[object]) -> Iterator[ObjectPageNotification]:

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 
 from swarm_consensus.features.objects.map.alignment import Alignment
-from swarm_consensus.features.objects.map.estimates import Estimates
+from swarm_consensus.features.objects.map.estimates import IN_MAP, Estimates
 from swarm_consensus.features.objects.map.pages import ANGLE_RAD, LENGTH_M, FramePlacement, MapPage
 
 # Name of a common frame: its creation time and founding robot. The older frame wins.
@@ -111,3 +111,6 @@ def moved(tracks: Estimates, ways: Mapping[str, Alignment]) -> Estimates:
         velocities=(turns @ tracks.velocities[..., None])[..., 0],
         covariances=covariances,
     )
+
+
+MAP_FRAME = frame_name(IN_MAP)

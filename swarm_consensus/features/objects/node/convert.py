@@ -1,20 +1,31 @@
-"""Direct CDR access to detections and poses (in), and to tracks and the object map (out)."""
+"""Conversion of the messages of the object map; frequent ones are read and written as CDR."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
 import math
 import struct
 
+from geometry_msgs.msg import PoseWithCovarianceStamped, Quaternion, TransformStamped
 import numpy as np
+from rclpy.time import Time
+from std_msgs.msg import Header
+from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.decisions.types import Decision, Level, Status
+from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.geometry.rigid import matrices
 from swarm_consensus.core.ros.cdr import CdrWriter, open_reader
-from swarm_consensus.features.objects.map.identities import Identity
+from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.matching import LikelyObjects
+from swarm_consensus.features.objects.perception.own_pose import PLANAR
 from swarm_consensus.features.objects.perception.tracking import FrameTracks, Look
+from swarm_consensus.features.objects.runtime.labels import (
+    LABEL_MIN,
+    Decided,
+    label_scores,
+    object_name,
+    undecided,
+)
 from swarm_consensus.inference.node.detection_messages import (
     PLACE,
     POSE,
@@ -27,40 +38,8 @@ from swarm_consensus.inference.node.detection_messages import (
 BOX = 7 + 3
 # How far a position may lie outside its box; boxes given in pixels exceed this.
 BESIDE_M = 0.1
-# Labels with a lower probability are omitted.
-LABEL_MIN = 0.01
 # Default confidence that a subject requires of its best label.
 CONFIDENCE = 0.8
-# Returns the swarm's decision for an object, or None.
-Decided = Callable[[Identity], Decision | None]
-
-
-def object_name(number: int) -> str:
-    """Return the user-facing name of an object."""
-    return f'object_{number}'
-
-
-def undecided(identity: Identity) -> Decision | None:
-    """Return None for every object; the default `Decided` callback."""
-    return None
-
-
-def label_scores(objects: LikelyObjects, decided: Decided) -> list[dict[str, float]]:
-    """Return each object's label scores, highest first, weighted by its existence."""
-    scores = []
-    for identity, row, existence in zip(
-        objects.identities, objects.beliefs[:, :-1], objects.existence.tolist(), strict=True
-    ):
-        decision = decided(identity)
-        if decision is not None:
-            # The subject's fusion may treat robots as independent, so cap its confidence by the
-            # map's evidence.
-            share = dict(zip(objects.labels, row.tolist(), strict=True)).get(decision.choice, 0.0)
-            scores.append({decision.choice: existence * min(decision.confidence, share)})
-            continue
-        likely = [each for each in np.argsort(-row).tolist() if row[each] >= LABEL_MIN]
-        scores.append({objects.labels[each]: existence * float(row[each]) for each in likely})
-    return scores
 
 
 def detections_to_serialized(
@@ -209,3 +188,30 @@ def pose_covariance_from_serialized(data: bytes, *, odometry: bool) -> tuple[str
         return frame, reader.doubles(POSE)[7:].astype(np.float64).reshape(6, 6)
     except (struct.error, ValueError):
         raise PerceptionError('bad_pose', 'a message with the pose cannot be read') from None
+
+
+def pose_to_message(
+    frame: str, stamp_ns: int, pose: Floats, covariance: Floats
+) -> PoseWithCovarianceStamped:
+    """Convert x, y and heading, with their (3, 3) covariance."""
+    message = PoseWithCovarianceStamped(header=_header(frame, stamp_ns))
+    message.pose.pose.position.x, message.pose.pose.position.y, heading = pose.tolist()
+    message.pose.pose.orientation = _turned(heading)
+    message.pose.covariance.reshape(6, 6)[np.ix_(PLANAR, PLANAR)] = covariance
+    return message
+
+
+def transform_to_message(parent: str, child: str, stamp_ns: int, way: Alignment) -> TFMessage:
+    """Convert a planar transform."""
+    message = TransformStamped(header=_header(parent, stamp_ns), child_frame_id=child)
+    message.transform.translation.x, message.transform.translation.y = way.shift.tolist()
+    message.transform.rotation = _turned(way.heading)
+    return TFMessage(transforms=[message])
+
+
+def _header(frame: str, stamp_ns: int) -> Header:
+    return Header(frame_id=frame, stamp=Time(nanoseconds=stamp_ns).to_msg())
+
+
+def _turned(heading: float) -> Quaternion:
+    return Quaternion(z=math.sin(heading / 2.0), w=math.cos(heading / 2.0))

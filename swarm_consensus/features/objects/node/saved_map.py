@@ -15,8 +15,7 @@ import os
 from pathlib import Path
 
 from swarm_consensus.core.storage.folder import sync_folder
-from swarm_consensus.features.objects.map.estimates import IN_MAP
-from swarm_consensus.features.objects.map.frames import FrameName, frame_name
+from swarm_consensus.features.objects.map.frames import MAP_FRAME, FrameName
 from swarm_consensus.features.objects.map.identities import Remembered
 from swarm_consensus.features.objects.map.pages import ID_MAX
 
@@ -24,7 +23,6 @@ FILE = 'objects.json'
 # New objects are saved immediately; changed positions only after a delay.
 MOVED_S, MOVED_M = 60.0, 0.1
 LOOK_S = 1.0
-MAP_FRAME = frame_name(IN_MAP)
 
 
 class ObjectMemory:

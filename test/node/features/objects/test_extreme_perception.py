@@ -39,10 +39,9 @@ from swarm_consensus.features.objects.messages import (
     ObjectPageNotification,
     ObjectPagesUpdate,
 )
-from swarm_consensus.features.objects.node import localization as object_localization
-from swarm_consensus.features.objects.node import object_topics
+from swarm_consensus.features.objects.node import part as object_part
 from swarm_consensus.features.objects.node import thumbnails as object_pictures
-from swarm_consensus.features.objects.node.parts import track_topics
+from swarm_consensus.features.objects.node.part import ObjectPart
 from swarm_consensus.inference.node.place_topics import PlaceTopics
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.msg import ObjectMap
@@ -75,7 +74,7 @@ class Robot(ManagedNode):
     def configure(self) -> None:
         requests: Any = SimpleNamespace(ask=None, in_turn=lambda *_: None)
         config: Any = SimpleNamespace(robot=self.name, robots=ROBOTS, policies=())
-        self.part: Any = track_topics(
+        self.part: Any = ObjectPart(
             PartContext(
                 self, config, self._values, requests, requests, ReentrantCallbackGroup(),
                 pytest.fail, remember=[self.memories.append],
@@ -148,10 +147,10 @@ def mutated_page(body: bytes, random: Random) -> bytes:
 def team(ros_environment, tmp_path, monkeypatch) -> Iterator[SimpleNamespace]:
     it = SimpleNamespace(now_ns=0, stamp=Time())
     it.scene = scene(it.stamp)
-    for module in (object_topics, object_localization, object_pictures):
+    for module in (object_part, object_pictures):
         clock = SimpleNamespace(monotonic=lambda: it.now_ns / 1e9, time_ns=lambda: it.now_ns)
         monkeypatch.setattr(module, 'time', clock)
-    monkeypatch.setattr(object_localization, 'ThreadPoolExecutor', AtOnce)
+    monkeypatch.setattr(object_part, 'ThreadPoolExecutor', AtOnce)
     with NodeProbe('/') as it.probe:
         # Nodes subscribe to sensors that are published, and serialize outputs that are read.
         for topic, message in it.scene.items():

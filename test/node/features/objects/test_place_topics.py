@@ -27,7 +27,7 @@ from vision_msgs.msg import Detection3DArray
 
 from swarm_consensus.core.geometry.rigid import quaternion
 from swarm_consensus.core.ros.managed import ManagedNode
-from swarm_consensus.features.objects.node.parts import track_topics
+from swarm_consensus.features.objects.node.part import ObjectPart
 from swarm_consensus.inference.detection.detector import Detector
 from swarm_consensus.inference.node.inference_node import InferenceNode
 from swarm_consensus.inference.node.place_topics import PlaceTopics, settings_from
@@ -153,7 +153,7 @@ def test_what_a_detector_finds_is_tracked_where_it_stands(
     probe: NodeProbe, way: str, topic: str
 ) -> None:
     host, camera = Host(probe, places=way, places_topic=topic), Camera(probe)
-    tracker = PartHost(probe, track_topics, tracks=True)
+    tracker = PartHost(probe, ObjectPart, tracks=True)
     tracks: list[Any] = probe.collect(Detection3DArray, 'tracks')
 
     def seen() -> Any:

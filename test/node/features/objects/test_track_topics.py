@@ -18,7 +18,8 @@ from swarm_testing.robot_processes import RobotProcesses
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithPose
 
-from swarm_consensus.features.objects.node.parts import track_topics
+from swarm_consensus.core.node.consensus_validation import enabled_parts
+from swarm_consensus.features.objects.node.part import ObjectPart
 
 LATCHED = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 CAMERA = 'robot_1/camera_optical'
@@ -95,7 +96,7 @@ def probe(ros_environment: dict[str, str]) -> Iterator[NodeProbe]:
 
 
 def test_what_a_driver_detects_is_tracked_in_the_map_until_it_is_gone(probe: NodeProbe) -> None:
-    host = PartHost(probe, track_topics, tracks=True, tracks_camera_info=['camera/camera_info'])
+    host = PartHost(probe, ObjectPart, tracks=True, tracks_camera_info=['camera/camera_info'])
     driver = Driver(probe)
     driver.move()
     found = driver.see_until(2.0, 3.0, things=2)
@@ -127,7 +128,7 @@ def test_a_whole_consensus_node_tracks_them_under_its_names(
 def test_a_robot_that_does_not_know_where_it_is_knows_no_better_where_things_are(
     probe: NodeProbe,
 ) -> None:
-    host = PartHost(probe, track_topics, tracks=True, tracks_frame='map')
+    host = PartHost(probe, ObjectPart, tracks=True, tracks_frame='map')
     driver = Driver(probe)
     pose = PoseWithCovarianceStamped()
     pose.header.frame_id = 'map'
@@ -143,7 +144,7 @@ def test_a_robot_that_does_not_know_where_it_is_knows_no_better_where_things_are
 
 
 def test_what_cannot_be_used_is_said_with_its_reason(probe: NodeProbe) -> None:
-    host = PartHost(probe, track_topics, tracks=True, tracks_wait=0.1)
+    host = PartHost(probe, ObjectPart, tracks=True, tracks_wait=0.1)
     driver = Driver(probe)
     driver.see_until(2.0, things=1)
 
@@ -174,7 +175,7 @@ def another_robot(probe: NodeProbe) -> None:
 
 
 def test_two_robots_with_the_same_frames_on_one_topic_are_an_error(probe: NodeProbe) -> None:
-    host, driver = PartHost(probe, track_topics, tracks=True), Driver(probe)
+    host, driver = PartHost(probe, ObjectPart, tracks=True), Driver(probe)
     another_robot(probe)
 
     def error() -> Any:
@@ -188,7 +189,7 @@ def test_two_robots_with_the_same_frames_on_one_topic_are_an_error(probe: NodePr
 
 
 def test_the_transforms_in_the_namespace_of_the_robot_take_precedence(probe: NodeProbe) -> None:
-    host, driver = PartHost(probe, track_topics, tracks=True), Driver(probe, 'tf')
+    host, driver = PartHost(probe, ObjectPart, tracks=True), Driver(probe, 'tf')
     another_robot(probe)
     probe.wait_for(lambda: driver.move() or values(driver).get('transforms') == '/robot_1/tf')
     assert values(driver)['nothing came on'] == '/robot_1/detections_3d'
@@ -201,7 +202,11 @@ def test_the_transforms_in_the_namespace_of_the_robot_take_precedence(probe: Nod
 
 
 def test_a_robot_without_tracks_has_no_part_for_them(probe: NodeProbe) -> None:
-    host = PartHost(probe, lambda context: track_topics(context) or _Nothing())
+    def part(context):
+        names = [manifest.name for manifest, _ in enabled_parts(context.values)]
+        return ObjectPart(context) if 'objects' in names else _Nothing()
+
+    host = PartHost(probe, part)
     assert not host.count_subscribers('/tf') and not host.count_publishers('/robot_1/tracks')
     host.end()
 

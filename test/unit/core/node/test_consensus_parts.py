@@ -33,7 +33,7 @@ def test_every_output_has_one_place():
         if manifest.part is not None and manifest.name != 'objects':
             assert manifest.load(manifest.part.factory) and manifest.load('node.services')
     # Only a robot with the map of objects imports it.
-    importlib.import_module('swarm_consensus.features.objects.node.object_topics')
+    importlib.import_module('swarm_consensus.features.objects.node.part')
     taken = Counter(output for part in parts() for output in vars(part).get('outputs', ()))
     assert [output for output, count in taken.items() if count > 1] == []
     assert not OF_THE_NODE & set(taken)

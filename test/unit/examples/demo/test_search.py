@@ -22,9 +22,10 @@ from swarm_consensus.examples.demo.search.mission import (
     SearchScore,
 )
 from swarm_consensus.examples.demo.search.movers import Movers
-from swarm_consensus.examples.demo.search.robot import INSPECT, PAGES, SearchRobot
+from swarm_consensus.examples.demo.search.robot import INSPECT, SearchRobot
 from swarm_consensus.features.objects.map.pages import MapPage, TrackReport
 from swarm_consensus.features.objects.messages import ObjectPageNotification
+from swarm_consensus.features.objects.runtime.pages import encode_page
 from swarm_consensus.features.tasks.messages import TaskChanged, TaskEnded, TaskGo, TaskStop
 from swarm_consensus.features.tasks.object_messages import TaskAtObjectRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
@@ -157,7 +158,7 @@ def page_of_another(*ids: tuple[int, ...]) -> ObjectPageNotification:
         for number, each in enumerate(ids, start=1)
     )
     page = MapPage(1_000_000, ('crate',), tracks, (), ())
-    return ObjectPageNotification('other', 1, 1, PAGES.encode(page))
+    return ObjectPageNotification('other', 1, 1, encode_page(page))
 
 
 def test_each_object_of_the_map_gets_one_task_whatever_it_was_called() -> None:

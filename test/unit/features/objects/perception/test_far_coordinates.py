@@ -18,10 +18,10 @@ from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.frames import placement, way_of
 from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
 from swarm_consensus.features.objects.map.pages import FramePlacement, MapPage, TrackReport
-from swarm_consensus.features.objects.node.pages import decode_page, encode_page
 from swarm_consensus.features.objects.node.saved_map import ObjectMemory
 from swarm_consensus.features.objects.perception.detections import Detections
 from swarm_consensus.features.objects.perception.tracker import SECOND, Tracker, TrackerSettings
+from swarm_consensus.features.objects.runtime.pages import decode_page, encode_page
 
 ROBOTS = ('a', 'b', 'c')
 ORIGINS = {

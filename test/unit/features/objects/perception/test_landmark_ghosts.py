@@ -219,11 +219,11 @@ class Pair:
                     [{label: score} for label, _ in seen],
                     np.zeros((len(seen), 3)),
                 )
-                robot.localization.see(OdometryLook(detections, position.copy(), 0.0))
+                robot.localizer.looks.append(OdometryLook(detections, position.copy(), 0.0))
                 robot.tell(self.time_s)
             for sender, robot in (self.robots, self.robots[::-1]):
-                for number, page in sender.told.items():
-                    robot.map.receive(sender.name, 1, number, page, now_ns)
+                for number in sender.told:
+                    robot.receive(sender, number, now_ns)
 
     def counts(self) -> list[int]:
         """Return how many objects each robot has in its map."""

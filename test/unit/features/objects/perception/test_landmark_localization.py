@@ -17,7 +17,7 @@ def truth_of(team: OdometryTeam) -> Alignment:
     """Return where the frame of the map is in truth, by where the robots are on it."""
     places = [robot.place for robot in team.robots]
     assert all(place is not None for place in places), [
-        robot.located and robot.located.reason for robot in team.robots
+        robot.localizer.located and robot.localizer.located.reason for robot in team.robots
     ]
     return fitted(np.array(places), np.array([robot.pose[:2] for robot in team.robots]))
 
@@ -34,7 +34,7 @@ def test_robots_find_one_frame_which_outlasts_the_robot_that_founded_it() -> Non
     for robot in team.robots:
         # Nothing is claimed before it is known.
         assert robot.place is None and robot.map.objects() is None
-        assert robot.located is not None and 'objects' in robot.located.reason
+        assert robot.localizer.located is not None and 'objects' in robot.localizer.located.reason
     team.go(54.0)
     way = truth_of(team)
     assert errors_of(team, way).max() < 0.3
@@ -80,7 +80,7 @@ def test_a_robot_alone_knows_the_frame_of_an_earlier_boot() -> None:
     ids = {each.id for each in known.objects().identities}
     team.go(40.0)
     assert errors_of(team, way).max() < 0.4
-    placed = team.robots[0].located.placed
+    placed = team.robots[0].localizer.located.placed
     assert placed is not None and frame_name(placed) == known.frame
     again = {each.id for each in team.robots[0].map.objects().identities}
     assert len(again) >= 8 and len(again & ids) >= 0.8 * len(again)

@@ -7,7 +7,7 @@ from dataclasses import replace
 import numpy as np
 from numpy.typing import NDArray
 import pytest
-from swarm_testing.object_team import PAGES, Member, Team
+from swarm_testing.object_team import Member, Team
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.core.base.problems import PerceptionError
@@ -18,6 +18,7 @@ from swarm_consensus.features.objects.map.estimates import IN_MAP, TeamTracks
 from swarm_consensus.features.objects.map.frames import frame_name, placement
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.map.pages import Denial, MapPage, TrackReport
+from swarm_consensus.features.objects.runtime.pages import decode_page, encode_page
 
 Thing = tuple[str, NDArray[np.float64]]
 
@@ -257,8 +258,8 @@ def test_a_robot_that_is_gone_is_forgotten_and_one_at_rest_is_not() -> None:
     find(team.robots[0].objects(), CUP)
     # Whoever still has its pages does not bring it back.
     now_ns = round(team.time_s * 1e9)
-    for number, page in gone.told.items():
-        assert not team.robots[0].map.receive(gone.name, gone.boot, number, page, now_ns)
+    for number in gone.told:
+        assert not team.robots[0].receive(gone, number, now_ns)
 
 
 def test_a_thing_that_moves_keeps_its_id() -> None:
@@ -336,7 +337,7 @@ def test_what_robots_agree_on_already_changes_nothing() -> None:
     known = TeamTracks()
     for robot in team.robots:
         for number, page in robot.told.items():
-            known.put(robot.name, robot.boot, number, page)
+            known.put(robot.name, robot.boot, number, decode_page(page))
     tracks = known.estimates()
     assert tracks is not None and all(tracks.ids)
     unnamed = replace(tracks, ids=((),) * len(tracks))
@@ -356,7 +357,7 @@ def test_team_mates_are_no_objects_and_take_none_with_them() -> None:
     team = Team(3)
     for step in range(40):
         x = -4.0 + 0.2 * step
-        team.robots[2].pose = (x, 0.1, 0.0, 0.0)
+        team.robots[2].sharing.pose = (x, 0.1, 0.0, 0.0)
         # The others see a robot, which drives past the cup.
         mate = thing('robot', x, 0.1, 0.3)
         team.look([CUP, CHAIR, mate], {0, 1})
@@ -413,12 +414,12 @@ def test_a_page_that_says_nothing_clear_is_refused_and_loses_nothing(
     for _ in range(3):
         team.look([CUP])
     with pytest.raises(PerceptionError, match=reason):
-        team.robots[0].map.receive('robot_2', 1, 1, PAGES.decode(PAGES.encode(page)), 0)
+        team.robots[0].map.receive('robot_2', 1, 1, decode_page(encode_page(page)), 0)
     assert len(team.robots[0].objects()) == 1
 
 
 def test_what_is_out_of_bounds_does_not_even_leave_or_arrive() -> None:
     with pytest.raises(EncodeError, match='MapPage'):
-        PAGES.encode(MapPage(0, denied=(Denial(0, 0, 0),)))
+        encode_page(MapPage(0, denied=(Denial(0, 0, 0),)))
     with pytest.raises(MalformedError):
-        PAGES.decode(PAGES.encode(MapPage(0))[:-1])
+        decode_page(encode_page(MapPage(0))[:-1])

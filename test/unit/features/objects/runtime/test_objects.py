@@ -10,7 +10,7 @@ from swarm_consensus.features.objects.messages import (
     ObjectPagesUpdate,
     WidePagesNotification,
 )
-from swarm_consensus.features.objects.node.pages import encode_page
+from swarm_consensus.features.objects.runtime.pages import encode_page
 from swarm_consensus.simulation.network import Faults
 
 

@@ -14,8 +14,8 @@ from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.node.convert import map_to_serialized
-from swarm_consensus.features.objects.node.labels import PERIOD_NS, ObjectLabels
 from swarm_consensus.features.objects.perception.tracker import Tracks
+from swarm_consensus.features.objects.runtime.labels import PERIOD_NS, ObjectLabels
 from swarm_consensus.msg import ObjectMap
 
 THING = policy(3, name='thing', labels=('cup', 'jug'))

@@ -1,34 +1,14 @@
-"""Selects and validates the part of consensus_node for tracks and objects; imports no ROS."""
+"""Validation of the parameters for tracks and objects; imports no ROS."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.graph.topic_names import validate_topic
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.settings.problems import did_you_mean, listed
-
-if TYPE_CHECKING:
-    from swarm_consensus.core.node.node_part import NodePart, PartContext
-
-
-def track_topics(context: PartContext) -> NodePart | None:
-    """Return the part for tracks, importing its dependencies only if they are needed."""
-    if context.values['map_from_objects']:
-        from swarm_consensus.features.objects.node.localization import LocalizedObjectTopics
-
-        return LocalizedObjectTopics(context)
-    if context.values['objects']:
-        from swarm_consensus.features.objects.node.object_topics import ObjectTopics
-
-        return ObjectTopics(context)
-    if not context.values['tracks']:
-        return None
-    from swarm_consensus.features.objects.node.track_topics import TrackTopics
-
-    return TrackTopics(context)
 
 
 def validate(

@@ -7,7 +7,7 @@ decided label replaces the most likely label in the map.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 
 import numpy as np
 
@@ -16,7 +16,6 @@ from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.matching import LikelyObjects
-from swarm_consensus.features.objects.node.convert import object_name
 from swarm_consensus.features.objects.perception.labels import SCORE_MAX
 from swarm_consensus.features.objects.perception.tracker import Tracks
 
@@ -25,23 +24,58 @@ PERIOD_NS = 500_000_000
 # No belief is published if the subject's labels have less total probability than this.
 SHARE_MIN = 0.5
 
+# Labels with a lower probability are omitted.
+LABEL_MIN = 0.01
+# Returns the swarm's decision for an object, or None.
+Decided = Callable[[Identity], Decision | None]
+
+
+def object_name(number: int) -> str:
+    """Return the user-facing name of an object."""
+    return f'object_{number}'
+
+
+def undecided(identity: Identity) -> Decision | None:
+    """Return None for every object; the default `Decided` callback."""
+    return None
+
+
+def label_scores(objects: LikelyObjects, decided: Decided) -> list[dict[str, float]]:
+    """Return each object's label scores, highest first, weighted by its existence."""
+    scores = []
+    for identity, row, existence in zip(
+        objects.identities, objects.beliefs[:, :-1], objects.existence.tolist(), strict=True
+    ):
+        decision = decided(identity)
+        if decision is not None:
+            # The subject's fusion may treat robots as independent, so cap its confidence by the
+            # map's evidence.
+            share = dict(zip(objects.labels, row.tolist(), strict=True)).get(decision.choice, 0.0)
+            scores.append({decision.choice: existence * min(decision.confidence, share)})
+            continue
+        likely = [each for each in np.argsort(-row).tolist() if row[each] >= LABEL_MIN]
+        scores.append({objects.labels[each]: existence * float(row[each]) for each in likely})
+    return scores
+
 
 class ObjectLabels:
     """
     Object labels on one robot.
 
-    :param policy: policy of the subject named in swarm.yaml; it defines the labels.
+    :param policy: policy of the subject named in swarm.yaml; it defines the labels. If None,
+        there are no beliefs and no decisions.
     """
 
-    def __init__(self, policy: Policy) -> None:
+    def __init__(self, policy: Policy | None) -> None:
         self._policy = policy
+        self._prefix = '' if policy is None else policy.name
         # Stamp of the last reported observation, by object ID.
         self._told_ns: dict[int, int] = {}
         self._decided: dict[str, Decision] = {}
 
     def subject(self, number: int) -> str:
         """Return the subject on which an object's label is decided."""
-        return f'{self._policy.name}/{object_name(number)}'
+        return f'{self._prefix}/{object_name(number)}'
 
     def beliefs(
         self, tracks: Tracks, taken_for: Mapping[int, int], now_ns: int
@@ -51,6 +85,8 @@ class ObjectLabels:
 
         :param taken_for: object ID by track number.
         """
+        if self._policy is None:
+            return []
         columns = {name: place for place, name in enumerate(tracks.labels)}
         known = [columns.get(label) for label in self._policy.labels]
         told, self._told_ns = self._told_ns, {}
@@ -83,12 +119,12 @@ class ObjectLabels:
             decision is not None
             and decision.status is Status.DECIDED
             and decision.level is Level.COMMITTED
-            and not self._policy.revise
+            and not (self._policy and self._policy.revise)
         )
 
     def open(self, objects: LikelyObjects | None) -> list[str]:
         """Return the subjects of objects whose label may still change."""
-        if objects is None:
+        if objects is None or self._policy is None:
             return []
         known = {number for each in objects.identities for number in (each.id, *each.aliases)}
         self._decided = {

@@ -1,0 +1,387 @@
+"""
+Topics of the object map: `detections_3d` and /tf in; `tracks`, `objects` and `object_map` out.
+
+This part converts and publishes; runtime/mapper.py does the work. All callbacks share one mutually
+exclusive group, and only `deliver` and `runtime_arguments` run in the runtime's thread.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+import math
+from pathlib import Path
+import time
+from typing import TYPE_CHECKING, Any, ClassVar
+
+from diagnostic_msgs.msg import DiagnosticArray
+from geometry_msgs.msg import PoseWithCovarianceStamped
+from nav_msgs.msg import Odometry
+from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
+from rclpy.clock import Clock, ClockType
+from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPolicy
+from rclpy.timer import Timer
+from sensor_msgs.msg import CameraInfo, CompressedImage, Image
+from tf2_msgs.msg import TFMessage
+from vision_msgs.msg import Detection3DArray
+
+from swarm_consensus.core.base.problems import PerceptionError, Problems
+from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
+from swarm_consensus.core.ros.transform_topics import DEPTH, StampedTransform, feed_transforms
+from swarm_consensus.core.runtime.driver import Driver
+from swarm_consensus.core.runtime.events import Input
+from swarm_consensus.features.objects.landmarks.slam import SlamSettings
+from swarm_consensus.features.objects.map.absences import Visibility
+from swarm_consensus.features.objects.map.identities import Remembered
+from swarm_consensus.features.objects.map.matching import LikelyObjects
+from swarm_consensus.features.objects.map.object_map import MapSettings
+from swarm_consensus.features.objects.messages import (
+    ObjectPageNotification,
+    ObjectPagesUpdate,
+    WidePagesNotification,
+)
+from swarm_consensus.features.objects.node.convert import (
+    detections_to_serialized,
+    look_from_serialized,
+    map_to_serialized,
+    pose_covariance_from_serialized,
+    pose_to_message,
+    tracks_to_serialized,
+    transform_to_message,
+)
+from swarm_consensus.features.objects.node.saved_map import ObjectMemory
+from swarm_consensus.features.objects.perception.tracker import TrackerSettings
+from swarm_consensus.features.objects.perception.tracking import (
+    STILL_FRAMES,
+    Tracking,
+    TrackingSettings,
+)
+from swarm_consensus.features.objects.runtime.labels import Decided, ObjectLabels
+from swarm_consensus.features.objects.runtime.mapper import MAP, ObjectMapper, decision_request
+from swarm_consensus.inference.node.camera_topic import camera_taker
+from swarm_consensus.inference.node.perception_diagnostics import PerceptionDiagnostics
+from swarm_consensus.inference.places.camera import Camera
+from swarm_consensus.msg import ObjectMap
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.objects.node.thumbnails import ObjectPictures
+
+# Best effort is compatible with every driver.
+DETECTIONS = QoSProfile(
+    history=HistoryPolicy.KEEP_LAST, depth=10, reliability=ReliabilityPolicy.BEST_EFFORT
+)
+RELIABLE = QoSProfile(depth=10, reliability=ReliabilityPolicy.RELIABLE)
+BROADCAST = QoSProfile(depth=DEPTH, reliability=ReliabilityPolicy.RELIABLE)  # same as tf2
+LATCHED = QoSProfile(
+    depth=1, reliability=ReliabilityPolicy.RELIABLE, durability=DurabilityPolicy.TRANSIENT_LOCAL
+)
+# Period of the diagnostics, and delay for batching pages that arrive close together.
+REPORT_S, PERIOD_S = 1.0, 0.05
+# Maximum age of the latched map, and how long a newly started robot waits for peers before it
+# publishes an empty map.
+LATCHED_S, EMPTY_S = 1.0, 2.0
+# A track whose position is more uncertain than this is useless.
+DEVIATION_MAX_M = 2.0
+
+
+def settings_from(values: Mapping[str, Any]) -> TrackingSettings:
+    """Build the tracking settings from the node parameters."""
+    return TrackingSettings(
+        frame=values['tracks_frame'],
+        frames=('odom',) if values['map_from_objects'] else STILL_FRAMES,
+        wait_s=values['tracks_wait'],
+        deviation=values['tracks_place_deviation'],
+        pose_deviation=values['tracks_pose_deviation'],
+        pose_turn=values['tracks_heading_deviation'],
+        range_m=values['tracks_range'],
+        existence_min=values['tracks_existence_min'],
+        tracker=TrackerSettings(
+            detection_probability=values['tracks_detected'], deviation_max=DEVIATION_MAX_M
+        ),
+    )
+
+
+class ObjectPart(NodePart):
+    """Node part for this robot's tracks and, with `objects`, the map shared with its peers."""
+
+    outputs: ClassVar[tuple[type, ...]] = (ObjectPageNotification, WidePagesNotification)
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        values = context.values
+        self._tracking = Tracking(settings_from(values))
+        # Problems with transforms, poses and calibrations, as opposed to detections.
+        self._problems = Problems()
+        self._timers: list[Timer] = []
+        self._mapper: ObjectMapper | None = None
+        self._pictures: ObjectPictures | None = None
+        self._one_by_one = MutuallyExclusiveCallbackGroup()
+        self._tracks = self._advertise(Detection3DArray, 'tracks', RELIABLE)
+        self._diagnostics_topic = self._advertise(DiagnosticArray, '/diagnostics', RELIABLE)
+        self._diagnostics = PerceptionDiagnostics(
+            self._node, context.config.robot, 'tracks', self._tracking.problems, self._problems
+        )
+        self._transform_feed = feed_transforms(
+            self._tracking.transforms,
+            self._listen,
+            self._problems,
+            self._on_transforms,
+            self._is_own,
+            self._node.resolve_topic_name,
+        )
+        self._has_detections = False
+        self._listen(Detection3DArray, 'detections_3d', self._on_detections, DETECTIONS)
+        self._matched: list[MatchedSubscription] = []
+        for topic in values['tracks_camera_info']:
+            self._match(topic, (CameraInfo,), camera_taker(self._on_camera, self._problems))
+        self._cameras = tuple(self._matched)
+        self._pose_topic = values['tracks_pose']
+        if self._pose_topic:
+            self._match(self._pose_topic, (PoseWithCovarianceStamped, Odometry), self._on_pose)
+        if values['objects'] or values['map_from_objects']:
+            self._configure_map(context)
+
+    def _configure_map(self, context: PartContext) -> None:
+        config, values = context.config, context.values
+        self._mapper = ObjectMapper(
+            MapSettings(config.robot, config.robots, sight=Visibility(values['tracks_detected'])),
+            self._tracking,
+            self._problems,
+            Policies(config.policies).find(values['objects_subject']),
+            SlamSettings(range_m=values['tracks_range']) if values['map_from_objects'] else None,
+            self._tf_topic,
+        )
+        self._objects = self._advertise(Detection3DArray, 'objects', RELIABLE)
+        self._object_map = self._advertise(ObjectMap, 'object_map', LATCHED)
+        self._listeners, self._page_s = 0, 0.0
+        self._remember = context.remember
+        if self._remember and values['memory_camera']:
+            # Imported lazily so that other robots do not need an image library.
+            from swarm_consensus.features.objects.node import thumbnails
+
+            self._pictures = thumbnails.ObjectPictures(self._tracking.transforms, self._problems)
+            self._match(values['memory_camera'], (Image, CompressedImage), self._pictures.take)
+        if values['map_from_objects']:
+            topics = self._transform_feed.topics
+            self._tf = {topic: self._advertise(TFMessage, topic, BROADCAST) for topic in topics}
+            self._poses = self._advertise(PoseWithCovarianceStamped, 'localization_pose', RELIABLE)
+
+    def _listen(
+        self, kind: type, topic: str, callback: Callable[[bytes], None], qos: QoSProfile
+    ) -> None:
+        """Subscribe to a topic's serialized messages."""
+        self._subscribe(kind, topic, callback, qos, callback_group=self._one_by_one, raw=True)
+
+    def _match(
+        self, topic: str, kinds: tuple[type, ...], take: Callable[[type, bytes], None]
+    ) -> None:
+        """Subscribe to a topic with the type and QoS of its publishers."""
+        matched = MatchedSubscription(
+            self._node, topic, kinds, take, self._problems, self._one_by_one
+        )
+        self._matched.append(matched)
+        self._destroyers.append(matched.destroy)
+
+    # -- lifecycle ---------------------------------------------------------------------------------
+
+    def begin(self, driver: Driver) -> None:
+        """Start tracking; the map starts once the saved object IDs are loaded."""
+        super().begin(driver)
+        if self._mapper is not None:
+            self._mapper.reset()
+            self._begin_map()
+        self._every(REPORT_S, self._report)
+
+    def _begin_map(self) -> None:
+        self._memory = ObjectMemory(self._node.get_logger().warning)
+        self._remembered: tuple[Remembered, ...] | None = None
+        # The thread starts with the first estimate, so only with `map_from_objects`.
+        self._worker = ThreadPoolExecutor(1, 'localization')
+        # The maps last published on `objects` and, with its frame, on `object_map`.
+        self._published: LikelyObjects | None = None
+        self._latched: tuple[LikelyObjects | None, str] | None = None
+        self._latch_due_s = time.monotonic() + EMPTY_S
+        self._every(PERIOD_S, self._step_map)
+
+    def _every(self, period_s: float, callback: Callable[[], None]) -> None:
+        # Use the steady clock so that timers continue while a simulation is paused.
+        clock = Clock(clock_type=ClockType.STEADY_TIME)
+        self._timers.append(self._node.create_timer(period_s, callback, self._one_by_one, clock))
+
+    def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
+        """Load the objects saved by the previous boot."""
+        if self._mapper is not None:
+            self._remembered = self._memory.open(folder)
+        return {}
+
+    def end(self) -> None:
+        """Stop tracking and save the map."""
+        super().end()
+        if self._timers and self._mapper is not None:
+            if self._mapper.is_started:
+                self._save(self._mapper, math.inf)
+            self._memory.close()
+            self._worker.shutdown(cancel_futures=True)
+        while self._timers:
+            self._node.destroy_timer(self._timers.pop())
+
+    # -- input -------------------------------------------------------------------------------------
+
+    def deliver(self, output: ObjectPageNotification | WidePagesNotification) -> None:
+        """Pass an output of the runtime to the map."""
+        if self._mapper is not None:
+            self._mapper.deliver(output)
+            if isinstance(output, ObjectPageNotification):
+                self._hasten()
+
+    def _hasten(self) -> None:
+        """Process the first page after a pause immediately; thread-safe."""
+        before_s, self._page_s = self._page_s, time.monotonic()
+        if self._page_s - before_s >= PERIOD_S:
+            self._requests.in_turn(lambda _: self._step_map(), None)
+
+    def _on_camera(self, frame: str, camera: Camera) -> None:
+        self._tracking.know_camera(frame, *camera.angles)
+        if self._pictures is not None:
+            self._pictures.know_camera(frame, camera)
+
+    def _on_pose(self, kind: type, data: bytes) -> None:
+        try:
+            frame, covariance = pose_covariance_from_serialized(data, odometry=kind is Odometry)
+            self._tracking.pose.give(frame, covariance)
+        except PerceptionError as error:
+            self._problems.add(error)
+
+    def _on_detections(self, data: bytes) -> None:
+        self._has_detections = True
+        if self._driver is None:
+            return
+        try:
+            look = look_from_serialized(data)
+        except PerceptionError as error:
+            self._tracking.problems.add(error)
+            return
+        self._tracking.add(look, self._now_ns())
+        self._step()
+
+    def _is_own(self, step: StampedTransform) -> bool:
+        """Return whether this node published the transform."""
+        stamps = () if self._mapper is None else self._mapper.own_stamps
+        return step.stamp_ns in stamps and step.child.lstrip('/') == self._tracking.frame
+
+    def _on_transforms(self, frames: set[str]) -> None:
+        if frames & self._tracking.awaited:
+            self._step()
+
+    def _now_ns(self) -> int:
+        return int(self._node.get_clock().now().nanoseconds)
+
+    def _tf_topic(self) -> str:
+        return str(self._node.resolve_topic_name(self._transform_feed.topic))
+
+    # -- output ------------------------------------------------------------------------------------
+
+    def _step(self) -> None:
+        known = self._tracking.step(self._now_ns())
+        if known is not None and self._tracks.get_subscription_count():
+            self._tracks.publish(tracks_to_serialized(known))
+        if known is not None and self._mapper is not None:
+            self._start(self._mapper)
+            self._put(self._mapper.take(known, self._now_ns()))
+
+    def _start(self, mapper: ObjectMapper) -> bool:
+        """Return whether the map runs; before the saved IDs are loaded, objects get new ones."""
+        if self._timers and not mapper.is_started and self._remembered is not None:
+            mapper.start(self._remembered, self._memory.frame, self._worker.submit)
+        return bool(self._timers) and mapper.is_started
+
+    def _put(self, inputs: list[Input]) -> None:
+        if self._driver is not None:
+            for each in inputs:
+                self._driver.put(each)
+                if isinstance(each, ObjectPagesUpdate):
+                    self._hasten()
+
+    def _step_map(self) -> None:
+        mapper = self._mapper
+        if mapper is None or not self._start(mapper):
+            return
+        now_ns = self._now_ns()
+        effects = mapper.step(now_ns, time.monotonic())
+        self._put(effects.inputs)
+        if effects.transform is not None:
+            message = transform_to_message(MAP, self._tracking.frame, *effects.transform)
+            self._tf[self._transform_feed.topic].publish(message)
+        located = effects.located
+        if located is not None and self._poses.get_subscription_count() and located.pose_in_map:
+            self._poses.publish(pose_to_message(MAP, located.stamp_ns, *located.pose_in_map))
+        for text in effects.infos:
+            self._node.get_logger().info(text)
+        for text in effects.warnings:
+            self._node.get_logger().warning(text)
+        self._publish(effects.objects, mapper.frame, mapper.sharing.labels.decided)
+        self._save(mapper, time.monotonic())
+        if effects.subjects and self._node.executor is not None:
+            self._node.executor.create_task(self._read, mapper.sharing.labels, effects.subjects)
+        if self._remember:
+            crop = partial(self._pictures.crop, mapper.frame) if self._pictures else None
+            for memory in mapper.memories(now_ns, time.monotonic(), time.time_ns(), crop):
+                for remember in self._remember:
+                    remember(memory)
+
+    def _publish(self, objects: LikelyObjects | None, frame: str, decided: Decided) -> None:
+        """Publish a changed map; the latched topic is rate-limited while it has no subscribers."""
+        before, self._listeners = self._listeners, self._objects.get_subscription_count()
+        # Republish for a new subscriber even if nothing has changed.
+        if objects is not None and (objects is not self._published or self._listeners > before):
+            self._published = objects
+            if self._listeners:
+                self._objects.publish(detections_to_serialized(objects, frame, decided))
+        if self._latched is not None and self._latched[0] is objects and self._latched[1] == frame:
+            return
+        now_s = time.monotonic()
+        if now_s >= self._latch_due_s or (
+            objects is not None and self._object_map.get_subscription_count()
+        ):
+            self._latched, self._latch_due_s = (objects, frame), now_s + LATCHED_S
+            self._object_map.publish(map_to_serialized(objects, frame, self._now_ns(), decided))
+
+    def _save(self, mapper: ObjectMapper, now_s: float) -> None:
+        self._memory.save(mapper.sharing.map.remembered(), now_s, mapper.sharing.map.frame)
+
+    async def _read(self, labels: ObjectLabels, subjects: list[str]) -> None:
+        for subject in subjects:
+            response = await self._ask(partial(decision_request, subject))
+            for decision in () if response is None else response.decisions:
+                if labels.hear(subject, decision):
+                    self._published = self._latched = None
+
+    def _report(self) -> None:
+        for matched in self._matched:
+            matched.look_for_publisher()
+        self._step()
+        tracking = self._tracking
+        own_pose = self._pose_topic or 'assumed'
+        if self._pose_topic and not tracking.pose.is_given(tracking.frame):
+            topic = self._node.resolve_topic_name(self._pose_topic)
+            own_pose = f'assumed; no pose in the frame of the tracks came on {topic}'
+        silent = [each.name for each in self._cameras if each.is_silent]
+        if not self._has_detections:
+            silent.insert(0, self._node.resolve_topic_name('detections_3d'))
+        self._diagnostics_topic.publish(
+            self._diagnostics.report(
+                tracking.taken,
+                {
+                    'frame': tracking.frame,
+                    'things': len(tracking),
+                    'detections used': tracking.taken,
+                    'own pose': own_pose,
+                    'transforms': self._tf_topic(),
+                    **({} if self._mapper is None else self._mapper.diagnostics()),
+                },
+                silent,
+            )
+        )
