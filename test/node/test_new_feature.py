@@ -1,8 +1,7 @@
 """
-A new replicated type costs its own files and six lines elsewhere.
+A new feature is one directory, and its name in `features/__init__.py`.
 
-`support/new_feature/` has those of one: its state, its feature in the runtime, its service and its
-client. Here they are put into a copy of the package, which then runs.
+These tests add the template `support/new_feature/tally/` to a copy of the package, and run it.
 """
 
 from __future__ import annotations
@@ -14,75 +13,84 @@ import subprocess
 import sys
 
 import pytest
-from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 
 SUPPORT = Path(__file__).parents[1] / 'support'
 PACKAGE = Path(__file__).parents[2] / 'swarm_consensus'
 NEW = SUPPORT / 'new_feature'
-
-# Lines that are added outside of its own files, each with the line that it stands behind.
-LINES = {
-    'core/runtime/feature_table.py': (
-        (
-            'from swarm_consensus.core.decisions.requests import SubjectRequests',
-            'from swarm_consensus.core.runtime.tally_feature import TallyFeature',
-        ),
-        ('    ModelFeature,', '    TallyFeature,'),
-    ),
-    'core/node/consensus_parts.py': (
-        (
-            'from swarm_consensus.core.node.subject_services import SubjectServices',
-            'from swarm_consensus.nodes.tally_services import TallyServices',
-        ),
-        ('    model_services,', '    TallyServices,'),
-    ),
-    'client/features.py': (
-        (
-            'from swarm_consensus.features.shared_state.client.methods import AsyncioSharedState, SharedState',  # noqa: E501
-            'from swarm_consensus.client.tally import AsyncioTally, Tally',
-        ),
-        ('    tasks = Feature(Tasks, AsyncioTasks)', '    tally = Feature(Tally, AsyncioTally)'),
-    ),
-}
+SWARM = ('-m', 'swarm_consensus.cli.main')
+FILE = """\
+swarm: tally
+robots: [alpha, beta, gamma]
+storage: {folder: state}
+consensus: {tally_amount_max: 5, election_ticks: 100}
+topics: {add_to_tally: add_to_tally}
+subjects:
+  sign: {labels: [stop, go]}
+"""
 
 
 @pytest.fixture(scope='module')
 def package(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
-    """Variables by which Python finds the package with the new feature."""
+    """Return the environment variables that select the package with the new feature."""
     root = tmp_path_factory.mktemp('new_feature')
-    copy = root / PACKAGE.name
-    shutil.copytree(PACKAGE, copy, ignore=shutil.ignore_patterns('__pycache__'))
-    shutil.copytree(NEW / PACKAGE.name, copy, dirs_exist_ok=True)
-    for name, added in LINES.items():
-        text = (copy / name).read_text()
-        for behind, line in added:
-            assert text.count(f'{behind}\n') == 1, f'{name}: {behind}'
-            text = text.replace(f'{behind}\n', f'{behind}\n{line}\n')
-        (copy / name).write_text(text)
-    # Safe: else the package in the current folder would go first.
+    features = root / PACKAGE.name / 'features'
+    shutil.copytree(PACKAGE, features.parent)
+    shutil.copytree(NEW / 'tally', features / 'tally')
+    table = features / '__init__.py'
+    table.write_text(table.read_text().replace('FEATURES = (\n', "FEATURES = (\n    'tally',\n"))
+    # Without PYTHONSAFEPATH, the package in the working directory would take precedence.
     return {'PYTHONPATH': f'{root}{os.pathsep}{SUPPORT}', 'PYTHONSAFEPATH': '1'}
 
 
-def run(program: str, environment: dict[str, str]) -> list[str]:
+def run(environment: dict[str, str], *arguments: str | Path, code: int = 0) -> str:
+    """Run Python; return its output, or its errors if it is expected to fail."""
     done = subprocess.run(
-        [sys.executable, NEW / program], env=environment, capture_output=True, text=True
+        [sys.executable, *arguments], env=environment, capture_output=True, text=True
     )
-    assert done.returncode == 0, done.stderr
-    return done.stdout.split()
+    assert done.returncode == code, done.stdout + done.stderr
+    return (done.stderr if code else done.stdout).strip()
 
 
-def test_it_takes_six_lines_elsewhere() -> None:
-    assert sum(map(len, LINES.values())) <= 6
+def test_it_takes_one_line_elsewhere(package: dict[str, str]) -> None:
+    copy = Path(package['PYTHONPATH'].partition(os.pathsep)[0]) / PACKAGE.name
+    changes = subprocess.run(
+        ['diff', '-r', '-x', '__pycache__', '-x', 'tally', PACKAGE, copy],
+        capture_output=True,
+        text=True,
+    ).stdout.splitlines()
+    assert [line for line in changes if line.startswith(('<', '>', 'Only'))] == [">     'tally',"]
 
 
 def test_it_is_replicated_once_and_through_snapshots(package: dict[str, str]) -> None:
-    assert run('in_simulation.py', {**os.environ, **package}) == ['12'] * 3
+    assert run({**os.environ, **package}, NEW / 'in_simulation.py').split() == ['12'] * 3
 
 
-def test_it_is_served_by_a_robot_and_its_client(processes, package) -> None:
+def test_its_setting_is_checked(package: dict[str, str], tmp_path: Path) -> None:
+    file = tmp_path / 'swarm.yaml'
+    file.write_text(FILE.replace('tally_amount_max: 5', 'tally_amount_max: 0'))
+    error = run({**os.environ, **package}, *SWARM, 'check', file, code=2)
+    assert 'tally_amount_max' in error and '1000000' in error
+
+
+def test_robots_serve_its_verb_and_its_client(processes, package, tmp_path: Path) -> None:
     environment = {**processes.environment, **package}
-    robot = RobotProcesses(processes, 1).start('robot_1', environment=environment)
-    robot.wait_for_output(f'all robots know format {NEWEST_FORMAT}')
-    assert run('client.py', environment) == ['1', '2']
+    file = tmp_path / 'swarm.yaml'
+    file.write_text(FILE)
+    up = [sys.executable, *SWARM, 'up', str(file), '--stop-timeout', str(WAIT_S)]
+    swarm = processes.start(up, 'swarm up', environment)
+    swarm.wait_for_output('ready after')
+    swarm.wait_for_output(f'all robots know format {NEWEST_FORMAT + 1}')
+
+    def tally(amount: int, robot: str, code: int = 0) -> str:
+        words = ('tally', str(amount), '--robot', robot, '--timeout', str(WAIT_S))
+        return run(environment, *SWARM, *words, code=code)
+
+    assert tally(3, 'alpha') == 'the tally is 3'
+    assert 'alpha/' not in swarm.wait_for_output('alpha adds 3 to the tally')
+    assert run(environment, NEW / 'with_client.py') == 'the tally is 7'
+    assert tally(6, 'gamma', code=1) == 'the amount is 6, must be from 1 to 5'
+    assert tally(5, 'gamma') == 'the tally is 12'
+    assert swarm.interrupt() == 0

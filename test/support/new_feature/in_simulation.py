@@ -1,4 +1,4 @@
-"""Three robots in a simulation that add to the tally; prints what each of them has."""
+"""Three simulated robots add to the tally; prints the total of each."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from swarm_testing.virtual_swarm import Swarm
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.proposals import NOT_ALL_KNOW
-from swarm_consensus.core.runtime.tally_feature import TallyRequest, TallyResponse
-from swarm_consensus.decision.tally import Tally
+from swarm_consensus.features.tally.messages import TallyRequest, TallyResponse
+from swarm_consensus.features.tally.protocol import Tally
 
 swarm = Swarm(3, snapshot_entries=4, trailing_entries=0)
 swarm.elect()
-# Nothing of it gets into the log before all robots have said that they know it.
+# The command is refused until all robots have announced its format.
 swarm.world.put('r1', TallyRequest(0, 1, 'early#1', SECOND))
 swarm.run(2.0)
 [refused] = swarm.outputs('r1', TallyResponse)
@@ -21,12 +21,12 @@ key = 0
 for _ in range(4):
     for name in swarm.robots:
         key += 1
-        # Twice the same request counts once.
+        # A repeated request counts once.
         for _ in range(2):
             swarm.world.put(name, TallyRequest(key, 1, f'{name}/{key}#1', SECOND))
         swarm.run(0.5)
         assert [each.key for each in swarm.outputs(name, TallyResponse)[-2:]] == [key, key]
-# It comes back from a snapshot and what followed it.
+# The robot restores the tally from a snapshot and the entries after it.
 swarm.world.crash('r2')
 swarm.world.start('r2')
 swarm.run(5.0)

@@ -1,9 +1,9 @@
-"""A number that all robots agree on, and that users add to."""
+"""The tally's peer message, log command and replicated state; no I/O."""
 
 from __future__ import annotations
 
 from enum import IntEnum
-from typing import ClassVar, Self
+from typing import Self
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.state.replicated_type import (
@@ -13,25 +13,30 @@ from swarm_consensus.core.state.replicated_type import (
 )
 
 
+@value
+class TallyAnnouncement:
+    """Peer message: the sender is about to add. Like any message, it may be lost."""
+
+    amount: int
+
+
+@value
+class AddToTally(OperationCommand):
+    """Log command: add to the tally."""
+
+    amount: int
+
+
 class TallyStatus(IntEnum):
-    """What became of an addition."""
+    """Result of an addition."""
 
     DONE = 0
     SESSION_EXPIRED = 1
 
 
 @value
-class AddToTally(OperationCommand):
-    """Add to the number."""
-
-    format: ClassVar[int] = 2
-
-    count: int
-
-
-@value
 class TallyOutcome(OperationOutcome):
-    """What came of an addition: the number behind it."""
+    """Result of an addition, and the total after it."""
 
     status: TallyStatus
     total: int
@@ -39,15 +44,14 @@ class TallyOutcome(OperationOutcome):
 
 @value
 class TallyImage:
-    """The whole state."""
+    """The state in a snapshot."""
 
     total: int
 
 
 class Tally(ReplicatedType):
-    """The number."""
+    """The total of all additions in the log. Every robot applies them."""
 
-    number = 1000
     command = AddToTally
     outcome = TallyOutcome
     image = TallyImage
@@ -56,21 +60,21 @@ class Tally(ReplicatedType):
         self.total = 0
 
     def apply(self, index: int, time_ms: int, command: AddToTally) -> tuple[TallyOutcome, bool]:
-        """Add."""
-        self.total += command.count
+        """Add the amount."""
+        self.total += command.amount
         return TallyOutcome(TallyStatus.DONE, self.total), True
 
     def expired(self, index: int) -> TallyOutcome:
-        """Say that it may have been added before."""
+        """Report that the addition may have been applied before."""
         return TallyOutcome(TallyStatus.SESSION_EXPIRED, self.total)
 
     def to_image(self) -> TallyImage | None:
-        """Return the whole state."""
+        """Return the state, or None before the first addition."""
         return TallyImage(self.total) if self.total else None
 
     @classmethod
     def restored(cls, image: TallyImage, index: int) -> Self:
-        """Return the state of an image."""
+        """Restore the state from a snapshot."""
         state = cls()
         state.total = image.total
         return state

@@ -1,0 +1,29 @@
+"""Manifest of the tally."""
+
+from swarm_consensus.core.graph.name import service
+from swarm_consensus.core.manifest import (
+    ClientAttribute,
+    CommandKind,
+    Manifest,
+    MessageKind,
+    NodeSettings,
+    Part,
+    RuntimePart,
+    Verb,
+)
+
+# One more than the newest format (`swarm --version`). The swarm uses it once all robots know it.
+FORMAT = 16
+
+MANIFEST = Manifest(
+    name='tally',
+    consensus_settings=NodeSettings('settings:TallySettings'),
+    # Take numbers that docs/wire.md does not list, and never change them.
+    messages=(MessageKind(200, 'protocol:TallyAnnouncement', format=FORMAT),),
+    commands=(CommandKind(200, 'protocol:Tally', format=FORMAT),),
+    runtime=(RuntimePart('runtime:TallyFeature', requests=('messages:TallyRequest',), receives=True),),
+    part=Part('node:TallyServices'),
+    names=(service('add_to_tally', 'SharedChange', 'Add to the tally.'),),
+    client=ClientAttribute('tally', 'client:TallyMethods', 'client:AsyncioTallyMethods'),
+    verbs=(Verb('tally', 'cli'),),
+)

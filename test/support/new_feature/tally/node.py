@@ -1,0 +1,30 @@
+"""The tally in consensus_node: service `add_to_tally`."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.base.reasons import INACTIVE
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.node.runtime_requests import duration_ns
+from swarm_consensus.features.tally.messages import TallyRequest, TallyResponse
+from swarm_consensus.srv import SharedChange
+
+
+class TallyServices(NodePart):
+    """Node part for the tally. Every robot imports it; a large part belongs behind a `LazyPart`."""
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        self._serve(SharedChange, 'add_to_tally', self._on_add)
+
+    async def _on_add(
+        self, request: SharedChange.Request, response: SharedChange.Response
+    ) -> SharedChange.Response:
+        timeout_ns = duration_ns(request.timeout)
+        answer = await self._ask(
+            lambda key: TallyRequest(key, request.amount, request.request_id, timeout_ns)
+        ) or TallyResponse(0, Status.REFUSED, INACTIVE)
+        response.status = int(answer.status)
+        # The borrowed service type has no field for the total.
+        response.reason = answer.reason or f'the tally is {answer.outcome.total}'
+        return response
