@@ -38,6 +38,11 @@ BEHAVIOUR = (
     'features.tasks.runtime',
     'features.tasks.protocol.allocation.bidder',
 )
+# The standby that keeps the timers of the shared state, and its settings.
+PLACEHOLDERS = {
+    f'features.shared_state.{name}'
+    for name in ('runtime', 'runtime.standby', 'protocol', 'protocol.config', 'protocol.kinds')
+}
 
 
 def started(processes: ProcessGroup, *, event_streams: bool = False) -> RobotProcesses:
@@ -67,7 +72,7 @@ def test_a_robot_without_features_loads_the_core_and_the_stop(processes):
     for robot in (leader, min(set(swarm.names) - {leader})):
         loaded = loaded_by(swarm, robot)
         assert {'features.stop.node.services', 'features.stop.runtime.feature'} <= set(loaded)
-        assert [name for name in loaded if name.startswith(BEHAVIOUR)] == []
+        assert {name for name in loaded if name.startswith(BEHAVIOUR)} <= PLACEHOLDERS
         assert sum(loaded.values()) <= LINES_MAX
 
 

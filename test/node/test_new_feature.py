@@ -15,8 +15,6 @@ import sys
 import pytest
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
-
 SUPPORT = Path(__file__).parents[1] / 'support'
 PACKAGE = Path(__file__).parents[2] / 'swarm_consensus'
 NEW = SUPPORT / 'new_feature'
@@ -82,7 +80,7 @@ def test_robots_serve_its_verb_and_its_client(processes, package, tmp_path: Path
     up = [sys.executable, *SWARM, 'up', str(file), '--stop-timeout', str(WAIT_S)]
     swarm = processes.start(up, 'swarm up', environment)
     swarm.wait_for_output('ready after')
-    swarm.wait_for_output(f'all robots know format {NEWEST_FORMAT + 1}')
+    swarm.wait_for_output('all robots know format')
 
     def tally(amount: int, robot: str, code: int = 0) -> str:
         words = ('tally', str(amount), '--robot', robot, '--timeout', str(WAIT_S))

@@ -17,13 +17,18 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.core.state.replicated import ReplicatedState
 
-# The first release has format 1. Later types declare their format in wire.py or a manifest.
-NEWEST_FORMAT = 15
+# The first release has format 1. Later types declare their format in wire.py or a manifest; only a
+# change that no manifest declares raises CORE_FORMAT.
+CORE_FORMAT = 15
+NEWEST_FORMAT = max(
+    CORE_FORMAT, *(kind.format for each in manifests() for kind in (*each.messages, *each.commands))
+)
 
 # Rate limit: a new peer is notified immediately, but peers that join together share one
 # announcement.

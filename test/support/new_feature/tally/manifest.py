@@ -21,7 +21,9 @@ MANIFEST = Manifest(
     # Take numbers that docs/wire.md does not list, and never change them.
     messages=(MessageKind(200, 'protocol:TallyAnnouncement', format=FORMAT),),
     commands=(CommandKind(200, 'protocol:Tally', format=FORMAT),),
-    runtime=(RuntimePart('runtime:TallyFeature', requests=('messages:TallyRequest',), receives=True),),
+    runtime=(
+        RuntimePart('runtime:TallyFeature', requests=('messages:TallyRequest',), receives=True),
+    ),
     part=Part('node:TallyServices'),
     names=(service('add_to_tally', 'SharedChange', 'Add to the tally.'),),
     client=ClientAttribute('tally', 'client:TallyMethods', 'client:AsyncioTallyMethods'),
