@@ -14,7 +14,7 @@ from types import TracebackType
 
 from swarm_consensus.core.processes.domains import reserve_domain_id
 from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES, environment, files
-from swarm_consensus.core.settings.swarm import NetworkSettings
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 
 @contextmanager

@@ -30,7 +30,7 @@ from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.views.settings import VIEW_PARAMETERS
+from swarm_consensus.views.settings import ViewSettings
 from swarm_consensus.views.view_spec import compose_view
 
 RESPAWN_DELAY = 2.0  # s
@@ -125,7 +125,7 @@ def _frame_of_markers(environment: dict[str, str]) -> Node:
     RViz displays nothing in an unknown frame, and without localisation no other node may publish
     it. An extra frame is harmless.
     """
-    frame = next(each.default for each in VIEW_PARAMETERS if each.name == 'frame_id')
+    frame = ViewSettings().frame_id
     return Node(
         package='tf2_ros',
         executable='static_transform_publisher',

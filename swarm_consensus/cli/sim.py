@@ -147,7 +147,8 @@ def _ros(arguments: argparse.Namespace) -> int:
     from swarm_consensus.cli.up import run_nodes
     from swarm_consensus.examples.demo.gazebo_search.plan import tour_command
     from swarm_consensus.simulation.embedded.physics import missing
-    from swarm_consensus.simulation.node.settings import arena_from, with_defaults
+    from swarm_consensus.simulation.node.parameters import SimulationSettings
+    from swarm_consensus.simulation.node.settings import arena_from
     from swarm_consensus.simulation.node.simulated import simulated, with_tasks_at_objects
 
     if arguments.file is None:
@@ -156,10 +157,10 @@ def _ros(arguments: argparse.Namespace) -> int:
     _refuse(arguments, 'loss seconds split', reason)
     swarm = _swarm(arguments, arguments.file)
     specs = simulated(with_tasks_at_objects(swarm) if arguments.tasks else swarm)
-    values = with_defaults(specs[0].parameters)
+    values = specs[0].parameters
     # Validate now: the node would report errors only after the robots have started.
     arena_from(values)
-    problem = missing(render=values['camera_rate'] != 0.0)
+    problem = missing(render=SimulationSettings.from_values(values).camera_rate != 0.0)
     if problem:
         raise ValueError(problem)
     return run_nodes(swarm, specs, programs=[tour_command(swarm)] if arguments.tasks else [])

@@ -136,31 +136,9 @@ class CentreCrop:
 @value
 class Spec:
     """
-    All declared settings of one model.
+    The settings of one model; `InferenceSettings` describes the fields.
 
-    :param input: message type of the sensor.
-    :param model: path of the ONNX file.
-    :param model_hash: expected hex SHA-256 of the file; empty accepts any.
-    :param labels: names of the model's outputs, in order; a detector may provide its own.
-    :param output: name of the output tensor; empty if the model has only one.
-    :param prior: frequency of each label in training, normalised to sum to 1; empty means uniform.
-    :param input_width: image width in px; 0 uses the model's. Required if the model does not fix
-        it.
-    :param input_height: see `input_width`.
-    :param input_length: length of a scan or tensor; 0 uses the model's.
-    :param crop: image region as fractions of its size: left, top, right, bottom; empty means all.
-    :param scale: factor applied before mean and std; 0 means 1/255 for 8-bit pixels, 1/65535 for
-        16-bit pixels, and 1 otherwise or for uint8 models.
-    :param mean: subtracted after scaling; one value or one per channel; empty means 0.
-    :param std: final divisor; one value or one per channel; empty means 1.
-    :param nan_value: replacement for non-finite pixels of a float image.
-    :param scan_nan: replacement for invalid ranges.
-    :param scan_range_max: upper limit for ranges in m; 0 uses the message's range_max.
-    :param image_pixels_max: larger images are rejected before decoding.
-    :param detector: output layout of a detector.
-    :param activation: activation of a detector with separate box and score outputs; None infers it.
-    :param classes: labels that a detector publishes; empty means all except the background.
-    :param provider_options: entries of the form `<provider>.<option>=<value>`.
+    :param activation: None infers it from the model.
     :param centre_crop: taken from the model's files; not a parameter.
     :param auto: names of the fields that the user leaves to the model.
     """

@@ -14,7 +14,7 @@ from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.graph.renaming import resolved
 from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.views.settings import VIEW_PARAMETERS
+from swarm_consensus.views.settings import ViewSettings
 
 Panel = dict[str, Any]
 # Panel settings by panel name, and a binary tree of their positions on screen.
@@ -39,7 +39,7 @@ def foxglove_layout(swarm: Swarm) -> Layout:
         return [(r.name, resolved(key, r.namespace, swarm.topics)) for r in swarm.robots]
 
     statuses, decisions, beliefs = map(topics, ('swarm_status', 'decision', 'belief'))
-    frame: Value = next(each.default for each in VIEW_PARAMETERS if each.name == 'frame_id')
+    frame: Value = ViewSettings().frame_id
     return {
         'configById': {
             SPACE: _space(resolved('swarm_markers', '', swarm.topics), str(frame)),

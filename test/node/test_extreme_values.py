@@ -300,7 +300,7 @@ def test_gazebo_node_and_its_robot(processes, probe, tmp_path, figure, seed):
         consensus={'objects': True, 'memory': True},
         inference=[detector(tmp_path, 'detector', places='depth')],
     )
-    arena = settings.arena_from(settings.with_defaults(world.parameters))
+    arena = settings.arena_from(world.parameters)
     settings.write_arena(arena, tmp_path / settings.ARENA_FILE)
     model = robot_model.instance(arena_sdf.robot(4 / 3), 'robot_1', '/robot_1', 9)
     sdf.write(model, tmp_path / 'robot_1.sdf')

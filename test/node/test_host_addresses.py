@@ -24,7 +24,7 @@ from swarm_consensus.core.ros import host_addresses
 from swarm_consensus.core.ros.host_addresses import LOOK_S, LOOKS, AddressWatch, reaches_out
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.participant import destroy_last_node
-from swarm_consensus.core.settings.swarm import NetworkSettings
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 LATE, ELSEWHERE = 2, '10.77.0.33'
 BEGINS_ANEW = f'this host has come to {ELSEWHERE} and no other robot is heard'

@@ -24,12 +24,8 @@ from swarm_testing.simulations.event_log.catching_up import CatchingUp
 from bench.features.event_log.event_log_robots import append_rows, capture_row
 from bench.rows import percentile, row
 from swarm_consensus.core.storage.files import Folder
-from swarm_consensus.features.event_log.protocol.records import (
-    Channel,
-    NewRecord,
-    RecordAppend,
-    StreamSettings,
-)
+from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend
+from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store.stream import Stream
 
 ROUNDS = 5

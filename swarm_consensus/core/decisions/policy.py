@@ -46,23 +46,15 @@ class Policy:
     """
     Policy of a subject and its instances ('sign' also applies to 'sign/7').
 
-    :param labels: possible answers, in order; empty if only proposals decide the subject.
+    `SubjectSettings` describes the fields that are not listed here.
+
     :param labels_hash: hash of `labels`; evidence with another hash is refused.
     :param quorum: number of robots that must contribute.
-    :param confidence: probability the winner must have after fusion, 0..1.
-    :param settle_ns: time to wait after quorum for live robots that have not contributed.
-    :param deadline_ns: time from the first evidence until `decide_at_deadline` applies.
     :param decide_at_deadline: given a quorum, choose the best label even if it is below
         `confidence`; otherwise the result is UNDECIDED.
     :param revise: decide again when new evidence favours another label. Evidence that meets the
         policy always replaces a LOW_CONFIDENCE result.
-    :param evidence_age_max_ns: maximum age of evidence; 0 means no limit.
-    :param half_life_ns: age at which the weight of evidence is halved; 0 disables decay.
-    :param gossip: how evidence spreads.
     :param liars: number of lying robots that robust gossip tolerates.
-    :param fusion: name of the rule (rule_names.py) or, at level AGREED, of an entry point.
-    :param support: number of robots that must support a proposal at level AGREED; 0 means one more
-        than the number of tolerated liars.
     """
 
     name: str

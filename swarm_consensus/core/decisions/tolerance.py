@@ -5,9 +5,6 @@ from __future__ import annotations
 from swarm_consensus.core.base.values import value
 
 ROBOTS_MAX = 256
-# Fault models: arbitrary behavior, crashes only, or `auto`, which is Byzantine if the robots have
-# keys and crash-only otherwise.
-ASSUMPTIONS = ('auto', 'byzantine', 'crash')
 
 
 @value
@@ -50,7 +47,7 @@ def tolerance(assumption: str, faults_max: int, robots: int, *, has_keys: bool) 
     """
     Return how many faulty robots the swarm tolerates, and of what kind.
 
-    :param assumption: one of ASSUMPTIONS.
+    :param assumption: `byzantine`, `crash`, or `auto`, which is Byzantine if there are keys.
     :param faults_max: number of faulty robots to tolerate; -1 means as many as possible.
     :param robots: size of the swarm.
     :param has_keys: whether the robots have signing keys.

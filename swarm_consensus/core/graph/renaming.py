@@ -8,24 +8,28 @@ declare for their topics.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from typing import Annotated, Literal
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.core.graph.name import CONSENSUS_NODE, IN, OUT, SERVICE, InterfaceKind, Name
 from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.manifest import executables
-from swarm_consensus.core.settings.parameter import Parameter, Value
+from swarm_consensus.core.settings.parameter import Option, SettingsGroup, Value
 
-TOPIC_PARAMETERS: tuple[Parameter, ...] = (
-    Parameter('name', '', 'New name, relative to the namespace of the robot. Empty: no change.'),
-    Parameter(
-        'depth', 0, 'DDS history depth. 0: no change.', 'messages', minimum=0, maximum=10_000
-    ),
-    Parameter(
-        'reliability',
-        'default',
-        'DDS reliability. `default`: no change.',
-        choices=('default', 'reliable', 'best_effort'),
-    ),
-)
+
+@value
+class TopicOverride(SettingsGroup):
+    """Another name or QoS for a topic, service or action."""
+
+    name: str = ''
+    """New name, relative to the namespace of the robot. Empty: no change."""
+    depth: Annotated[int, Option(0, 10_000, 'messages')] = 0
+    """DDS history depth. 0: no change."""
+    reliability: Literal['default', 'reliable', 'best_effort'] = 'default'
+    """DDS reliability. `default`: no change."""
+
+
+TOPIC_PARAMETERS = TopicOverride.parameters()
 
 # An action consists of five graph names, and each needs its own rule.
 _ACTION_PARTS = (
@@ -114,11 +118,9 @@ def qos_parameters(executable: str, namespace: str, settings: TopicSettings) -> 
     parameters: dict[str, Value] = {}
     for name, values in _used(executable, settings):
         full = resolved(name.key, namespace, settings)
+        override = TopicOverride.from_values(values)
         for key in ('depth', 'reliability'):
-            if name.overridable and values.get(key, _DEFAULTS[key]) != _DEFAULTS[key]:
+            if name.overridable and getattr(override, key) != getattr(TopicOverride(), key):
                 for end in _ends(executable, name):
                     parameters[f'qos_overrides.{full}.{end}.{key}'] = values[key]
     return parameters
-
-
-_DEFAULTS = {parameter.name: parameter.default for parameter in TOPIC_PARAMETERS}

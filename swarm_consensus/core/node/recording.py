@@ -24,8 +24,8 @@ if TYPE_CHECKING:
 
 # The newest format that the recorded robot supported. A replay must announce the same one.
 KNOWN_FORMAT = 'known_format'
-# The settings that recordings of release 0.2 lack.
-_ADDED: Mapping[str, Any] = {KNOWN_FORMAT: 12}
+# Recordings of release 0.2 lack it.
+_FORMAT_OF_0_2 = 12
 
 
 def record_folder_from(values: Mapping[str, Value]) -> Path | None:
@@ -91,7 +91,7 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
     """
     from swarm_consensus.core.recording.replay import OtherRelease
 
-    values = {**_ADDED, **begun.settings}
+    values = {KNOWN_FORMAT: _FORMAT_OF_0_2, **begun.settings}
     if values.get('keys_folder') and keys_folder is not None:
         values['keys_folder'] = keys_folder
     try:

@@ -11,7 +11,7 @@ import os
 from pathlib import Path
 
 from swarm_consensus.core.processes import cyclone
-from swarm_consensus.core.settings.swarm import NetworkSettings
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 _RANGES = {
     'localhost': 'LOCALHOST',
@@ -101,7 +101,8 @@ def without_shared_memory(network: NetworkSettings) -> NetworkSettings:
     # Only rmw_fastrtps implements these settings, and it always adds shared memory.
     if network.discovery == 'off' or network.static_peers or os.environ.get('ROS_STATIC_PEERS'):
         return network
-    return replace(network, transport=_LOCALHOST_UDP)
+    # This transport is internal, so it is not among the declared choices.
+    return replace(network, transport=_LOCALHOST_UDP)  # type: ignore[arg-type]
 
 
 def asks_this_host_alone() -> bool:

@@ -9,8 +9,8 @@ from pathlib import Path
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.node_spec import NodeSpec
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.parameter import Value
-from swarm_consensus.core.settings.swarm import NetworkSettings
 
 
 def parameter_yaml(full_name: str, parameters: Mapping[str, Value]) -> str:

@@ -43,11 +43,6 @@ def from_message(kind: Callable[..., T], message: object, /, **others: object) -
     return kind(**others)
 
 
-def nanoseconds(seconds: float) -> int:
-    """Convert seconds to whole nanoseconds."""
-    return round(seconds * 1e9)
-
-
 @cache
 def _readers(kind: Any) -> tuple[tuple[str, Callable[[Any], object]], ...]:
     hints = get_type_hints(kind)

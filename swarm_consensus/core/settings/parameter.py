@@ -127,13 +127,13 @@ class SettingsGroup:
             each.parameter(
                 getattr(defaults, each.name), descriptions.get((cls.__name__, each.name), '')
             )
-            for each in _fields(cls)
+            for each in cls._fields()
         )
 
     @classmethod
     def entry_parameters(cls, values: Mapping[str, Any]) -> Iterator[Parameter]:
         """Yield the parameters of each name that the values list, such as each subject."""
-        for each in _fields(cls):
+        for each in cls._fields():
             if each.option.entries:
                 prefix, group = each.option.entries
                 keys = group.parameters()
@@ -152,10 +152,21 @@ class SettingsGroup:
         """
         given = {
             each.name: each.read(values[prefix + each.key])
-            for each in _fields(cls)
+            for each in cls._fields()
             if prefix + each.key in values
         }
         return cls(**given, **derived)
+
+    @classmethod
+    @cache
+    def _fields(cls) -> tuple[_Field, ...]:
+        found = []
+        for name, hint in get_type_hints(cls, include_extras=True).items():
+            hint, option = get_args(hint) if get_origin(hint) is Annotated else (hint, Option())
+            if option is not DERIVED and get_origin(hint) is not ClassVar:
+                key = cls.prefix + (option.name or name.removesuffix('_ns'))
+                found.append(_Field(name, key, hint, option))
+        return tuple(found)
 
 
 @value
@@ -194,17 +205,6 @@ class _Field:
             *(self.key, default, description, option.unit, option.minimum, option.maximum),
             *(choices, element, option.tunable, option.required, option.alike, option.file),
         )
-
-
-@cache
-def _fields(group: type[SettingsGroup]) -> tuple[_Field, ...]:
-    found = []
-    for name, hint in get_type_hints(group, include_extras=True).items():
-        hint, option = get_args(hint) if get_origin(hint) is Annotated else (hint, Option())
-        if option is not DERIVED and get_origin(hint) is not ClassVar:
-            key = group.prefix + (option.name or name.removesuffix('_ns'))
-            found.append(_Field(name, key, hint, option))
-    return tuple(found)
 
 
 @cache

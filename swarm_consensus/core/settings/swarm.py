@@ -9,25 +9,10 @@ from typing import Any, Self
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.draft import SwarmDraft
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.parameter import Value
 
 Values = Mapping[str, Value]
-
-
-@value
-class NetworkSettings:
-    """
-    Network settings; the fields are the keys of `NETWORK_PARAMETERS`.
-
-    :param domain_id: ROS domain id; -1 takes it from the environment.
-    """
-
-    domain_id: int
-    discovery: str
-    static_peers: tuple[str, ...]
-    interface: str
-    middleware: str
-    transport: str
 
 
 @value

@@ -13,17 +13,17 @@ from typing import Any
 
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.settings.draft import RobotDraft, Settings, SwarmDraft, text
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.core.settings.problems import Problem, SwarmFileError, did_you_mean, listed
 from swarm_consensus.core.settings.schema import (
-    NETWORK,
     NodeList,
     RobotSection,
     Section,
     schemas,
     sections_of,
 )
-from swarm_consensus.core.settings.swarm import ListedNode, NetworkSettings, Robot, Swarm
+from swarm_consensus.core.settings.swarm import ListedNode, Robot, Swarm
 from swarm_consensus.core.settings.swarm_checks import check_draft, check_files
 from swarm_consensus.core.settings.swarm_paths import resolve
 from swarm_consensus.core.settings.swarm_reader import SwarmReader
@@ -138,13 +138,13 @@ def _finished(draft: SwarmDraft, file: Path, guests: tuple[RobotDraft, ...]) -> 
     found: dict[str, Any] = {key: _values(settings) for key, settings in draft.sections.items()}
     for key, entries in draft.named.items():
         found[key] = {text(entry.name): _values(entry.settings) for entry in entries}
-    network = {each.name: each.default for each in NETWORK.parameters} | found.pop('network')
+    network = NetworkSettings.from_values(found.pop('network'))
     storage = found.pop('storage')
     return Swarm(
         name=draft.name,
         file=file,
         robots=tuple(_robot(robot, file.parent) for robot in draft.robots),
-        network=NetworkSettings(**network | {'static_peers': tuple(network['static_peers'])}),
+        network=network,
         storage_folder=_folder(storage.get('folder'), file.parent),
         storage_on_damage=storage.get('on_damage', ''),
         keys_folder=_folder(found.pop('keys').get('folder'), file.parent),

@@ -2,27 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
+from dataclasses import replace
+import math
 from typing import Annotated, Any, Self
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.settings.consensus import FeatureSettings
-from swarm_consensus.core.settings.parameter import DERIVED, Option, SettingsGroup, Value
+from swarm_consensus.core.settings.parameter import DERIVED, Option, SettingsGroup
 
 
 @value
-class StreamOptions(SettingsGroup):
+class StreamSettings(SettingsGroup):
     """The settings of one stream."""
 
     topic: str = ''
     """ROS topic whose messages are captured into the stream, relative to the namespace of the
     robot. Empty: only what programs write."""
-    bytes_max: Annotated[int, Option(1_000_000, 1_000_000_000_000, 'bytes')] = 67_108_864
+    bytes_max: Annotated[int, Option(1_000_000, 1_000_000_000_000, 'bytes')] = 64 << 20
     """Size of the stream on the disk. Beyond it, the oldest records go."""
-    age_max: Annotated[float, Option(0.0, 3_153_600_000.0, 's')] = 0.0
+    age_max_ns: Annotated[int, Option(0.0, 3_153_600_000.0, 's')] = 0
     """Older records go. 0: none goes for its age."""
-    record_bytes_max: Annotated[int, Option(1, 16_777_216, 'bytes')] = 1_048_576
+    record_bytes_max: Annotated[int, Option(1, 16_777_216, 'bytes')] = 1 << 20
     """Largest record. Larger ones are refused."""
     compacted: bool = False
     """Keep only the newest record of each key."""
@@ -38,12 +40,17 @@ class StreamOptions(SettingsGroup):
     play_speed: Annotated[float, Option(0.01, 1_000_000.0)] = 1.0
     """Pace of `play`, times that of the original."""
 
+    @property
+    def segment_bytes(self) -> int:
+        """Return the size at which a new file is started; retention deletes whole files."""
+        return min(16 << 20, self.bytes_max // 8)
+
 
 @value
 class EventLogSettings(FeatureSettings):
     """The streams of a robot."""
 
-    streams: Annotated[tuple[str, ...], Option(entries=('stream', StreamOptions))] = ()
+    streams: Annotated[tuple[str, ...], Option(entries=('stream', StreamSettings))] = ()
     """Names of the streams of the event log; `stream.<name>.<key>` has the settings of each."""
     event_streams: bool = True
     """Keep what happens as the streams `decisions`, `evidence`, `objects`, `tasks`, `missions`,
@@ -58,7 +65,7 @@ class EventLogSettings(FeatureSettings):
         """Check that no stream needs more acknowledgements than it has copies."""
         copies = False
         for name in values.get('streams', ()):
-            stream = StreamOptions.from_values(values, f'stream.{name}.')
+            stream = StreamSettings.from_values(values, f'stream.{name}.')
             if stream.acks > stream.copies:
                 raise ValueError(
                     f'stream.{name}.acks is {stream.acks}, and {stream.copies} robots hold the '
@@ -68,7 +75,7 @@ class EventLogSettings(FeatureSettings):
         return cls.from_values(values, copies=copies)
 
 
-STREAM_PARAMETERS = StreamOptions.parameters()
+STREAM_PARAMETERS = StreamSettings.parameters()
 
 # Built-in streams of every robot, and the topic that each captures. The node writes those without a
 # topic directly.
@@ -89,23 +96,16 @@ def stream_parameter_name(stream: str, key: str) -> str:
     return f'stream.{stream}.{key}'
 
 
-def stream_settings(
-    streams: Iterable[str], values: Mapping[str, Value]
-) -> dict[str, dict[str, Value]]:
-    """
-    Return the settings of all streams of a robot, by stream and key.
-
-    :param streams: names of the streams in swarm.yaml.
-    :param values: parameters of the node.
-    """
-    defaults = {parameter.name: parameter.default for parameter in STREAM_PARAMETERS}
-    found: dict[str, dict[str, Value]] = {}
-    if values['event_streams']:
-        for name, topic in EVENT_STREAMS.items():
-            found[name] = defaults | {'topic': topic, 'bytes_max': EVENT_STREAM_BYTES_MAX}
-    for name in streams:
-        own = {key: values[stream_parameter_name(name, key)] for key in defaults}
-        if name in found:
-            own['topic'] = own['topic'] or found[name]['topic']
-        found[name] = own
+def stream_settings(values: Mapping[str, Any]) -> dict[str, StreamSettings]:
+    """Return the settings of all streams of a robot, from the parameters of its node."""
+    found = {
+        name: StreamSettings(topic, EVENT_STREAM_BYTES_MAX)
+        for name, topic in EVENT_STREAMS.items()
+        if values['event_streams']
+    }
+    for name in values['streams']:
+        own = StreamSettings.from_values(values, f'stream.{name}.')
+        # Round up, because an age of 0 means no limit.
+        age_ns = math.ceil(values[stream_parameter_name(name, 'age_max')] * 1e9)
+        found[name] = replace(own, topic=own.topic or found.get(name, own).topic, age_max_ns=age_ns)
     return found

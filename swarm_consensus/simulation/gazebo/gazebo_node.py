@@ -13,7 +13,7 @@ from functools import partial
 import math
 from pathlib import Path
 import sys
-from typing import Any, cast
+from typing import Any
 
 from geometry_msgs.msg import TransformStamped
 from nav_msgs.msg import Odometry
@@ -39,7 +39,7 @@ from swarm_consensus.simulation.gazebo.bodies import GazeboBodies
 from swarm_consensus.simulation.gazebo.bridge_config import RAW_CLOCK
 from swarm_consensus.simulation.manifest import GAZEBO_NODE
 from swarm_consensus.simulation.node import messages
-from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
+from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS, SimulationSettings
 from swarm_consensus.simulation.node.settings import ARENA_FILE, namespaces_from, read_arena
 from swarm_consensus.simulation.node.world import Timer
 from swarm_consensus.simulation.node.world_node import CLOCK_QOS, REPORT_S, TF_STATIC_QOS, WorldNode
@@ -72,10 +72,11 @@ class GazeboNode(WorldNode):
             files = {robot: sdf.read(directory / f'{robot}.sdf') for robot in namespaces}
         except (OSError, ValueError) as error:
             raise StartError(str(error)) from None
-        self._create_services(values, arena, namespaces)
+        given = SimulationSettings.from_values(values)
+        self._create_services(given, arena, namespaces)
         self._places = {robot: start[:2] for robot, start in arena.starts.items()}
         self._odom_frames = {messages.frame(robot, messages.ODOM): robot for robot in namespaces}
-        self._tick = Timer(cast(float, values['clock_rate']))
+        self._tick = Timer(given.clock_rate)
         self._sensors: dict[str, Transform] = {}
         static = TFMessage()
         self._latched: list[tuple[Any, object]] = [(self._mounts, static)]

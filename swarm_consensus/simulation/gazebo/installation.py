@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.settings.swarm import NetworkSettings
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.simulation.gazebo import sdf
 
 VARIABLE = 'SWARM_GAZEBO'

@@ -23,6 +23,7 @@ from swarm_consensus.simulation.gazebo.bodies import AGE_MAX_S
 from swarm_consensus.simulation.gazebo.installation import Gazebo, has_display, network_environment
 from swarm_consensus.simulation.manifest import GAZEBO_BRIDGE, GAZEBO_NODE
 from swarm_consensus.simulation.node import settings
+from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS, SimulationSettings
 from swarm_consensus.simulation.node.simulated import simulated
 
 # The hyphen prevents a clash with the robots' file names.
@@ -76,13 +77,13 @@ def prepare(swarm: Swarm, gazebo: Gazebo, options: GazeboOptions, directory: Pat
     # The radio's defaults suit the arena; in a world of unknown size they would split the swarm.
     open_radio = options.world and not _OPEN_RADIO.keys() & swarm.simulation.keys()
     node, *robots = simulated(swarm, _OPEN_RADIO if open_radio else {}, twist=not options.bridge)
-    values = settings.with_defaults(node.parameters)
+    values = {each.name: each.default for each in SIMULATION_PARAMETERS} | dict(node.parameters)
     namespaces = settings.namespaces_from(values)
     root, arena = _world(values, gazebo, options)
     world = sdf.only(root, 'world')
     # A user's world keeps its own settings unless swarm.yaml overrides them.
     applied = swarm.simulation if options.world else values
-    model = _model(values, applied, options)
+    model = _model(SimulationSettings.from_values(values), applied, options)
     notes = list(_notes(swarm.simulation, world, options))
     if 'real_time_factor' in applied:
         for physics in world.findall('physics') or [SubElement(world, 'physics', type='dart')]:
@@ -124,17 +125,16 @@ def _world(
 
 
 def _model(
-    values: Mapping[str, Value], applied: Mapping[str, Value], options: GazeboOptions
+    given: SimulationSettings, applied: Mapping[str, Value], options: GazeboOptions
 ) -> Element:
     if options.model:
         return sdf.read(Path(options.model))
-    if values['navigator'] and cast(float, values['scan_rate']) < 1.5 / AGE_MAX_S:
+    if given.navigator and given.scan_rate < 1.5 / AGE_MAX_S:
         raise ValueError(f'the navigator needs a scan_rate of at least {1.5 / AGE_MAX_S:g} Hz')
     if options.world:
         model = sdf.read(package_share(PACKAGE) / 'models' / 'swarm_robot' / 'model.sdf')
     else:
-        width, height = cast(int, values['image_width']), cast(int, values['image_height'])
-        model = arena_sdf.robot(width / height)
+        model = arena_sdf.robot(given.image_width / given.image_height)
     robot_model.configure(model, applied)
     return model
 

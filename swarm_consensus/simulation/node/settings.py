@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import cast
 
 import msgspec
 
@@ -12,17 +11,12 @@ from swarm_consensus.core.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.simulation.embedded.arena import START_APART_M, Arena, Place, Pose, draw, rooms
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
-from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
+from swarm_consensus.simulation.node.parameters import SimulationSettings
 
 # Fraction of the radio range allowed between random start positions, so links survive the first
 # metres.
 CLOSE_BY = 0.75
 ARENA_FILE = 'arena.json'
-
-
-def with_defaults(given: Mapping[str, Value]) -> dict[str, Value]:
-    """Return all simulation parameters, with defaults filled in."""
-    return {**{each.name: each.default for each in SIMULATION_PARAMETERS}, **given}
 
 
 def write_arena(arena: Arena, path: Path) -> None:
@@ -41,7 +35,8 @@ def starts_from(values: Mapping[str, Value]) -> list[Pose]:
 
     :raises ValueError: the number of poses does not match the number of robots.
     """
-    robots, starts = cast('list[str]', values['robots']), cast('list[float]', values['starts'])
+    given = SimulationSettings.from_values(values)
+    robots, starts = given.robots, given.starts
     if len(starts) not in (0, 3 * len(robots)):
         raise ValueError(
             f'starts has {len(starts)} numbers; give x, y and yaw of each of {len(robots)} robots'
@@ -55,7 +50,8 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
 
     :raises ValueError: the parameters are invalid; the message says what to change.
     """
-    robots = cast('list[str]', values['robots'])
+    given = SimulationSettings.from_values(values)
+    robots = given.robots
     for robot in robots:
         problem = name_problem(NameKind.ROBOT, robot, 'robots')
         if problem:
@@ -63,7 +59,7 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
     if len(set(robots)) != len(robots):
         raise ValueError('robots: each name may be there once')
     starts = starts_from(values)
-    range_m, wall_m = cast(float, values['radio_range']), cast(float, values['radio_wall'])
+    range_m, wall_m = given.radio_range, given.radio_wall
     radio = ShadowedRadio(Arena(rooms(), (), {}), range_m, wall_m)
 
     def close_by(here: Place, there: Place) -> bool:
@@ -71,9 +67,9 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
 
     try:
         return draw(
-            cast(int, values['seed']),
-            tuple(robots),
-            cast(int, values['objects']),
+            given.seed,
+            robots,
+            given.objects,
             starts,
             # If the radio range is within the spacing of the robots, no position is in reach.
             in_reach=close_by if CLOSE_BY * range_m > 2 * START_APART_M else None,
@@ -88,8 +84,9 @@ def namespaces_from(values: Mapping[str, Value]) -> dict[str, str]:
 
     :raises ValueError: the namespaces are invalid; the message says what to change.
     """
-    robots = cast('list[str]', values['robots'])
-    given = cast('list[str]', values['namespaces']) or [f'/{robot}' for robot in robots]
+    settings = SimulationSettings.from_values(values)
+    robots = settings.robots
+    given = settings.namespaces or [f'/{robot}' for robot in robots]
     if len(given) != len(robots):
         raise ValueError(f'namespaces has {len(given)} entries for {len(robots)} robots')
     for namespace in given:

@@ -31,7 +31,7 @@ from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.simulation.embedded.odometry import WheelOdometry
 from swarm_consensus.simulation.embedded.physics import Physics, missing
 from swarm_consensus.simulation.node import messages
-from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
+from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS, SimulationSettings
 from swarm_consensus.simulation.node.settings import arena_from, namespaces_from
 from swarm_consensus.simulation.node.world import Timer, WorldThread
 from swarm_consensus.simulation.node.world_node import DEPTH, REPORT_S, WorldNode
@@ -74,7 +74,8 @@ class SimNode(WorldNode):
         """Read the parameters, and create the world and the ROS entities."""
         values = self._settings.declare(p for p in SIMULATION_PARAMETERS if p.name != 'autostart')
         self._settings.warn_of_unknown()
-        problem = missing(render=float(cast(float, values['camera_rate'])) > 0.0)
+        given = SimulationSettings.from_values(values)
+        problem = missing(render=given.camera_rate > 0.0)
         if problem:
             raise StartError(f'nothing can be simulated here: {problem}')
         try:
@@ -82,15 +83,15 @@ class SimNode(WorldNode):
             namespaces = namespaces_from(values)
         except ValueError as error:
             raise StartError(str(error)) from None
-        size = cast(int, values['image_width']), cast(int, values['image_height'])
+        size = given.image_width, given.image_height
         self._physics = Physics(arena, size)
-        self._create_services(values, arena, namespaces)
+        self._create_services(given, arena, namespaces)
         self._schedule = {
-            name: Timer(cast(float, values[f'{name}_rate'])) for name in ('odom', 'scan', 'camera')
+            name: Timer(getattr(given, f'{name}_rate')) for name in ('odom', 'scan', 'camera')
         }
         self._create_entities(namespaces)
         self._world = WorldThread(
-            self._physics, self._pace, cast(float, values['clock_rate']), self._passed, self._failed
+            self._physics, self._pace, given.clock_rate, self._passed, self._failed
         )
 
     def _create_entities(self, namespaces: Mapping[str, str]) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
-from typing import Any, cast
+from typing import Any
 
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 from geometry_msgs.msg import Twist
@@ -14,13 +14,13 @@ from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.core.node.simulated_radio import LINKS_QOS
 from swarm_consensus.core.ros.managed import ManagedNode
-from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.msg import RadioLinks
 from swarm_consensus.simulation.embedded.arena import Arena, Place
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 from swarm_consensus.simulation.node import messages
 from swarm_consensus.simulation.node.navigation import Bodies, Navigation
 from swarm_consensus.simulation.node.pace import Pace
+from swarm_consensus.simulation.node.parameters import SimulationSettings
 from swarm_consensus.simulation.node.world import Timer
 
 # QoS profiles that rclpy uses for /clock and tf2 uses for /tf_static.
@@ -49,14 +49,12 @@ class WorldNode(ManagedNode):
         self._navigation = None
 
     def _create_services(
-        self, values: Mapping[str, Value], arena: Arena, namespaces: Mapping[str, str]
+        self, given: SimulationSettings, arena: Arena, namespaces: Mapping[str, str]
     ) -> None:
         self._robots = list(namespaces)
-        self._pace = Pace(cast(float, values['real_time_factor']))
-        self._map_frame = cast(str, values['map_frame'])
-        self._radio = ShadowedRadio(
-            arena, cast(float, values['radio_range']), cast(float, values['radio_wall'])
-        )
+        self._pace = Pace(given.real_time_factor)
+        self._map_frame = given.map_frame
+        self._radio = ShadowedRadio(arena, given.radio_range, given.radio_wall)
         self._radio_timer = Timer(RADIO_RATE_HZ)
         self._published_links: frozenset[tuple[str, str]] | None = None
         self._clock_publisher = self._publisher(Clock, '/clock', CLOCK_QOS)
@@ -64,7 +62,7 @@ class WorldNode(ManagedNode):
         self._diagnostics = self._publisher(DiagnosticArray, '/diagnostics', DEPTH)
         self._transforms = self._publisher(TFMessage, '/tf', TF_DEPTH)
         self._mounts = self._publisher(TFMessage, '/tf_static', TF_STATIC_QOS)
-        if topic := cast(str, values['navigator']):
+        if topic := given.navigator:
             wheels = {
                 robot: self._publisher(Twist, f'{namespace}/{topic}', DEPTH)
                 for robot, namespace in namespaces.items()

@@ -11,7 +11,7 @@ import os
 from pathlib import Path
 
 from swarm_consensus.core.processes import middleware
-from swarm_consensus.core.settings.swarm import NetworkSettings
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 # The loopback device of Linux does not multicast, so that Cyclone must ask every participant
 # index of the host in turn, as Fast DDS does when discovery is limited to localhost.

@@ -14,7 +14,7 @@ from typing import Self, TypeVar
 
 import pytest
 
-from swarm_consensus.core.settings.swarm import NetworkSettings
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_testing import quorum_checks
 from swarm_testing.environment import UNWANTED, network_variables
 from swarm_testing.namespaces import Hosts, NamespacesUnavailable

@@ -13,8 +13,8 @@ from swarm_consensus.features.recall.messages import RecallRequest, RecallRespon
 from swarm_consensus.features.recall.node.jobs import MemoryJob, carry_out
 from swarm_consensus.features.recall.protocol.messages import Memory, Query, Relation
 from swarm_consensus.features.recall.protocol.steps import Question, parse_steps
+from swarm_consensus.features.recall.settings import KindRules
 from swarm_consensus.features.recall.store.database import MemoryStore
-from swarm_consensus.features.recall.store.sharing import KindRules
 from swarm_consensus.features.recall.store.sketcher import Sketcher
 from swarm_consensus.features.recall.store.stems import word_stems
 from swarm_consensus.simulation.network import Faults

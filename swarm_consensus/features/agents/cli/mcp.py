@@ -6,13 +6,12 @@ import argparse
 import asyncio
 from pathlib import Path
 import sys
-from typing import Any
 
 from swarm_consensus.cli.asking import add_robot_arguments
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.features.agents.settings import AGENT_PARAMETERS
+from swarm_consensus.features.agents.settings import AssistantSettings
 
 MISSING = 'swarm mcp needs the MCP SDK: pip install mcp~=2.4'
 
@@ -33,14 +32,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
-    settings: dict[str, Any] = {each.name: each.default for each in AGENT_PARAMETERS}
+    settings = AssistantSettings()
     if arguments.file is not None:
         try:
             described = load_swarm(arguments.file)
         except SwarmFileError as error:
             print(error, file=sys.stderr)
             return 1
-        settings |= described.agents
+        settings = AssistantSettings.from_values(described.agents)
         for warning in rule_warnings(described):
             print(warning, file=sys.stderr)
     try:
@@ -61,8 +60,8 @@ def run(arguments: argparse.Namespace) -> int:
     async def serve() -> None:
         swarm = SwarmClient.connect(robot, **where, timeout=arguments.timeout)
         async with RobotLink(swarm) as link:
-            grants = Grants(settings['grants'], settings['confirm'])
-            approvals = Approvals(swarm, settings['confirm_timeout'])
+            grants = Grants(settings.grants, settings.confirm)
+            approvals = Approvals(swarm, settings.confirm_timeout)
             server = make_server(swarm, grants, approvals, link)
             if arguments.port is None:
                 await server.run_stdio_async()

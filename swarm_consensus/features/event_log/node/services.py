@@ -56,7 +56,7 @@ class StreamServices(NodePart):
         super().__init__(context)
         self._config = context.config
         self._failed = context.failed
-        self._settings = stream_settings(map(str, context.values['streams']), context.values)
+        self._settings = stream_settings(context.values)
         self._folder: Path | None = None
         self._store: StreamStore | None = None
         self._lock = threading.Lock()
@@ -89,9 +89,9 @@ class StreamServices(NodePart):
     def _resolved(self, key: str) -> dict[str, str]:
         """Return the full names of the topics that a setting names, by stream."""
         return {
-            name: self._node.resolve_topic_name(str(settings[key]))
+            name: self._node.resolve_topic_name(topic)
             for name, settings in self._settings.items()
-            if settings[key]
+            if (topic := getattr(settings, key))
         }
 
     # -- lifecycle --------------------------------------------------------------------------------
@@ -199,7 +199,7 @@ class StreamServices(NodePart):
                     send=self._put,
                 )
                 for name, topic in self._played.items():
-                    speed = float(self._settings[name]['play_speed'])  # type: ignore[arg-type]
+                    speed = self._settings[name].play_speed
                     self._store.play(self._node, name, topic, speed)
             store = self._store
             self._beginning = False

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache, partial
-import math
 from pathlib import Path
 import threading
 import time
@@ -39,10 +38,9 @@ from swarm_consensus.features.event_log.protocol.records import (
     NewRecord,
     RecordAppend,
     StreamPage,
-    StreamSettings,
 )
 from swarm_consensus.features.event_log.runtime.feature import copy_sizes
-from swarm_consensus.features.event_log.settings import EventLogSettings
+from swarm_consensus.features.event_log.settings import EventLogSettings, StreamSettings
 from swarm_consensus.features.event_log.store.book import StreamBook
 from swarm_consensus.features.event_log.store.copies import Copies
 from swarm_consensus.features.event_log.store.stream import Stream
@@ -82,7 +80,7 @@ class StreamStore:
         config: RuntimeConfig,
         incarnation: int,
         *,
-        settings: Mapping[str, Mapping[str, Any]],
+        settings: Mapping[str, StreamSettings],
         topics: Mapping[str, Sequence[str]],
         warn: Callable[[str], object],
         failed: Callable[[Exception], object],
@@ -93,16 +91,15 @@ class StreamStore:
         self._robot = config.robot
         self._objects = ObjectRecords()
         self._players: list[Player] = []
-        self._copies, self._acks = (
-            {name: int(each[key]) for name, each in settings.items()} for key in ('copies', 'acks')
-        )
-        self._captured = {name: str(each['topic']) for name, each in settings.items()}
+        self._copies = {name: each.copies for name, each in settings.items()}
+        self._acks = {name: each.acks for name, each in settings.items()}
+        self._captured = {name: each.topic for name, each in settings.items()}
         self._channel = cache(_channel)
         self._keeping = threading.Lock()
         self._worker = StreamWorker(
             folder,
             config.robot,
-            {name: _settings(each) for name, each in settings.items()},
+            settings,
             {name: 'ros2' for name, topic in self._captured.items() if topic},
             warn,
             failed,
@@ -256,15 +253,6 @@ def _teller(news: StreamMessageReceived | SwarmSeen) -> Callable[[Copies, int], 
     if isinstance(news, SwarmSeen):
         return lambda copies, now_ns: copies.see(news.view, now_ns)
     return lambda copies, now_ns: copies.receive(news.sender, news.message, now_ns)
-
-
-def _settings(values: Mapping[str, Any]) -> StreamSettings:
-    return StreamSettings(
-        age_max_ns=math.ceil(float(values['age_max']) * 1e9),
-        bytes_max=int(values['bytes_max']),
-        record_bytes_max=int(values['record_bytes_max']),
-        compacted=bool(values['compacted']),
-    )
 
 
 def _refused(reason: str, status: Status = Status.REFUSED) -> Fill:

@@ -14,15 +14,13 @@ def validate(
     values: Mapping[str, Any], config: RuntimeConfig, resolve: Callable[[str], str]
 ) -> None:
     """Raise ValueError if a topic is invalid, or both played and captured."""
-    streams = stream_settings(values['streams'], values)
+    streams = stream_settings(values)
     for name, settings in streams.items():
         for key in ('topic', 'play'):
-            validate_topic(f'stream.{name}.{key}', str(settings[key]))
-    captured = {
-        resolve(str(each['topic'])): name for name, each in streams.items() if each['topic']
-    }
+            validate_topic(f'stream.{name}.{key}', getattr(settings, key))
+    captured = {resolve(each.topic): name for name, each in streams.items() if each.topic}
     for name, settings in streams.items():
-        if settings['play'] and (topic := resolve(str(settings['play']))) in captured:
+        if settings.play and (topic := resolve(settings.play)) in captured:
             raise ValueError(
                 f'stream.{name}.play: {topic} is captured into the stream {captured[topic]}, which '
                 'would get each message again at each start; play onto another topic'

@@ -5,6 +5,7 @@ from __future__ import annotations
 from enum import IntEnum
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.features.event_log.settings import StreamSettings
 
 KEY_BYTES_MAX = 500
 PRODUCER_CHARACTERS_MAX = 100
@@ -152,28 +153,6 @@ class StreamPage:
     next: int
     end: int
     missing: tuple[Missing, ...] = ()
-
-
-@value
-class StreamSettings:
-    """
-    Retention and size limits of a stream.
-
-    :param age_max_ns: age after which records expire; 0 disables expiry by age.
-    :param bytes_max: maximum total size of all files; beyond it the oldest records are deleted.
-    :param record_bytes_max: maximum payload size of one record.
-    :param compacted: keep only the newest record of each key.
-    """
-
-    age_max_ns: int = 0
-    bytes_max: int = 64 << 20
-    record_bytes_max: int = 1 << 20
-    compacted: bool = False
-
-    @property
-    def segment_bytes(self) -> int:
-        """Return the size at which a new file is started; retention deletes whole files."""
-        return min(16 << 20, self.bytes_max // 8)
 
 
 def refusal_reason(append: RecordAppend, settings: StreamSettings) -> str:

@@ -22,7 +22,7 @@ from swarm_consensus.core.storage.folder import (
     unused,
     validate_name,
 )
-from swarm_consensus.features.event_log.protocol.records import StreamSettings
+from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store.errors import StreamError
 from swarm_consensus.features.event_log.store.stream import Stream
 

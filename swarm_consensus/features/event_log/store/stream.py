@@ -20,10 +20,10 @@ from swarm_consensus.features.event_log.protocol.records import (
     Appended,
     RecordAppend,
     StreamRecord,
-    StreamSettings,
     refusal_reason,
 )
 from swarm_consensus.features.event_log.protocol.segments import Contents, Origin
+from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store.compaction import compacted_chunks, kept, newest_of
 from swarm_consensus.features.event_log.store.errors import (
     RefusedError,

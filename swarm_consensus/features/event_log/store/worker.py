@@ -22,9 +22,9 @@ from swarm_consensus.features.event_log.protocol.records import (
     Appended,
     RecordAppend,
     StreamPage,
-    StreamSettings,
     refusal_reason,
 )
+from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store.book import Folders, Key, StreamBook, key_of, name_of
 from swarm_consensus.features.event_log.store.copies import Copies
 from swarm_consensus.features.event_log.store.errors import NoSuchOffsetError, StreamError

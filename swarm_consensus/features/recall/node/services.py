@@ -34,8 +34,7 @@ from swarm_consensus.features.recall.node.events import makers
 from swarm_consensus.features.recall.node.jobs import MemoryJob, carry_out, failure
 from swarm_consensus.features.recall.protocol.messages import NAME_MAX, TEXT_MAX, Memory
 from swarm_consensus.features.recall.protocol.words import analyzer_for
-from swarm_consensus.features.recall.settings import memory_parameter_name
-from swarm_consensus.features.recall.store.sharing import KindRules
+from swarm_consensus.features.recall.settings import KindRules, RecallSettings
 from swarm_consensus.features.recall.store.sketcher import SketchChange
 from swarm_consensus.features.recall.store.stems import word_stems
 from swarm_consensus.features.recall.store.worker import MemorySettings, MemoryWorker
@@ -57,10 +56,14 @@ class MemoryServices(NodePart):
         config = context.config
         self._failed = context.failed
         self._format_in_force = context.format_in_force
+        given = config.of(RecallSettings)
         self._settings = MemorySettings(
-            model=str(values['memory_model']),
-            rules={kind: _rules(kind, values) for kind in values['memory_kinds']},
-            count_max=int(values['memory_count_max']),
+            model=given.memory_model,
+            rules={
+                kind: KindRules.from_values(values, f'memory.{kind}.')
+                for kind in given.memory_kinds
+            },
+            count_max=given.memory_count_max,
             peers=tuple(robot for robot in config.robots if robot != config.robot),
         )
         self._worker: MemoryWorker | None = None
@@ -160,16 +163,3 @@ class MemoryServices(NodePart):
             answer = await self._ask(lambda key: RecallRequest(key, question, timeout_ns))
         fill_recall_response(response, answer or RecallResponse(0, Status.REFUSED, INACTIVE))
         return response
-
-
-def _rules(kind: str, values: Any) -> KindRules:
-    def rule(key: str) -> Any:
-        return values[memory_parameter_name(kind, key)]
-
-    return KindRules(
-        shared=rule('shared'),
-        shared_with=tuple(rule('shared_with')),
-        private_area=tuple(rule('private_area')),
-        shared_after_ns=int(rule('shared_after') * 1e9),
-        keep_ns=int(rule('keep') * 1e9),
-    )

@@ -15,10 +15,10 @@ import numpy as np
 from swarm_consensus.features.recall.protocol.effects import ClaimedScore
 from swarm_consensus.features.recall.protocol.messages import SCORE, Found, Memory, Query, Relation
 from swarm_consensus.features.recall.protocol.words import LEGACY, UNICODE, Analyzer
+from swarm_consensus.features.recall.settings import KindRules
 from swarm_consensus.features.recall.store.columns import Array
 from swarm_consensus.features.recall.store.errors import MemoryStoreDamaged, MemoryStoreError
 from swarm_consensus.features.recall.store.index import WORDS_WEIGHT, Index
-from swarm_consensus.features.recall.store.sharing import KindRules
 from swarm_consensus.features.recall.store.stems import stems_of, word_stems
 
 if TYPE_CHECKING:

@@ -23,8 +23,8 @@ from swarm_consensus.features.recall.protocol.messages import (
     Memory,
     Query,
 )
+from swarm_consensus.features.recall.settings import KindRules
 from swarm_consensus.features.recall.store.columns import Array, Columns
-from swarm_consensus.features.recall.store.sharing import KindRules
 
 # Weight of word matches relative to semantic similarity.
 WORDS_WEIGHT = 0.3

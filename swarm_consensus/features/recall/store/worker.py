@@ -16,13 +16,13 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.storage.folder import unused
 from swarm_consensus.core.storage.turns import Turns, emptied, started
 from swarm_consensus.features.recall.protocol.messages import Memory
+from swarm_consensus.features.recall.settings import KindRules
 from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.errors import (
     LanguageModelError,
     MemoryStoreDamaged,
     MemoryStoreError,
 )
-from swarm_consensus.features.recall.store.sharing import KindRules
 from swarm_consensus.features.recall.store.sketcher import SketchChange, Sketcher
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from xml.etree import ElementTree
 import pytest
 
 from swarm_consensus.core.processes import cyclone, middleware
-from swarm_consensus.core.settings.swarm import NetworkSettings
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 DELAYS = ('InitialLocatorPruneDelay', 'DiscoveredLocatorPruneDelay')
 NETWORKS = (

@@ -18,7 +18,7 @@ from swarm_consensus.core.settings.parameter import (
     Parameter,
     SettingsGroup,
 )
-from swarm_consensus.core.settings.schema import SECTIONS
+from swarm_consensus.core.settings.schema import sections
 from swarm_consensus.core.settings.value_check import check_value
 from swarm_consensus.features.recall.settings import RecallSettings
 
@@ -87,7 +87,7 @@ def test_each_listed_name_has_its_own_parameters() -> None:
     assert [each.name for each in found] == ['lamp.a.watts', 'lamp.b.watts']
 
 
-@pytest.mark.parametrize('section', SECTIONS, ids=lambda section: section.where)
+@pytest.mark.parametrize('section', sections().values(), ids=lambda section: section.where)
 def test_every_parameter_is_described_and_its_default_is_valid(section) -> None:
     for parameter in section.parameters:
         assert parameter.description, parameter.name

@@ -17,8 +17,8 @@ from swarm_consensus.core.processes.parameter_file import (
     tool_environment,
 )
 from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.parameter import Value
-from swarm_consensus.core.settings.swarm import NetworkSettings
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 
 TEXT = st.text(st.characters(exclude_categories=('Cs',)))

@@ -17,7 +17,7 @@ from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.simulation.gazebo import floor_plan, installation, sdf
 from swarm_consensus.simulation.gazebo.bodies import GazeboBodies
 from swarm_consensus.simulation.gazebo.plan import BRIDGE_FILE, WORLD_FILE, GazeboOptions, prepare
-from swarm_consensus.simulation.node.settings import arena_from, with_defaults
+from swarm_consensus.simulation.node.settings import arena_from
 from swarm_consensus.simulation.node.simulated import simulated
 
 ROOT = Path(__file__).resolve().parents[4]
@@ -39,7 +39,7 @@ def plan(tmp_path):
 def test_the_section_simulation_gives_the_world_of_sim_node(plan, tmp_path):
     text = 'simulation: {seed: 5, objects: 3, real_time_factor: 2, image_width: 96, scan_rate: 0}'
     plan(text)
-    arena = arena_from(with_defaults(simulated(swarm_of(text))[0].parameters))
+    arena = arena_from(simulated(swarm_of(text))[0].parameters)
     world = sdf.read(tmp_path / WORLD_FILE)[0]
     walls = floor_plan.arena_of(world, ['a'], ()).walls[: len(arena.walls)]
     assert np.allclose([*map(astuple, walls)], [*map(astuple, arena.walls)])

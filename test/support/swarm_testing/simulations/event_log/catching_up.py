@@ -15,14 +15,9 @@ from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.features.event_log.protocol.holders import holders
-from swarm_consensus.features.event_log.protocol.records import (
-    Channel,
-    NewRecord,
-    RecordAppend,
-    StreamSettings,
-)
+from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend
 from swarm_consensus.features.event_log.runtime.feature import copy_sizes
-from swarm_consensus.features.event_log.settings import EventLogSettings
+from swarm_consensus.features.event_log.settings import EventLogSettings, StreamSettings
 from swarm_consensus.features.event_log.store.book import Key
 from swarm_consensus.features.event_log.store.transfers import OutgoingBatch
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse

@@ -22,11 +22,8 @@ from swarm_consensus.features.event_log.messages import (
     SwarmSeen,
 )
 from swarm_consensus.features.event_log.protocol.messages import Letter
-from swarm_consensus.features.event_log.protocol.records import (
-    Appended,
-    RecordAppend,
-    StreamSettings,
-)
+from swarm_consensus.features.event_log.protocol.records import Appended, RecordAppend
+from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store.book import Key, StreamBook
 from swarm_consensus.features.event_log.store.copies import Copies
 from swarm_consensus.features.event_log.store.errors import StreamError

@@ -20,9 +20,8 @@ from swarm_consensus.features.event_log.protocol.records import (
     NewRecord,
     Reason,
     RecordAppend,
-    StreamSettings,
 )
-from swarm_consensus.features.event_log.settings import EventLogSettings
+from swarm_consensus.features.event_log.settings import EventLogSettings, StreamSettings
 from swarm_consensus.features.event_log.store.book import Key
 from swarm_consensus.features.event_log.store.stream import Stream
 from swarm_consensus.simulation.checks.facts import InvariantBroken

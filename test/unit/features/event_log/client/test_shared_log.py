@@ -25,12 +25,8 @@ from swarm_consensus.features.event_log.client.values import (
     RecordsGoneError,
     record_from,
 )
-from swarm_consensus.features.event_log.protocol.records import (
-    Channel,
-    NewRecord,
-    RecordAppend,
-    StreamSettings,
-)
+from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend
+from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store.errors import RefusedError
 from swarm_consensus.features.event_log.store.stream import Stream
 from swarm_consensus.features.keyvalue.client.values import KeyChange

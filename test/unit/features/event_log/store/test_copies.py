@@ -14,9 +14,8 @@ from swarm_consensus.features.event_log.protocol.records import (
     Channel,
     NewRecord,
     RecordAppend,
-    StreamSettings,
 )
-from swarm_consensus.features.event_log.settings import EventLogSettings
+from swarm_consensus.features.event_log.settings import EventLogSettings, StreamSettings
 from swarm_consensus.features.event_log.store.book import Key
 
 ROBOTS = ('r1', 'r2', 'r3')

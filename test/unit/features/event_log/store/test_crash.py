@@ -26,8 +26,8 @@ from swarm_consensus.features.event_log.protocol.records import (
     NewRecord,
     Reason,
     RecordAppend,
-    StreamSettings,
 )
+from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store.errors import StreamFullError
 from swarm_consensus.features.event_log.store.stream import Stream
 

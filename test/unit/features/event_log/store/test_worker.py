@@ -19,8 +19,8 @@ from swarm_consensus.features.event_log.protocol.records import (
     NewRecord,
     RecordAppend,
     StreamPage,
-    StreamSettings,
 )
+from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store import worker
 from swarm_consensus.features.event_log.store.worker import (
     StreamRefusal,

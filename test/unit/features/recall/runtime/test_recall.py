@@ -30,7 +30,7 @@ from swarm_consensus.features.recall.protocol.messages import (
     SketchNotification,
 )
 from swarm_consensus.features.recall.protocol.steps import Question
-from swarm_consensus.features.recall.store.sharing import KindRules
+from swarm_consensus.features.recall.settings import KindRules
 
 
 @pytest.fixture

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from swarm_consensus.features.recall.protocol.messages import Memory, Query
+from swarm_consensus.features.recall.settings import KindRules
 from swarm_consensus.features.recall.store.database import MemoryStore
-from swarm_consensus.features.recall.store.sharing import KindRules
 
 
 @pytest.mark.parametrize('rule', ['door_code', 'Door_Code'])

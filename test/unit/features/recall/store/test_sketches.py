@@ -22,8 +22,8 @@ from swarm_consensus.features.recall.protocol.sketch_exchange import (
     SketchExchange,
 )
 from swarm_consensus.features.recall.protocol.words import UNICODE
+from swarm_consensus.features.recall.settings import KindRules
 from swarm_consensus.features.recall.store.database import MemoryStore
-from swarm_consensus.features.recall.store.sharing import KindRules
 from swarm_consensus.features.recall.store.sketcher import QUIET_NS, REBUILD_NS, SECOND, Sketcher
 from swarm_consensus.features.recall.store.stems import word_stems
 

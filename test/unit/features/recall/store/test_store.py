@@ -13,9 +13,9 @@ from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.core.storage.turns import Turns
 from swarm_consensus.features.recall.protocol.messages import Memory, Query, Relation
+from swarm_consensus.features.recall.settings import KindRules
 from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.errors import MemoryStoreError
-from swarm_consensus.features.recall.store.sharing import KindRules
 from swarm_consensus.features.recall.store.worker import FILE, MemorySettings, MemoryWorker
 
 SECOND = 10**9
