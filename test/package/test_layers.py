@@ -1,21 +1,23 @@
-"""
-The rooms of swarm_consensus import only what they may; read from the source, not by importing.
-
-The table is the one of the design. A new room has no right to anything until it stands here.
-"""
+"""The rules of ARCHITECTURE.md, checked by reading the imports of the source."""
 
 from __future__ import annotations
 
 import ast
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import cache
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
+import re
 import subprocess
 import sys
 
 import pytest
 from swarm_testing.imports import import_statements
+
+from swarm_consensus.core.manifest import manifests
+from swarm_consensus.features import FEATURES
 
 PACKAGE = 'swarm_consensus'
 ROOT = Path(__file__).resolve().parents[2]
@@ -32,61 +34,37 @@ ROS = frozenset(
     }
 )
 
+# The packages that each package may import besides itself and the core.
+PACKAGES = {
+    'core': '',
+    'features': 'inference client cli',
+    'inference': 'features',
+    'simulation': 'features inference',
+    'views': 'features client',
+    'client': 'features',
+    'missions': 'features',
+    'examples': 'features inference simulation client missions',
+    'cli': 'features inference simulation views client examples',
+}
+# These only keep released import paths working.
+STUBS = frozenset('agents composition event_log live nodes protocols runtime sim workers'.split())
+# The released snapshot and command formats have fixed places for three features.
+CORE_WITH_FEATURES = frozenset({'core.state.commands', 'core.state.image', 'core.state.replicated'})
+CORE_LIBRARIES = frozenset('cryptography mcap msgspec nacl numpy yaml zstandard'.split())
 
-@dataclass(frozen=True, slots=True)
-class Rule:
-    """
-    What a room may import besides itself and the standard library.
-
-    :param rooms: other rooms; None: all.
-    :param packages: from outside; None: all that the package depends on.
-    :param ros: whether ROS and the generated interfaces as well.
-    """
-
-    rooms: frozenset[str] | None = frozenset()
-    packages: frozenset[str] | None = frozenset()
-    ros: bool = False
-
-
-def rule(rooms: str = '', packages: str = '', ros: bool = False) -> Rule:
-    return Rule(frozenset(rooms.split()), frozenset(packages.split()), ros)
-
-
-BELOW_NODES = frozenset(
-    'protocols decision missions storage transport runtime composition inference perception '
-    'recording event_log memory'.split()
+PROTOCOL = re.compile(r'core\.raft\b|.*\.protocol\b')
+# Values and pure functions that a protocol may import besides other protocols.
+PURE = re.compile(
+    r'core\.(base|decisions|state\.replicated_type|runtime\.feature_values)\b|features\.\w+\.settings'
+)
+# The modules that may import ROS, or each other.
+WITH_ROS = re.compile(
+    r'(cli|client|examples|views\.live|inference\.node|simulation\.(node|gazebo))\b'
+    r'|core\.(ros|node|client|cli)\b'
+    r'|features\.(\w+\.(node|client|cli)|tasks\.worker|agents\.(assistant|cameras))\b'
 )
 
-RULES = {
-    'protocols': rule('', 'numpy scipy msgspec'),
-    'decision': rule('protocols', 'numpy'),
-    'missions': rule('protocols', 'numpy'),
-    'storage': rule('protocols', 'numpy'),
-    'event_log': rule('protocols storage', ''),
-    'memory': rule('protocols storage', 'numpy onnxruntime tokenizers huggingface_hub'),
-    'transport': rule('protocols', 'numpy msgspec zstandard cryptography nacl yaml'),
-    'composition': rule('protocols decision inference', 'yaml'),
-    'runtime': rule('protocols decision missions storage transport', 'numpy'),
-    'simulation': rule(
-        'protocols decision missions storage event_log transport runtime', 'numpy mujoco'
-    ),
-    'inference': rule('protocols', 'numpy onnx onnxruntime PIL'),
-    'perception': rule('protocols decision', 'numpy scipy'),
-    'recording': rule('protocols decision missions storage transport runtime', 'mcap msgspec'),
-    'views': rule('protocols decision transport runtime', 'numpy rich'),
-    'nodes': Rule(BELOW_NODES, None, ros=True),
-    'sim': Rule(BELOW_NODES | {'nodes', 'simulation'}, None, ros=True),
-    'client': Rule(BELOW_NODES | {'nodes'}, None, ros=True),
-    'workers': Rule(BELOW_NODES | {'nodes', 'client'}, None, ros=True),
-    'live': Rule(BELOW_NODES | {'nodes', 'client', 'views', 'agents'}, None, ros=True),
-    'feed': Rule(BELOW_NODES | {'nodes', 'live', 'views'}, None, ros=True),
-    'agents': Rule(BELOW_NODES | {'nodes', 'client'}, None, ros=True),
-    'cli': Rule(None, None, ros=True),
-    'demo': Rule(None, None, ros=True),
-    'examples': Rule(None, None, ros=True),
-}
-
-# A protocol takes its time as ticks and its randomness from outside; it does nothing else.
+# A protocol gets time and random numbers from its caller, and does no I/O.
 WORLD = frozenset(
     {
         *('asyncio', 'concurrent', 'datetime', 'io', 'logging', 'multiprocessing', 'os'),
@@ -109,9 +87,9 @@ class Import:
         return self.module.split('.')[0]
 
     @property
-    def room(self) -> str:
-        """Give the room, where it is one of ours; '' for the package itself."""
-        return (self.module.split('.') + [''])[1]
+    def inner(self) -> str:
+        """Return the name below the package."""
+        return self.module.removeprefix(f'{PACKAGE}.')
 
 
 def imports_of(text: str, path: Path) -> Iterator[Import]:
@@ -130,73 +108,122 @@ def imports_of(text: str, path: Path) -> Iterator[Import]:
                 yield Import(f'{file}:{node.lineno}', f'{module}.{name.name}')
 
 
-def offences(room: str, text: str, path: Path) -> list[str]:
-    """Give what a module imports against the rule of its room, each with its place."""
-    allowed = RULES[room]
-    found = []
-    for each in imports_of(text, path):
-        if each.top == PACKAGE:
-            if each.room in GENERATED:
-                wrong = not allowed.ros
-            else:
-                wrong = allowed.rooms is not None and each.room not in allowed.rooms | {room}
-        elif each.top in ROS:
-            wrong = not allowed.ros
-        elif each.top in sys.stdlib_module_names:
-            wrong = room == 'protocols' and each.top in WORLD
-        else:
-            wrong = allowed.packages is not None and each.top not in allowed.packages
-        if wrong:
-            found.append(f'{each.place}: {room} may not import {each.module}')
-    return found
+def name_of(path: Path) -> str:
+    return '.'.join(path.relative_to(ROOT).with_suffix('').parts).removesuffix('.__init__')
 
 
-def modules(folder: Path) -> list[Path]:
-    return sorted(folder.rglob('*.py'))
+def inner(path: Path) -> str:
+    return name_of(path).removeprefix(f'{PACKAGE}.')
 
 
-def rooms() -> list[str]:
-    return sorted({path.relative_to(SOURCE).parts[0] for path in SOURCE.glob('*/**/*.py')})
+@cache
+def sources() -> dict[Path, str]:
+    """Return the text of every module except the stubs."""
+    paths = sorted(SOURCE.glob('*/**/*.py'))
+    return {path: path.read_text() for path in paths if inner(path).split('.')[0] not in STUBS}
 
 
-@pytest.mark.parametrize('room', rooms())
-def test_a_room_imports_only_what_the_design_lets_it(room: str) -> None:
-    assert room in RULES, f'{room} has no rule here; the design has to give it one first'
-    found = [
-        each for path in modules(SOURCE / room) for each in offences(room, path.read_text(), path)
+def is_allowed(importer: str, imported: Import) -> bool:
+    """Return whether a module, named below the package, may have this import."""
+    package, target = importer.split('.')[0], imported.inner.split('.')
+    protocol = PROTOCOL.match(importer)
+    if imported.top in ROS or (imported.top == PACKAGE and target[0] in GENERATED):
+        return bool(WITH_ROS.match(importer))
+    if imported.top in sys.stdlib_module_names:
+        return not (protocol and imported.top in WORLD)
+    if imported.top != PACKAGE:
+        if protocol:
+            return imported.top in {'numpy', 'scipy'}
+        return package != 'core' or imported.top in CORE_LIBRARIES
+    if protocol and not (PROTOCOL.match(imported.inner) or PURE.match(imported.inner)):
+        return False
+    if re.match(r'core\.runtime\b|features\.\w+\.runtime\b', importer):
+        if WITH_ROS.match(imported.inner):
+            return False
+    if package == 'core' and target[0] == 'features':
+        return importer in CORE_WITH_FEATURES or target[1] not in FEATURES
+    if importer.endswith('.manifest') and package != 'core':
+        return bool(re.match(r'core\.(manifest|graph|transport\.frame)\b', imported.inner))
+    return target[0] in {'core', package, *PACKAGES[package].split()}
+
+
+def violations(text: str, path: Path) -> list[str]:
+    return [
+        f'{each.place} may not import {each.module}'
+        for each in imports_of(text, path)
+        if not is_allowed(inner(path), each)
     ]
+
+
+def test_every_module_imports_only_what_its_role_allows() -> None:
+    found = [each for path, text in sources().items() for each in violations(text, path)]
     assert not found, '\n'.join(found)
 
 
 @pytest.mark.parametrize(
-    ('room', 'line'),
+    ('directory', 'line'),
     [
-        ('protocols', 'import time'),
-        ('protocols', 'from swarm_consensus.decision import types'),
-        ('protocols', 'from swarm_consensus import storage'),
-        ('protocols', 'from ..storage import port'),
-        ('protocols', 'import rclpy.node'),
-        ('decision', 'def late():\n    import swarm_consensus.core.ros.convert'),
-        ('runtime', 'from swarm_consensus.msg import Frame'),
-        ('runtime', 'from swarm_consensus.simulation import world'),
-        ('nodes', 'from swarm_consensus.cli import main'),
-        ('nodes', 'from swarm_consensus.simulation import world'),
-        ('inference', 'import torch'),
-        ('nodes', 'from swarm_consensus.client import robot_client'),
+        ('core/raft', 'import time'),
+        ('core/raft', 'import msgspec'),
+        ('core/raft', 'from swarm_consensus.core import storage'),
+        ('core/raft', 'from ..storage import port'),
+        ('features/stop/protocol', 'import rclpy.node'),
+        ('features/stop/protocol', 'from swarm_consensus.features.stop import runtime'),
+        ('features/stop/runtime', 'from swarm_consensus.msg import Frame'),
+        ('features/stop/runtime', 'def late():\n    import swarm_consensus.core.ros.convert'),
+        ('features/stop', 'from swarm_consensus.simulation import world'),
+        ('core/runtime', 'from swarm_consensus.features.stop import messages'),
+        ('core/node', 'from swarm_consensus.features import recall'),
+        ('core/node', 'from swarm_consensus.cli import main'),
+        ('core/node', 'import onnxruntime'),
+        ('core/client', 'from swarm_consensus.client import SwarmClient'),
         ('client', 'import swarm_consensus.cli.main'),
-        ('composition', 'import swarm_consensus.core.runtime.config'),
-        ('views', 'from swarm_consensus.client import TaskState'),
-        ('live', 'from swarm_consensus.simulation import world'),
-        ('simulation', 'from swarm_consensus.simulation.node import world'),
-        ('nodes', 'from swarm_consensus.simulation.node import sim_node'),
+        ('views', 'from swarm_consensus.simulation import world'),
+        ('views', 'from swarm_consensus.composition import topics'),
     ],
 )
-def test_the_check_sees_an_import_that_is_not_allowed(room: str, line: str) -> None:
-    assert offences(room, line, SOURCE / room / 'module.py')
+def test_the_check_sees_an_import_that_is_not_allowed(directory: str, line: str) -> None:
+    assert violations(line, SOURCE / directory / 'module.py')
 
 
-def name_of(path: Path) -> str:
-    return '.'.join(path.relative_to(ROOT).with_suffix('').parts).removesuffix('.__init__')
+def test_features_import_exactly_the_features_that_they_require_and_no_cycle() -> None:
+    imported: dict[str, set[str]] = {name: set() for name in FEATURES}
+    for path, text in sources().items():
+        if own := re.match(r'features\.(\w+)', inner(path)):
+            found = [re.match(r'features\.(\w+)', each.inner) for each in imports_of(text, path)]
+            imported[own[1]] |= {each[1] for each in found if each} - {own[1]}
+    assert imported == {each.name: set(each.requires) for each in manifests()}
+    TopologicalSorter(imported).prepare()
+
+
+def test_every_feature_has_a_manifest_and_a_readme() -> None:
+    for name in ('manifest.py', 'README.md'):
+        assert {path.parent.name for path in SOURCE.glob(f'features/*/{name}')} == set(FEATURES)
+    assert {path.parent.name for path in SOURCE.glob('features/*/*.py')} == set(FEATURES)
+
+
+def test_no_directory_has_more_than_30_modules() -> None:
+    counts = Counter(path.parent for path in sources() if path.name != '__init__.py')
+    assert [str(directory) for directory, count in counts.items() if count > 30] == []
+
+
+def test_stubs_define_no_class() -> None:
+    for path in (path for name in STUBS for path in (SOURCE / name).rglob('*.py')):
+        assert not re.search(r'^class ', path.read_text(), re.MULTILINE), path
+
+
+def test_a_public_class_name_is_defined_once() -> None:
+    places = defaultdict(list)
+    for path, text in sources().items():
+        # These types must have the names of the ROS interfaces that they mirror.
+        if path.name != '_dds_types.py':
+            for name in re.findall(r'^class ([A-Z]\w*)', text, re.MULTILINE):
+                places[name].append(inner(path))
+    # Both classes of each of these names are released.
+    released = {'ActivityCancelled', 'Decision'}
+    assert {
+        name: found for name, found in places.items() if found[1:] and name not in released
+    } == {}
 
 
 def circle(texts: dict[Path, str]) -> list[str]:
@@ -222,7 +249,7 @@ def circle(texts: dict[Path, str]) -> list[str]:
 
 
 def test_no_modules_import_each_other_in_a_circle() -> None:
-    found = circle({path: path.read_text() for path in modules(SOURCE)})
+    found = circle(sources())
     assert not found, ' <- '.join(found)
 
 
@@ -238,13 +265,13 @@ def test_no_modules_import_each_other_in_a_circle() -> None:
     ],
 )
 def test_the_check_sees_a_circle(line: str) -> None:
-    a, b = SOURCE / 'runtime' / 'a.py', SOURCE / 'runtime' / 'b.py'
+    a, b = SOURCE / 'core' / 'runtime' / 'a.py', SOURCE / 'core' / 'runtime' / 'b.py'
     back = 'from swarm_consensus.core.runtime.a import y'
     assert set(circle({a: line, b: back})) == {name_of(a), name_of(b)}
     assert not circle({a: '', b: back})
 
 
-def test_nothing_lies_outside_the_rooms() -> None:
+def test_no_module_lies_outside_the_packages() -> None:
     assert [path.name for path in SOURCE.glob('*.py')] == ['__init__.py']
 
 
@@ -286,20 +313,11 @@ def world_access(text: str) -> list[str]:
 def test_protocols_use_no_global_random_and_no_file() -> None:
     found = [
         f'{path.relative_to(ROOT)}:{use}'
-        for path in modules(SOURCE / 'protocols')
-        for use in world_access(path.read_text())
+        for path, text in sources().items()
+        if PROTOCOL.match(inner(path))
+        for use in world_access(text)
     ]
     assert not found, '\n'.join(found)
-
-
-def test_protocols_take_msgspec_for_values_and_for_nothing_else() -> None:
-    """What they say goes over the wire, but how is not theirs to know."""
-    found = {
-        path.name
-        for path in modules(SOURCE / 'protocols')
-        if any(each.top == 'msgspec' for each in imports_of(path.read_text(), path))
-    }
-    assert found == {'values.py'}
 
 
 @pytest.mark.parametrize(
@@ -310,9 +328,8 @@ def test_the_check_sees_the_world(line: str) -> None:
     assert world_access(line)
 
 
-@pytest.mark.parametrize('room', ['protocols', 'simulation'])
-def test_it_imports_where_ros_is_absent(room: str) -> None:
-    names = [name_of(path) for path in modules(SOURCE / room)]
+def test_all_other_modules_import_where_ros_is_absent() -> None:
+    names = [name_of(path) for path in sources() if not WITH_ROS.match(inner(path))]
     program = f"""
 import importlib, sys
 for name in {sorted(ROS | {f'{PACKAGE}.{part}' for part in GENERATED})!r}:

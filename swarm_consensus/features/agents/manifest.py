@@ -6,6 +6,7 @@ AGENT_NODE = 'agent_node'
 
 MANIFEST = Manifest(
     name='agents',
+    requires=('keyvalue', 'missions', 'recall'),
     verbs=(Verb('approve', 'cli.approve'), Verb('mcp', 'cli.mcp')),
     schema='checks:SCHEMA',
     executables=(

@@ -19,6 +19,7 @@ _message = partial(MessageKind, traffic_class=TrafficClass.BULK, format=12)
 
 MANIFEST = Manifest(
     name='event_log',
+    requires=('keyvalue', 'missions'),
     consensus_settings=NodeSettings('settings:EventLogSettings', rank=1, before='autostart'),
     runtime=(
         RuntimePart(

@@ -5,6 +5,7 @@ from swarm_consensus.core.manifest import Manifest, NodeSettings, Part, RuntimeP
 
 MANIFEST = Manifest(
     name='missions',
+    requires=('keyvalue', 'tasks'),
     consensus_settings=NodeSettings('settings:MissionSettings', rank=8),
     runtime=(
         RuntimePart(

@@ -12,6 +12,7 @@ from swarm_consensus.core.manifest import (
 
 MANIFEST = Manifest(
     name='objects',
+    requires=('recall', 'tasks'),
     consensus_settings=NodeSettings('settings:ObjectSettings', rank=10),
     runtime=(
         RuntimePart(

@@ -15,6 +15,7 @@ from swarm_consensus.core.transport.frame import TrafficClass
 
 MANIFEST = Manifest(
     name='shared_state',
+    requires=('keyvalue',),
     consensus_settings=NodeSettings('settings:SharedStateSettings', rank=6, before='record'),
     runtime=(
         RuntimePart(

@@ -19,6 +19,7 @@ VELOCITY_GATE = 'velocity_gate'
 
 MANIFEST = Manifest(
     name='stop',
+    requires=('missions',),
     consensus_settings=NodeSettings('settings:StopSettings', rank=5, before='record'),
     runtime=(
         RuntimePart(

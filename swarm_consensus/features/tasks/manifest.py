@@ -22,6 +22,7 @@ NAV_WORKER = 'nav_worker'
 
 MANIFEST = Manifest(
     name='tasks',
+    requires=('keyvalue',),
     consensus_settings=NodeSettings('settings:TaskSettings', rank=9),
     runtime=(
         RuntimePart(
