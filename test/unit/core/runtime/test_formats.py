@@ -12,7 +12,7 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.peer_tracker import Presence
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.events import Outdated
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, PROPOSAL, SILENT_NS, KnownFormat
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, SILENT_NS, KnownFormat
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.state.replicated import FORMAT_KEY
 from swarm_consensus.core.transport.codec import Codec, Unknown
@@ -23,6 +23,7 @@ from swarm_consensus.core.transport.guard import FrameVerdict, Guard
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Put
+from swarm_consensus.features.keyvalue.runtime import FORMAT_PROPOSAL
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.observer import Observer
 
@@ -92,7 +93,7 @@ def test_a_robot_stops_before_it_applies_what_it_does_not_know() -> None:
     leader = swarm.elect()
     swarm.run(5.0)
     newer = str(NEWEST_FORMAT + 1).encode()
-    swarm.world.put(leader, KeyValueRequest(PROPOSAL, Put(FORMAT_KEY, newer), '', SECOND))
+    swarm.world.put(leader, KeyValueRequest(FORMAT_PROPOSAL, Put(FORMAT_KEY, newer), '', SECOND))
     late = swarm.change(leader, Put('k', b'1'))
     swarm.run(2.0)
     [told] = swarm.outputs(leader, Outdated)
