@@ -255,10 +255,20 @@ sys.exit(service.run())
 """
 
 
+@pytest.mark.parametrize(
+    ('content', 'problem'),
+    [
+        (
+            FILE.replace('labels', 'lables'),
+            '5: subjects.sign.lables: unknown key; did you mean "labels"?',
+        ),
+        (FILE + 'consensus: {probe_timeout: 0.3}\n', '6: alpha/consensus_node, '),
+    ],
+)
 def test_wrong_file_ends_launch_with_its_message(
-    repository: Path, swarm_file: Path, ros_environment: dict[str, str]
+    content: str, problem: str, repository: Path, swarm_file: Path, ros_environment: dict[str, str]
 ) -> None:
-    swarm_file.write_text(FILE.replace('labels', 'lables'))
+    swarm_file.write_text(content)
     file = repository / 'launch' / 'swarm.launch.py'
     done = subprocess.run(
         [sys.executable, '-c', RUN, str(file), str(swarm_file)],
@@ -270,5 +280,5 @@ def test_wrong_file_ends_launch_with_its_message(
     )
     assert done.returncode == 1
     said = done.stdout + done.stderr
-    assert f'{swarm_file}:5: subjects.sign.lables: unknown key; did you mean "labels"?' in said
+    assert f'{swarm_file}:{problem}' in said
     assert 'process started' not in said

@@ -23,7 +23,8 @@ END = '<!-- parameters:end -->'
 def parameter_tables() -> str:
     """Return all tables, as Markdown."""
     owned = ['swarm', 'robot', 'robots', 'members_commands', 'weights', 'storage_...']
-    *owned, last = *owned, 'keys_folder', *(name for each in schemas() for name in each.owned)
+    owned += ['keys_folder', *(name for each in schemas() for name in each.owned)]
+    last = owned.pop()
     tables = (
         ParameterTable(
             '`consensus_node` (section `consensus`)',
