@@ -208,7 +208,7 @@ class Manifest:
 
     :param name: name of its directory in `features/`.
     :param requires: features whose modules it may import.
-    :param schema: its `Schema`: sections and checks of swarm.yaml.
+    :param schema: its `YamlSchema`: sections and checks of swarm.yaml.
     """
 
     name: str

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from swarm_consensus.core.decisions.settings import serving
 from swarm_consensus.core.settings.draft import SwarmDraft, text, texts
 from swarm_consensus.core.settings.problems import Problem, did_you_mean, listed
-from swarm_consensus.core.settings.schema import NodeList, ParameterTable, Schema
+from swarm_consensus.core.settings.schema import NodeList, ParameterTable, YamlSchema
 from swarm_consensus.core.settings.swarm import Swarm, Values
 from swarm_consensus.inference.label_files import detects, with_file_labels, with_model_labels
 from swarm_consensus.inference.labels import distinct
@@ -92,7 +92,7 @@ _TABLE = ParameterTable(
     'The launch files and `swarm up` set `robot`, and take `labels` from the subject.',
     rank=10,
 )
-SCHEMA = Schema(
+SCHEMA = YamlSchema(
     sections=(INFERENCE,),
     tables=(_TABLE,),
     prepare=with_file_labels,

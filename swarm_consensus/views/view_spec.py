@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.settings.compose import swarm_node
-from swarm_consensus.core.settings.schema import ParameterTable, Schema
+from swarm_consensus.core.settings.schema import ParameterTable, YamlSchema
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.views.manifest import VIEW_NODE
 from swarm_consensus.views.settings import VIEW_PARAMETERS
 
 _TITLE = '`view_node` (by itself, or with `view:=true` and `swarm up --view`)'
-SCHEMA = Schema(tables=(ParameterTable(_TITLE, VIEW_PARAMETERS, rank=100),))
+SCHEMA = YamlSchema(tables=(ParameterTable(_TITLE, VIEW_PARAMETERS, rank=100),))
 
 
 def compose_view(swarm: Swarm, *, use_sim_time: bool = False) -> NodeSpec:

@@ -1,7 +1,7 @@
 """
 The schema of swarm.yaml: the kinds of section, those of the core, and those of the manifests.
 
-A manifest names a `Schema`. The reader, the checks, `compose`, the default file and the parameter
+A manifest names a `YamlSchema`. The reader, the checks, `compose`, the default file and the parameter
 tables work from `schemas()` and `sections()`, and know no feature.
 """
 
@@ -125,7 +125,7 @@ class ParameterTable:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Schema:
+class YamlSchema:
     """
     Everything that one manifest adds to swarm.yaml.
 
@@ -203,7 +203,7 @@ _CONSENSUS = RobotSection(
 
 
 @cache
-def schemas() -> tuple[Schema, ...]:
+def schemas() -> tuple[YamlSchema, ...]:
     """Return the schemas of all manifests that have one."""
     return tuple(each.load(each.schema) for each in all_manifests() if each.schema)
 

@@ -15,7 +15,7 @@ from swarm_consensus.core.decisions.tolerance import tolerance, too_many
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.settings.draft import EntryDraft, SwarmDraft, text, texts
 from swarm_consensus.core.settings.problems import Problem, did_you_mean
-from swarm_consensus.core.settings.schema import Schema, sections
+from swarm_consensus.core.settings.schema import YamlSchema, sections
 from swarm_consensus.core.settings.swarm_checks import robots_are_alike
 
 
@@ -102,7 +102,7 @@ def _robots_count_alike(draft: SwarmDraft) -> Iterator[Problem]:
     return robots_are_alike(draft, names)
 
 
-SCHEMA = Schema(
+SCHEMA = YamlSchema(
     checks=(
         _rules_belong_to_levels,
         _support_has_an_effect,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.settings.schema import NamedSection, ParameterTable, Schema
+from swarm_consensus.core.settings.schema import NamedSection, ParameterTable, YamlSchema
 from swarm_consensus.features.event_log.settings import STREAM_PARAMETERS, stream_parameter_name
 
 STREAM = NamedSection(
@@ -20,4 +20,4 @@ _TABLE = ParameterTable(
     '[event-log.md](event-log.md) explains them.',
     rank=40,
 )
-SCHEMA = Schema(sections=(STREAM,), tables=(_TABLE,))
+SCHEMA = YamlSchema(sections=(STREAM,), tables=(_TABLE,))

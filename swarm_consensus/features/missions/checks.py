@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from importlib.util import find_spec
 from typing import Any
 
-from swarm_consensus.core.settings.schema import Schema
+from swarm_consensus.core.settings.schema import YamlSchema
 
 
 def _mission_problems(values: Mapping[str, Any]) -> Iterator[str]:
@@ -47,4 +47,4 @@ def _mission_problems(values: Mapping[str, Any]) -> Iterator[str]:
 
 
 # A mission may call an action on the same node that runs it.
-SCHEMA = Schema(loopback=('missions',), code_problems=_mission_problems)
+SCHEMA = YamlSchema(loopback=('missions',), code_problems=_mission_problems)

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from swarm_consensus.core.settings.draft import Setting, SwarmDraft, text
 from swarm_consensus.core.settings.problems import Problem
-from swarm_consensus.core.settings.schema import Schema
+from swarm_consensus.core.settings.schema import YamlSchema
 from swarm_consensus.core.settings.swarm import Robot, Values
 
 
@@ -41,7 +41,7 @@ def _models(robot: Robot) -> Values:
     return {'models': list(shared), 'model_files': list(shared.values()), 'model_trials': trials}
 
 
-SCHEMA = Schema(
+SCHEMA = YamlSchema(
     checks=(_shared_models_agree,),
     consensus=_models,
     owned=dict.fromkeys(('models', 'model_files', 'model_trials'), 'inference.exchange'),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.settings.schema import Schema
+from swarm_consensus.core.settings.schema import YamlSchema
 from swarm_consensus.core.settings.swarm import Robot, Values
 from swarm_consensus.inference.image_topics import camera_info_topic
 
@@ -20,4 +20,4 @@ def _tracks(robot: Robot) -> Values:
     return {'tracks': True, 'tracks_camera_info': list(topics)}
 
 
-SCHEMA = Schema(consensus=_tracks)
+SCHEMA = YamlSchema(consensus=_tracks)

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from swarm_consensus.core.base.names import folded
 from swarm_consensus.core.settings.draft import SwarmDraft, text, texts
 from swarm_consensus.core.settings.problems import Problem, did_you_mean, listed, similar
-from swarm_consensus.core.settings.schema import NamedSection, ParameterTable, Schema
+from swarm_consensus.core.settings.schema import NamedSection, ParameterTable, YamlSchema
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.recall.settings import MEMORY_KIND_PARAMETERS, memory_parameter_name
 
@@ -80,7 +80,7 @@ _TABLE = ParameterTable(
     '[recall.md](recall.md) explains them.',
     rank=50,
 )
-SCHEMA = Schema(
+SCHEMA = YamlSchema(
     sections=(MEMORY,),
     tables=(_TABLE,),
     checks=(_memory_is_enabled, _recipients_are_robots),

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from swarm_consensus.core.settings.draft import SwarmDraft
 from swarm_consensus.core.settings.problems import Problem
-from swarm_consensus.core.settings.schema import ParameterTable, RobotSection, Schema
+from swarm_consensus.core.settings.schema import ParameterTable, RobotSection, YamlSchema
 from swarm_consensus.features.stop.manifest import VELOCITY_GATE
 from swarm_consensus.features.stop.settings import GATE_ENABLED, VELOCITY_GATE_PARAMETERS
 
@@ -35,4 +35,4 @@ _TABLE = ParameterTable(
     '`enabled` is a key of `swarm.yaml` alone.',
     rank=80,
 )
-SCHEMA = Schema(sections=(GATE,), tables=(_TABLE,), checks=(_a_gate_is_enabled,))
+SCHEMA = YamlSchema(sections=(GATE,), tables=(_TABLE,), checks=(_a_gate_is_enabled,))

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from swarm_consensus.core.settings.draft import SwarmDraft, text
 from swarm_consensus.core.settings.problems import Problem
-from swarm_consensus.core.settings.schema import ParameterTable, RobotSection, Schema
+from swarm_consensus.core.settings.schema import ParameterTable, RobotSection, YamlSchema
 from swarm_consensus.features.tasks.manifest import NAV_WORKER
 from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS, WORKER_TYPE
 
@@ -48,6 +48,6 @@ _TABLE = ParameterTable(
     'The launch files and `swarm up` set `robot`. `type` is a key of `swarm.yaml` alone.',
     rank=70,
 )
-SCHEMA = Schema(
+SCHEMA = YamlSchema(
     sections=(WORKER,), tables=(_TABLE,), checks=(_settings_have_a_worker, _the_name_is_free)
 )

@@ -30,12 +30,12 @@ def _not_too_loud(draft: SwarmDraft) -> Iterator[Problem]:
 
 
 class HornManifest(Manifest):
-    def load(self, reference: str) -> schema.Schema:
+    def load(self, reference: str) -> schema.YamlSchema:
         parameters = (Parameter('enabled', False, 'Runs it.'), Parameter('volume', 1, 'Volume.'))
         section = schema.RobotSection(
             'horn', 'A horn.', parameters, executable='horn_node', switch=('enabled', True)
         )
-        return schema.Schema(sections=(section,), checks=(_not_too_loud,))
+        return schema.YamlSchema(sections=(section,), checks=(_not_too_loud,))
 
 
 @pytest.fixture

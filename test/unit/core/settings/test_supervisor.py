@@ -291,9 +291,10 @@ def test_no_orphan_when_the_supervisor_is_killed(repository: Path) -> None:
     code = f"""
 import sys, time
 sys.path.insert(0, {str(repository)!r})
-from swarm_consensus.core.processes.child_process import Command
+from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.supervisor import Supervisor
-s = Supervisor([Command('a/n', 'a', (sys.executable, '-S', '-c', 'import time; time.sleep(600)'))])
+sleep = (sys.executable, '-S', '-c', 'import time; time.sleep(600)')
+s = Supervisor([ProcessCommand('a/n', 'a', sleep)])
 s.start()
 print(s.states()['a/n'].pid, flush=True)
 time.sleep(600)
