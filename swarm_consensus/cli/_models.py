@@ -43,7 +43,7 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
         return ModelFindings([], [], [])
     try:
         from swarm_consensus.inference.detection.detector import Detector, Thresholds
-        from swarm_consensus.inference.dry_run import dry_run
+        from swarm_consensus.inference.dry_run import dry_run, look
         from swarm_consensus.inference.errors import (
             FrameError,
             InvalidOutputError,
@@ -52,7 +52,6 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
             with_model,
         )
         from swarm_consensus.inference.loading import Network, load
-        from swarm_consensus.inference.look import look
         from swarm_consensus.inference.spec import Spec, spec_from
     except ModuleNotFoundError as error:
         if error.name != 'onnxruntime':

@@ -1,18 +1,147 @@
-"""The section `inference` of swarm.yaml."""
+"""The section `inference` of swarm.yaml, and labels that come from a `labels_file` or a model."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+import contextlib
+from dataclasses import replace
+from pathlib import Path
 
+from swarm_consensus.core.decisions.policy import labels_max
 from swarm_consensus.core.decisions.settings import serving
-from swarm_consensus.core.settings.draft import SwarmDraft, text, texts
+from swarm_consensus.core.settings.draft import (
+    EntryDraft,
+    ReadingState,
+    Setting,
+    SwarmDraft,
+    text,
+    texts,
+    value_of,
+)
 from swarm_consensus.core.settings.problems import Problem, did_you_mean, listed
-from swarm_consensus.core.settings.schema import NodeList, ParameterTable, YamlSchema
+from swarm_consensus.core.settings.schema import NodeList, ParameterTable, YamlSchema, sections
 from swarm_consensus.core.settings.swarm import Swarm, Values
-from swarm_consensus.inference.label_files import detects, with_file_labels, with_model_labels
-from swarm_consensus.inference.labels import distinct
+from swarm_consensus.core.settings.swarm_paths import missing, resolve
+from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlField, YamlList
+from swarm_consensus.inference.errors import ModelError
+from swarm_consensus.inference.labels import distinct, read_label_file
 from swarm_consensus.inference.manifest import INFERENCE_NODE
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
+
+KEY = 'labels_file'
+# Sections of swarm.yaml that can contain labels.
+_SECTIONS = ('subjects', 'inference', 'robots')
+
+
+def detects(node: EntryDraft) -> bool:
+    """Return whether a node is a detector, which needs no subject."""
+    return 'task' in node.settings and node.settings['task'].value == 'detection'
+
+
+def with_file_labels(tree: Fields, state: ReadingState) -> Fields:
+    """Return the tree of a file with `labels` in place of each `labels_file`."""
+    fields = (
+        replace(field, value=_walk(state, field.value, field.key))
+        if field.key in _SECTIONS
+        else field
+        for field in tree
+    )
+    return replace(tree, fields=tuple(fields))
+
+
+def with_model_labels(draft: SwarmDraft, state: ReadingState) -> SwarmDraft:
+    """Return the draft with missing subject labels taken from the subjects' classifiers."""
+    subjects = tuple(_from_models(state, draft, subject) for subject in draft.subjects)
+    return replace(draft, named={**draft.named, 'subjects': subjects})
+
+
+def _from_models(state: ReadingState, draft: SwarmDraft, subject: EntryDraft) -> EntryDraft:
+    path, line = f'{subject.path}.labels', subject.name.line
+    if 'labels' in subject.settings or path in draft.unread:
+        return subject
+    try:
+        labels = _recorded_labels(_classifiers(state, draft, subject), draft)
+    except ModelError as error:
+        state.note(line, f'{path}: missing, and {error}', path)
+        return subject
+    if not labels:
+        return subject
+    setting = Setting(distinct(labels), line, path)
+    return replace(subject, settings={**subject.settings, 'labels': setting})
+
+
+def _classifiers(state: ReadingState, draft: SwarmDraft, subject: EntryDraft) -> list[Path]:
+    """Return the model files of a subject that are on this computer."""
+    names = {text(each.name) for each in draft.subjects}
+    files = []
+    for node in (node for robot in draft.robots for node in robot.nodes['inference']):
+        about, model = node.settings.get('subject'), node.settings.get('model')
+        if detects(node) or about is None or model is None:
+            continue
+        if serving(names, text(about)) == text(subject.name):
+            # An unresolvable path is reported by the general file check.
+            with contextlib.suppress(ValueError):
+                files.append(resolve(text(model), state.folder))
+    return [file for file in dict.fromkeys(files) if not missing(file)]
+
+
+def _walk(state: ReadingState, tree: Tree, path: str) -> Tree:
+    if isinstance(tree, YamlList):
+        items = (_walk(state, item, f'{path}[{n}]') for n, item in enumerate(tree.items))
+        return replace(tree, items=tuple(items))
+    if isinstance(tree, Text):
+        return tree
+    fields: list[YamlField] = []
+    for field in tree:
+        if field.key != KEY or not isinstance(field.value, Text):
+            fields.append(replace(field, value=_walk(state, field.value, f'{path}.{field.key}')))
+        elif not field.value.text:
+            continue  # empty is the default and means no file
+        elif tree.get('labels') is not None:
+            message = f'{path} has `labels` and `{KEY}`; leave one of them out'
+            state.note(field.line, message)
+        else:
+            fields += _labels(state, field, field.value.text, path)
+    return replace(tree, fields=tuple(fields))
+
+
+def _labels(state: ReadingState, field: YamlField, name: str, path: str) -> list[YamlField]:
+    try:
+        labels = read_label_file(resolve(name, state.folder))
+    except ValueError as error:
+        state.note(field.line, f'{path}.{KEY} is "{name}", but {error}', f'{path}.labels')
+        return []
+    if path.startswith('subjects.'):
+        labels = distinct(labels)
+    items = tuple(Text(label, True, False, field.line) for label in labels)
+    return [YamlField('labels', YamlList(items, field.line), field.line)]
+
+
+def _recorded_labels(models: list[Path], draft: SwarmDraft) -> tuple[str, ...]:
+    """
+    Return the labels stored in a subject's classifier models, or () if there are none.
+
+    :raises ModelError: they are invalid, differ between the models, or are too many.
+    """
+    if not models:
+        return ()
+    # Imported late, since most swarm files never need the model readers.
+    from swarm_consensus.inference.exported import classifier_labels
+
+    found = {labels: model for model in models if (labels := classifier_labels(model))}
+    if len(found) > 1:
+        files = ' and '.join(map(str, found.values()))
+        raise ModelError(f'{files} have different labels; the models of a subject need the same')
+    labels = next(iter(found), ())
+    declared = sections()['consensus'].parameters
+    frame_bytes_max = value_of(draft.common.consensus, declared, 'frame_bytes_max')
+    if len(labels) > labels_max(frame_bytes_max):
+        raise ModelError(
+            f'the model has {len(labels)} labels; evidence on at most '
+            f'{labels_max(frame_bytes_max)} fits into consensus.frame_bytes_max ({frame_bytes_max})'
+        )
+    return labels
+
 
 # Maximum number of unknown model labels to report, since each needs a similarity search.
 UNKNOWN_SHOWN_MAX = 10

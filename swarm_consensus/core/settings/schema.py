@@ -1,8 +1,8 @@
 """
 The schema of swarm.yaml: the kinds of section, those of the core, and those of the manifests.
 
-A manifest names a `YamlSchema`. The reader, the checks, `compose`, the default file and the parameter
-tables work from `schemas()` and `sections()`, and know no feature.
+A manifest names a `YamlSchema`. The reader, the checks, `compose`, the default file and the
+parameter tables work from `schemas()` and `sections()`, and know no feature.
 """
 
 from __future__ import annotations

@@ -7,7 +7,7 @@ from typing import Any
 
 from swarm_consensus.core.settings.draft import SwarmDraft, texts
 from swarm_consensus.core.settings.problems import Problem, did_you_mean, listed, similar
-from swarm_consensus.core.settings.schema import ParameterTable, YamlSchema, Section
+from swarm_consensus.core.settings.schema import ParameterTable, Section, YamlSchema
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.agents.judge.checks import JUDGE, JUDGE_CHECKS
 from swarm_consensus.features.agents.settings import AGENT_PARAMETERS, CHANGES

@@ -9,7 +9,7 @@ from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.settings.compose import compose, swarm_node
 from swarm_consensus.core.settings.parameter import Value
-from swarm_consensus.core.settings.schema import ParameterTable, YamlSchema, Section
+from swarm_consensus.core.settings.schema import ParameterTable, Section, YamlSchema
 from swarm_consensus.core.settings.swarm import ListedNode, Robot, Swarm
 from swarm_consensus.core.settings.swarm_paths import resolve
 from swarm_consensus.features.stop.manifest import VELOCITY_GATE

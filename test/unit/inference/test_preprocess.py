@@ -14,7 +14,7 @@ import pytest
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.inference.errors import FrameError, ModelError
-from swarm_consensus.inference.gather import plan_gather
+from swarm_consensus.inference.gather import FourTaps, Nearest, WindowSampler, plan_gather
 from swarm_consensus.inference.pixels import ENCODINGS, Pixels, view_pixels
 from swarm_consensus.inference.preprocess import (
     PLANS_MAX,
@@ -22,7 +22,6 @@ from swarm_consensus.inference.preprocess import (
     ScanPreprocessor,
     TensorPreprocessor,
 )
-from swarm_consensus.inference.samplers import FourTaps, Nearest, WindowSampler
 from swarm_consensus.inference.spec import Color, Fit, InputKind, Layout, Resize, ScanFill, Spec
 
 PIXELS_MAX = 1_000_000

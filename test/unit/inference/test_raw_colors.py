@@ -7,9 +7,8 @@ import random
 import numpy as np
 import pytest
 
-from swarm_consensus.inference.pixels import view_pixels
+from swarm_consensus.inference.pixels import RAW_ENCODINGS, view_pixels
 from swarm_consensus.inference.preprocess import ImagePreprocessor
-from swarm_consensus.inference.raw_colors import RAW_ENCODINGS
 from swarm_consensus.inference.spec import Color, InputKind, Layout, Spec
 
 BAYER = sorted(name for name in RAW_ENCODINGS if name.startswith('bayer'))
