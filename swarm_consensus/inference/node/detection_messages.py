@@ -13,13 +13,10 @@ import math
 import struct
 
 import numpy as np
-from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.rigid import Quaternion
+from swarm_consensus.core.geometry.rigid import Floats, Quaternion
 from swarm_consensus.core.ros.cdr import DOUBLE_BYTES, ORIGIN, CdrWriter
-
-Floats = NDArray[np.float64]
 
 # Position, orientation and covariance of a hypothesis.
 POSE, PLACE = 7 + 36, 3

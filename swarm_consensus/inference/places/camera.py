@@ -12,13 +12,11 @@ from collections.abc import Sequence
 import math
 
 import numpy as np
-from numpy.typing import NDArray
 
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.inference.places.lens import BrownLens, Lens, lens_for
-
-Floats = NDArray[np.float64]
 
 IDENTITY = (1.0, 0.0, 0.0, 0.0, 1.0, 0.0, 0.0, 0.0, 1.0)
 

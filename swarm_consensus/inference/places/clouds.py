@@ -5,12 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 import numpy as np
-from numpy.typing import NDArray
 
 from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.inference.places.surfaces import Buffer
-
-Floats = NDArray[np.float64]
 
 # FLOAT32 and FLOAT64 of sensor_msgs/PointField. Integers would need a scale, which no field gives.
 DATATYPES = {7: 'f4', 8: 'f8'}

@@ -12,11 +12,9 @@ from collections.abc import Sequence
 from typing import Protocol
 
 import numpy as np
-from numpy.typing import NDArray
 
 from swarm_consensus.core.base.problems import PerceptionError
-
-Floats = NDArray[np.float64]
+from swarm_consensus.core.geometry.rigid import Floats
 
 NEWTON_STEPS = 20
 # Image plane tolerance: 0.0001 pixels at a focal length of 1,000 pixels.

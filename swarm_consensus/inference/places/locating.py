@@ -15,11 +15,10 @@ from enum import Enum
 import math
 
 import numpy as np
-from numpy.typing import NDArray
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.rigid import Transform
+from swarm_consensus.core.geometry.rigid import Floats, Transform
 from swarm_consensus.core.geometry.transforms import (
     BASE_FRAMES,
     NoTransformError,
@@ -39,8 +38,6 @@ from swarm_consensus.inference.places.places import (
 )
 from swarm_consensus.inference.places.sighting import CameraView
 from swarm_consensus.inference.places.surfaces import DepthPicture
-
-Floats = NDArray[np.float64]
 
 SECOND = 1_000_000_000
 WAITING_MAX = 50

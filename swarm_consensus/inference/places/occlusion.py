@@ -16,9 +16,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.inference.places.surfaces import GAP_M, GAP_SHARE, Samples
 
-Floats = NDArray[np.float64]
 Flags = NDArray[np.bool_]
 Distance = TypeVar('Distance', float, Floats)
 

@@ -14,9 +14,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.inference.places.surfaces import Surface
 
-Floats = NDArray[np.float64]
 Flags = NDArray[np.bool_]
 
 # Minimum intersection over union at which two boxes show one object with two labels.

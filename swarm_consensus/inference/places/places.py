@@ -13,10 +13,10 @@ from dataclasses import field
 import math
 
 import numpy as np
-from numpy.typing import NDArray
 
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.inference.places.clouds import thinned
 from swarm_consensus.inference.places.occlusion import DepthReading, examine, surroundings
 from swarm_consensus.inference.places.overlaps import Distances, Flags, Overlaps
@@ -29,8 +29,6 @@ from swarm_consensus.inference.places.surfaces import (
     distance_in_scan,
     samples_in,
 )
-
-Floats = NDArray[np.float64]
 
 # Ratio of an object's thickness to its width, and its standard deviation.
 THICKNESS, THICKNESS_NOISE = 0.95, 0.3

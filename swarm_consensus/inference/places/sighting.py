@@ -12,13 +12,10 @@ All arrays have one row for each variation of each box; the first variation is t
 from __future__ import annotations
 
 import numpy as np
-from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.rigid import Transform
+from swarm_consensus.core.geometry.rigid import Floats, Transform
 from swarm_consensus.inference.places.camera import Camera
-
-Floats = NDArray[np.float64]
 
 # Beyond 45 degrees up or down, `ahead` is vertical.
 STEEP = 0.5**0.5

@@ -17,8 +17,8 @@ from numpy.typing import NDArray
 
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.rigid import Floats
 
-Floats = NDArray[np.float64]
 Buffer = Union[bytes, bytearray, memoryview, 'array[int]']
 
 # Central fraction of the box in which the object's near side is searched.

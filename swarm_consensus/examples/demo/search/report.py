@@ -23,7 +23,7 @@ from swarm_consensus.simulation.embedded.model import TOP_FOV_DEG, TOP_HEIGHT_M
 
 # One colour per robot, chosen to stand out against the grey floor.
 _COLORS = ('#ffd24a', '#59c2ff', '#ff7fb0', '#7ee081', '#c79bff', '#ff9f5a', '#8ff0e6', '#e6e6e6')
-_RIGHT, _WRONG, _LINK = '#37d67a', '#ff4d4d', '#ffffff'
+_RIGHT, _WRONG = '#37d67a', '#ff4d4d'
 _TEXT_PX = 15
 
 

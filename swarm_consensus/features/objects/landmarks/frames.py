@@ -19,6 +19,7 @@ from itertools import combinations
 
 import numpy as np
 
+from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.map.alignment import (
     Alignment,
     AlignmentSettings,
@@ -27,7 +28,7 @@ from swarm_consensus.features.objects.map.alignment import (
     deviations,
     followed,
 )
-from swarm_consensus.features.objects.map.estimates import US, Estimates, Floats, Integers
+from swarm_consensus.features.objects.map.estimates import US, Estimates, Integers
 from swarm_consensus.features.objects.map.frames import FrameName, frame_name, placement, way_of
 from swarm_consensus.features.objects.map.identities import Remembered
 from swarm_consensus.features.objects.map.pages import FramePlacement

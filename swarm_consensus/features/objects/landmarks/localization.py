@@ -1,21 +1,21 @@
 """
 Localization of odometry-only robots in a frame common to all robots.
 
-Each robot builds its own map from its detections (landmark_slam.py) and aligns it with its peers'
-maps (landmark_frames.py). Together these give the transform from the odometry frame to the common
+Each robot builds its own map from its detections (slam.py) and aligns it with its peers'
+maps (frames.py). Together these give the transform from the odometry frame to the common
 frame. It changes as odometry drifts, while the robot moves smoothly in the odometry frame (REP
 105).
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, replace
 import math
 
 import numpy as np
-from numpy.typing import NDArray
 
-from swarm_consensus.features.objects.landmarks.filter import Floats, rotation
+from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.features.objects.landmarks.filter import rotation
 from swarm_consensus.features.objects.landmarks.frames import Frames, SavedLandmarks
 from swarm_consensus.features.objects.landmarks.map import SECOND
 from swarm_consensus.features.objects.landmarks.slam import LandmarkSlam, Sector, SlamSettings
@@ -224,7 +224,7 @@ class LandmarkLocalization:
         return LocalizationResult(
             stamp_ns,
             self._frame,
-            _some(tracks, ~self._paths.among(tracks)),
+            tracks.take(~self._paths.among(tracks)),
             pose,
             self._slam.pose_covariance,
             own,
@@ -232,11 +232,6 @@ class LandmarkLocalization:
             frames.mates,
             '' if frames.placed is not None else frames.reason,
         )
-
-
-def _some(tracks: Tracks, which: NDArray[np.bool_]) -> Tracks:
-    arrays = (each.name for each in fields(tracks) if each.name != 'labels')
-    return replace(tracks, **{name: getattr(tracks, name)[which] for name in arrays})
 
 
 def _view(view: FieldOfView | None, heading: float) -> Sector:

@@ -14,12 +14,8 @@ import math
 
 import numpy as np
 
-from swarm_consensus.features.objects.landmarks.filter import (
-    Floats,
-    OdometryError,
-    OdometryStep,
-    rotation,
-)
+from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.features.objects.landmarks.filter import OdometryError, OdometryStep, rotation
 from swarm_consensus.features.objects.perception.assignment import assign
 
 LOG_2PI = math.log(2.0 * math.pi)

@@ -1,7 +1,7 @@
 """
 Landmark SLAM for a robot that has only odometry and object detections.
 
-Observations are evaluated a few seconds later (landmark_sightings.py), once an object's label and
+Observations are evaluated a few seconds later (sightings.py), once an object's label and
 motion are clear. If it could be one of several landmarks or a new one, each option gets its own
 map, and later observations select the right one (multiple hypotheses, as in Hsiao and Kaess,
 "MH-iSAM2: multi-hypothesis iSAM using Bayes tree and hypo-tree", 2019). A wrong match therefore
@@ -22,12 +22,8 @@ import math
 
 import numpy as np
 
-from swarm_consensus.features.objects.landmarks.filter import (
-    Floats,
-    OdometryError,
-    OdometryStep,
-    rotation,
-)
+from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.features.objects.landmarks.filter import OdometryError, OdometryStep, rotation
 from swarm_consensus.features.objects.landmarks.map import ODDS_SEEN, LandmarkMap, news
 from swarm_consensus.features.objects.landmarks.sightings import (
     APART,

@@ -13,11 +13,11 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.map.pages import DENIED_MAX, ODDS_STEP, Denial
 from swarm_consensus.features.objects.perception.detections import FieldOfView
 from swarm_consensus.features.objects.perception.tracker import Tracks
 
-Floats = NDArray[np.float64]
 Integers = NDArray[np.int64]
 
 # A robot may be unable to see an object however long it looks, so this cap is below the weight of a

@@ -20,9 +20,9 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.perception.assignment import assign
 
-Floats = NDArray[np.float64]
 Integers = NDArray[np.int64]
 Flags = NDArray[np.bool_]
 

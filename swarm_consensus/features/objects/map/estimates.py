@@ -15,6 +15,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.map.pages import (
     DEVIATION_STEP,
     LENGTH_M,
@@ -26,7 +27,6 @@ from swarm_consensus.features.objects.map.pages import (
     TrackReport,
 )
 
-Floats = NDArray[np.float64]
 Integers = NDArray[np.int64]
 Flags = NDArray[np.bool_]
 

@@ -2,7 +2,7 @@
 Placement of the robots' frames in the map frame.
 
 Robots that share a map report their tracks in it. An odometry-only robot uses its own frame, and
-reports its placement in the common frame once it is known (landmark_frames.py). Robots that hold
+reports its placement in the common frame once it is known (landmarks/frames.py). Robots that hold
 the same pages thus have the same map. The common frame belongs to no robot, so it survives a
 restart of its founder.
 """

@@ -11,8 +11,9 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
+from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.map.association import AssociationSettings, fused, totals
-from swarm_consensus.features.objects.map.estimates import US, Estimates, Flags, Floats, Integers
+from swarm_consensus.features.objects.map.estimates import US, Estimates, Flags, Integers
 from swarm_consensus.features.objects.map.identities import Identity, identities
 from swarm_consensus.features.objects.map.pages import ODDS_STEP, Denial
 from swarm_consensus.features.objects.map.reliability import Doubt, agreeing, inventors

@@ -7,18 +7,24 @@ thus have the same objects and IDs.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace
 import math
 
 import numpy as np
-from numpy.typing import NDArray
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
+from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.map.absences import Absences, Visibility
 from swarm_consensus.features.objects.map.alignment import Alignment
-from swarm_consensus.features.objects.map.association import AssociationSettings
-from swarm_consensus.features.objects.map.estimates import IN_MAP, LOST_MS, Floats, TeamTracks
+from swarm_consensus.features.objects.map.association import AssociationSettings, returns
+from swarm_consensus.features.objects.map.estimates import (
+    IN_MAP,
+    LOST_MS,
+    Estimates,
+    TeamTracks,
+    joined,
+)
 from swarm_consensus.features.objects.map.frames import (
     FrameName,
     Told,
@@ -40,11 +46,33 @@ from swarm_consensus.features.objects.map.pages import (
     reports,
 )
 from swarm_consensus.features.objects.map.publisher import Publisher, PublisherSettings
-from swarm_consensus.features.objects.map.reidentification import reidentified
 from swarm_consensus.features.objects.map.reliability import Doubt, Floods
 from swarm_consensus.features.objects.map.teammates import TeamMates
 from swarm_consensus.features.objects.perception.detections import FieldOfView
 from swarm_consensus.features.objects.perception.tracker import Tracks
+
+
+def reidentified(
+    settings: AssociationSettings, track: Estimates, before: Matched, seen: Collection[int]
+) -> int:
+    """
+    Return the ID of the lost object that best matches a track, or 0 if it is likely new.
+
+    The first robot to see a lost object decides, whichever robot saw it last. The track's previous
+    object is also a candidate, even if it was lost too briefly for the peers to notice.
+
+    :param before: the map just before the track was seen.
+    :param seen: IDs of the objects that robots currently see elsewhere.
+    """
+    ids = np.array([each.id for each in before.identities], np.int64)[before.groups]
+    itself = np.array(before.tracks.robots)[before.tracks.owners] == track.robots[track.owners[0]]
+    itself &= before.tracks.numbers == track.numbers[0]
+    lost = np.flatnonzero((before.tracks.astray | itself) & ~np.isin(ids, [0, *seen]))
+    if not len(lost):
+        return 0
+    worth = returns(settings, joined([track, before.tracks.take(lost)]))
+    return int(ids[lost[worth.argmax()]]) if worth.max() > 0.0 else 0
+
 
 SECOND = 1_000_000_000
 LATELY_NS = SECOND // 5
@@ -280,7 +308,7 @@ class ObjectMap:
         tracks, pose = self._in_range(tracks, pose)
         mates = self._mates.among(tracks, self._ways_here())
         keep = (tracks.existence >= self._settings.existence_min) & ~mates
-        shown = tracks if keep.all() else _some(tracks, keep)
+        shown = tracks if keep.all() else tracks.take(keep)
         numbers = shown.numbers.tolist()
         self._ids = {number: self._ids.get(number, ()) for number in numbers}
         self._movers.update(shown.numbers[shown.moving > 0.5].tolist())
@@ -314,7 +342,7 @@ class ObjectMap:
             first = tracks.states[good.argmin(), :3].tolist()
             text = f'the track at {first} is too far away, too fast or too uncertain; {RANGE}'
             self._problems.add(PerceptionError('out_of_range', text), int((~good).sum()))
-            tracks = _some(tracks, good)
+            tracks = tracks.take(good)
         if not all(abs(each) <= COORDINATE_MAX_M for each in pose):
             text = f'this robot is at {list(pose[:3])}; {RANGE}'
             self._problems.add(PerceptionError('pose_out_of_range', text))
@@ -459,9 +487,3 @@ class ObjectMap:
                 if not self._is_moved:
                     self._associated_ns = self._now_ns
         return self._matched
-
-
-def _some(tracks: Tracks, which: NDArray[np.bool_]) -> Tracks:
-    names = ('numbers', 'states', 'covariances', 'sizes', 'moving', 'existence')
-    more = ('first_seen_ns', 'last_seen_ns', 'log_beliefs')
-    return replace(tracks, **{name: getattr(tracks, name)[which] for name in (*names, *more)})

@@ -22,8 +22,6 @@ from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.objects.perception.tracker import Tracks
 
-Floats = NDArray[np.float64]
-
 PAGES_MAX = 33
 TRACKS_PER_PAGE = 16
 DENIED_MAX = 256

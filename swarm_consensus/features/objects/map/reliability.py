@@ -14,6 +14,7 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.map.alignment import (
     AlignmentSettings,
     Landmarks,
@@ -26,7 +27,7 @@ from swarm_consensus.features.objects.map.association import (
     fused,
     places_by_others,
 )
-from swarm_consensus.features.objects.map.estimates import Estimates, Floats, Integers
+from swarm_consensus.features.objects.map.estimates import Estimates, Integers
 
 # Minimum number of shared objects before a robot's positions are evaluated.
 SHARED_MIN = 5

@@ -13,7 +13,7 @@ from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.geometry.rigid import matrices
+from swarm_consensus.core.geometry.rigid import Floats, matrices
 from swarm_consensus.core.ros.cdr import CdrWriter, open_reader
 from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.matching import LikelyObjects
@@ -29,7 +29,6 @@ from swarm_consensus.features.objects.runtime.labels import (
 from swarm_consensus.inference.node.detection_messages import (
     PLACE,
     POSE,
-    Floats,
     Things,
     things_to_serialized,
 )

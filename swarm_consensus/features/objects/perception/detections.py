@@ -10,8 +10,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.core.geometry.rigid import Floats
 
-Floats = NDArray[np.float64]
 Flags = NDArray[np.bool_]
 
 # Valid range of a standard deviation in m; outside it, computations lose precision.

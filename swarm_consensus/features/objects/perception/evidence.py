@@ -18,7 +18,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-Floats = NDArray[np.float64]
+from swarm_consensus.core.geometry.rigid import Floats
+
 Indices = NDArray[np.intp]
 
 DISCOUNT = 0.5

@@ -11,9 +11,8 @@ from __future__ import annotations
 import math
 
 import numpy as np
-from numpy.typing import NDArray
 
-Floats = NDArray[np.float64]
+from swarm_consensus.core.geometry.rigid import Floats
 
 # 99.9 % gate on the squared distance between two positions of one object (chi-square, 3 degrees of
 # freedom).

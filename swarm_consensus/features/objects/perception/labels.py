@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 import numpy as np
-from numpy.typing import NDArray
 
-Floats = NDArray[np.float64]
+from swarm_consensus.core.geometry.rigid import Floats
 
 # More labels than any detector has; further ones go into the first column.
 LABELS_MAX = 2_000

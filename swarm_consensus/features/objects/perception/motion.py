@@ -26,9 +26,9 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.perception.gaussians import distance_and_density, inverse
 
-Floats = NDArray[np.float64]
 Indices = NDArray[np.intp]
 
 REST, MOVING = 0, 1

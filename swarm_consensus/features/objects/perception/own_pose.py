@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import numpy as np
-from numpy.typing import NDArray
 
 from swarm_consensus.core.base.problems import PerceptionError
-
-Floats = NDArray[np.float64]
+from swarm_consensus.core.geometry.rigid import Floats
 
 # Drivers report larger variances for unmeasured axes, such as a ground robot's height.
 MEASURED_MAX = 1e3

@@ -16,21 +16,17 @@ probability of existence, which comes from scores and viewpoints, as the label d
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields, replace
 import math
 
 import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
+from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.perception import evidence
 from swarm_consensus.features.objects.perception.assignment import assign
-from swarm_consensus.features.objects.perception.detections import (
-    Detections,
-    FieldOfView,
-    Floats,
-    usable,
-)
+from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView, usable
 from swarm_consensus.features.objects.perception.gaussians import GATE
 from swarm_consensus.features.objects.perception.labels import LabelTable
 from swarm_consensus.features.objects.perception.motion import (
@@ -118,6 +114,11 @@ class Tracks:
     last_seen_ns: NDArray[np.int64]
     labels: tuple[str, ...]
     log_beliefs: Floats
+
+    def take(self, which: NDArray[np.bool_]) -> Tracks:
+        """Return the tracks that a mask selects."""
+        arrays = (each.name for each in fields(self) if each.name != 'labels')
+        return replace(self, **{name: getattr(self, name)[which] for name in arrays})
 
 
 class Tracker:
