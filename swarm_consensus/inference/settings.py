@@ -4,11 +4,9 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.parameter import Option, SettingsGroup
 
 
-@value
 class InferenceSettings(SettingsGroup):
     """The model, its input and its output."""
 
@@ -151,7 +149,6 @@ class InferenceSettings(SettingsGroup):
     """Diagnostics warn if no frame came for so long. 0: never."""
 
 
-@value
 class PlaceSettings(SettingsGroup):
     """How detected objects are located."""
 

@@ -4,14 +4,12 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.parameter import Option, SettingsGroup
 
 # Relative to the node's namespace, since the markers show a single swarm.
 MARKERS_TOPIC = 'swarm_markers'
 
 
-@value
 class ViewSettings(SettingsGroup):
     """The swarm to show, and how its markers are drawn."""
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Container
 from typing import Annotated, Literal
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.parameter import (
     MILLISECOND,
     SECOND,
@@ -15,7 +14,6 @@ from swarm_consensus.core.settings.parameter import (
 )
 
 
-@value
 class SubjectSettings(SettingsGroup):
     """The policy of a subject, as users write it."""
 

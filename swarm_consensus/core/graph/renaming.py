@@ -10,14 +10,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Annotated, Literal
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.graph.name import CONSENSUS_NODE, IN, OUT, SERVICE, InterfaceKind, Name
 from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.manifest import executables
 from swarm_consensus.core.settings.parameter import Option, SettingsGroup, Value
 
 
-@value
 class TopicOverride(SettingsGroup):
     """Another name or QoS for a topic, service or action."""
 

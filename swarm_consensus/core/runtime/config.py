@@ -8,7 +8,6 @@ from typing import Annotated, TypeVar
 
 import msgspec
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import labels_max
 from swarm_consensus.core.decisions.subjects import WEIGHT_MAX
 from swarm_consensus.core.settings.consensus import (
@@ -31,7 +30,6 @@ HEARTBEAT_BYTES = 40
 FeatureT = TypeVar('FeatureT', bound=FeatureSettings)
 
 
-@value
 class RuntimeConfig(ConsensusSettings):
     """
     Settings of one robot's runtime: those of the core, and those of each feature.

@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from functools import cache
 from typing import TYPE_CHECKING, Annotated, Any, Literal, Self
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.settings import SubjectSettings
 from swarm_consensus.core.manifest import manifests
@@ -22,7 +21,6 @@ if TYPE_CHECKING:
     from swarm_consensus.core.transport.keys import Keys
 
 
-@value
 class ConsensusSettings(SettingsGroup):
     """The parameters of consensus_node that belong to no feature."""
 
@@ -161,7 +159,6 @@ class ConsensusSettings(SettingsGroup):
     replay`. Empty: no recording. Not possible with shared models."""
 
 
-@value
 class FeatureSettings(SettingsGroup):
     """A feature's parameters of consensus_node; `Manifest.consensus_settings` names the class."""
 

@@ -4,11 +4,9 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.parameter import Option, SettingsGroup
 
 
-@value
 class NetworkSettings(SettingsGroup):
     """How the robots find each other."""
 
@@ -32,7 +30,6 @@ class NetworkSettings(SettingsGroup):
 NETWORK_PARAMETERS = NetworkSettings.parameters()
 
 
-@value
 class StorageSettings(SettingsGroup):
     """Where the robots store their data."""
 
@@ -47,7 +44,6 @@ class StorageSettings(SettingsGroup):
 STORAGE_PARAMETERS = StorageSettings.parameters()
 
 
-@value
 class KeysSettings(SettingsGroup):
     """The keys with which robots sign their frames."""
 

@@ -1,7 +1,6 @@
 """
 Settings are declared once, as the annotated fields of a `SettingsGroup`::
 
-    @value
     class BeaconSettings(SettingsGroup):
         period_ns: Annotated[int, Option(0.1, 60.0, 's', tunable=True)] = SECOND
         '''Time between two flashes.'''
@@ -31,10 +30,13 @@ from typing import (
     Literal,
     Self,
     Union,
+    dataclass_transform,
     get_args,
     get_origin,
     get_type_hints,
 )
+
+import msgspec
 
 from swarm_consensus.core.base.values import value
 
@@ -108,15 +110,18 @@ class Option:
 DERIVED = Option()
 
 
-@value
-class SettingsGroup:
+@dataclass_transform(frozen_default=True)
+class SettingsGroup(msgspec.Struct, frozen=True):
     """
-    Base of all declarations of settings. Every field needs a default.
+    Base of all declarations of settings. A subclass is a `value`; every field needs a default.
 
     :cvar prefix: start of the names of all its parameters.
     """
 
     prefix: ClassVar[str] = ''
+
+    def __init_subclass__(cls) -> None:
+        value(cls)
 
     @classmethod
     def parameters(cls) -> tuple[Parameter, ...]:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Annotated
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.parameter import Option, SettingsGroup
 
 # The tools that make changes, each with the argument that a grant restricts after its colon.
@@ -20,7 +19,6 @@ CHANGES: Mapping[str, str] = {
 }
 
 
-@value
 class AssistantSettings(SettingsGroup):
     """The changes that assistants may make."""
 

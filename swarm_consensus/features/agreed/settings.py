@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, Self
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.tolerance import tolerance, tolerance_problem, too_many
 from swarm_consensus.core.decisions.types import Level
@@ -17,7 +16,6 @@ if TYPE_CHECKING:
     from swarm_consensus.core.transport.keys import Keys
 
 
-@value
 class AgreedSettings(FeatureSettings):
     """Fault tolerance and timing of the level `agreed`."""
 

@@ -7,13 +7,11 @@ from dataclasses import replace
 import math
 from typing import Annotated, Any, Self
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.settings.consensus import FeatureSettings
 from swarm_consensus.core.settings.parameter import DERIVED, Option, SettingsGroup
 
 
-@value
 class StreamSettings(SettingsGroup):
     """The settings of one stream."""
 
@@ -46,7 +44,6 @@ class StreamSettings(SettingsGroup):
         return min(16 << 20, self.bytes_max // 8)
 
 
-@value
 class EventLogSettings(FeatureSettings):
     """The streams of a robot."""
 

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.consensus import FeatureSettings
 from swarm_consensus.core.settings.parameter import Option
 
 
-@value
 class ModelSettings(FeatureSettings):
     """The models that the robots share, and how updates are merged."""
 

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.consensus import FeatureSettings
 from swarm_consensus.core.settings.parameter import Option
 
 
-@value
 class ObjectSettings(FeatureSettings):
     """Object tracking and the shared object map."""
 

@@ -9,14 +9,12 @@ from __future__ import annotations
 from collections.abc import Set
 from typing import Annotated
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.consensus import FeatureSettings
 from swarm_consensus.core.settings.parameter import Option, SettingsGroup
 
 YEARS_100 = 3_153_600_000.0
 
 
-@value
 class KindRules(SettingsGroup):
     """Sharing and retention of one kind of memory."""
 
@@ -37,7 +35,6 @@ class KindRules(SettingsGroup):
         return self.shared and (not self.shared_with or robots <= set(self.shared_with))
 
 
-@value
 class RecallSettings(FeatureSettings):
     """Whether and how a robot stores memories."""
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Annotated, Any, Literal
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.consensus import FeatureSettings
 from swarm_consensus.core.settings.parameter import Option, Parameter, SettingsGroup
 
@@ -18,7 +17,6 @@ GATE_ENABLED = Parameter(
 )
 
 
-@value
 class StopSettings(FeatureSettings):
     """The parameters of consensus_node for stops."""
 
@@ -27,7 +25,6 @@ class StopSettings(FeatureSettings):
     silent."""
 
 
-@value
 class VelocityGateSettings(SettingsGroup):
     """The parameters of velocity_gate."""
 

@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import is_entry_point
 from swarm_consensus.core.settings.consensus import FeatureSettings
@@ -22,7 +21,6 @@ if TYPE_CHECKING:
     from swarm_consensus.features.tasks.protocol.allocation.scoring import Scoring
 
 
-@value
 class TaskSettings(FeatureSettings):
     """Task allocation, and the duty during which a robot keeps its tasks."""
 

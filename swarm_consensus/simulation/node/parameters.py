@@ -4,11 +4,9 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.parameter import Option, SettingsGroup
 
 
-@value
 class SimulationSettings(SettingsGroup):
     """The simulated world, its sensors and its radio."""
 

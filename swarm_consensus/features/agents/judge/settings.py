@@ -4,11 +4,9 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.parameter import Option, SettingsGroup
 
 
-@value
 class AgentNodeSettings(SettingsGroup):
     """The question that a language model judges, and how it is asked."""
 

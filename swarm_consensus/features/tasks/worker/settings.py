@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.parameter import Option, Parameter, SettingsGroup
 
 # In swarm.yaml, this parameter also selects the worker program.
@@ -17,7 +16,6 @@ WORKER_TYPE = Parameter(
 )
 
 
-@value
 class NavWorkerSettings(SettingsGroup):
     """The abilities and limits of a robot that Nav2 drives."""
 

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from typing import Annotated, ClassVar
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.consensus import FeatureSettings
 from swarm_consensus.core.settings.parameter import Option
 
 
-@value
 class TallySettings(FeatureSettings):
     """Limits of the tally."""
 

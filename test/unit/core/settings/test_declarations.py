@@ -7,7 +7,6 @@ from typing import Annotated, ClassVar, Literal
 
 import pytest
 
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.node.consensus_settings import config_from
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS, with_defaults
@@ -30,13 +29,11 @@ class Shape(Enum):
     FLAT = 'flat'
 
 
-@value
 class Lamp(SettingsGroup):
     watts: float = 1.0
     """Power."""
 
 
-@value
 class Beacon(SettingsGroup):
     """Has one field of each kind."""
 
