@@ -43,8 +43,9 @@ SNAPSHOT_WRITE, MARK = 40, 30
 WRITER = """
 import os, pathlib, sys
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.core.raft import *
-from swarm_consensus.core.storage import SqliteStorage
+from swarm_consensus.core.raft.effects import Persist
+from swarm_consensus.core.raft.entry import *
+from swarm_consensus.core.storage.sqlite import SqliteStorage
 storage = SqliteStorage(pathlib.Path(sys.argv[1]), swarm='team', robot='r1')
 storage.boot(1000)
 writes, at, mark = map(int, sys.argv[2:])
@@ -66,8 +67,9 @@ os._exit(0)
 LARGE_WRITER = """
 import os, pathlib, sys
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.core.raft import *
-from swarm_consensus.core.storage import SqliteStorage
+from swarm_consensus.core.raft.effects import Persist
+from swarm_consensus.core.raft.entry import *
+from swarm_consensus.core.storage.sqlite import SqliteStorage
 storage = SqliteStorage(pathlib.Path(sys.argv[1]), swarm='team', robot='r1')
 storage.boot(0)
 mark = SnapshotMark(60, 60, Membership(('r1',)))

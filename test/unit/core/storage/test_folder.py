@@ -38,7 +38,7 @@ def test_names_that_could_leave_the_folder_are_refused(name: str) -> None:
 
 HOLD = """
 import pathlib, sys
-from swarm_consensus.core.storage import SqliteStorage
+from swarm_consensus.core.storage.sqlite import SqliteStorage
 storage = SqliteStorage(pathlib.Path(sys.argv[1]), swarm='team', robot='robot_1')
 print('held', flush=True)
 sys.stdin.read()

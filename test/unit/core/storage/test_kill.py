@@ -22,8 +22,9 @@ ROUNDS = 20
 # returned. The term counts the writes of all processes, so that each is told from the others.
 WRITER = """
 import os, pathlib, random, sys
-from swarm_consensus.core.raft import Entry, EntryKind, HardState, Persist
-from swarm_consensus.core.storage import SqliteStorage
+from swarm_consensus.core.raft.effects import Persist
+from swarm_consensus.core.raft.entry import Entry, EntryKind, HardState
+from swarm_consensus.core.storage.sqlite import SqliteStorage
 rng = random.Random(int(sys.argv[2]))
 storage = SqliteStorage(pathlib.Path(sys.argv[1]), swarm='team', robot='r1')
 incarnation = storage.boot(0)
