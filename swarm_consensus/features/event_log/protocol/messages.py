@@ -13,8 +13,6 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
 
-# Wire format version that introduced these messages (docs/wire.md).
-FORMAT = 12
 HOLDINGS_MAX = 200
 PIECES_MAX = 65_536
 MISSING_MAX = 64

@@ -11,6 +11,7 @@ from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.features import NEVER, Feature
+from swarm_consensus.core.runtime.wire import KINDS
 from swarm_consensus.core.transport.budget import Budget
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.guard import Receipt
@@ -21,8 +22,8 @@ from swarm_consensus.features.event_log.messages import (
 )
 from swarm_consensus.features.event_log.protocol.holders import SwarmView
 from swarm_consensus.features.event_log.protocol.messages import (
-    FORMAT,
     Letter,
+    StreamHoldings,
     StreamMessage,
     StreamPiece,
 )
@@ -96,7 +97,7 @@ class EventLogFeature(Feature):
             view = SwarmView(
                 tuple(self._raft.membership.robots),
                 tuple([robot for robot in alive if robot != self._robot]),
-                self._state.format >= FORMAT,
+                self._state.format >= KINDS[StreamHoldings].format,
                 bool(self._raft.leader),
             )
             if view != self._view:

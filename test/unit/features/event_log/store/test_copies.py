@@ -7,8 +7,9 @@ from dataclasses import replace
 from swarm_testing.simulations.event_log.robots import BOOT_RECORDS, RobotLogs
 
 from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime.wire import KINDS
 from swarm_consensus.features.event_log.protocol.holders import holders
-from swarm_consensus.features.event_log.protocol.messages import FORMAT
+from swarm_consensus.features.event_log.protocol.messages import StreamHoldings
 from swarm_consensus.features.event_log.protocol.records import (
     Appended,
     Channel,
@@ -56,7 +57,7 @@ def copy(logs: RobotLogs, robot: str) -> dict[int, bytes]:
 
 
 def test_copies_wait_for_the_last_robot_that_does_not_know_them() -> None:
-    logs = swarm(format_max=FORMAT - 1)
+    logs = swarm(format_max=KINDS[StreamHoldings].format - 1)
     assert append(logs, 'a', 1) == [Appended(0)]
     assert append(logs, 'b', 2) == []
     assert copy(logs, OTHER) == {}
