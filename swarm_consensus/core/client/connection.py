@@ -33,7 +33,7 @@ from swarm_consensus.core.client.robot_topics import RobotTopics, errors_to
 from swarm_consensus.core.client.watches import Watch, WatchIterator
 from swarm_consensus.core.ros.action_client import ActionClient
 from swarm_consensus.core.ros.message_fields import fit
-from swarm_consensus.core.ros.request_qos import REQUESTS
+from swarm_consensus.core.ros.qos import REQUESTS
 from swarm_consensus.msg import SwarmStatus
 from swarm_consensus.srv import Read
 

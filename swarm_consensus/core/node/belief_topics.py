@@ -9,12 +9,12 @@ from typing import ClassVar
 
 from diagnostic_msgs.msg import DiagnosticStatus
 from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
-from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.core.decisions.messages import BeliefsRefused
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros import convert
 from swarm_consensus.core.ros.inference_status import update_from_message
+from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.serialized import belief_from_serialized
 from swarm_consensus.core.runtime.events import FlowNotification
 from swarm_consensus.msg import Belief, FlowControl
@@ -35,21 +35,13 @@ class BeliefTopics(NodePart):
         super().__init__(context)
         self._robot = context.config.robot
         self._refused = 0
-        self._flow = self._advertise(
-            FlowControl,
-            'flow',
-            QoSProfile(
-                depth=1,
-                reliability=ReliabilityPolicy.RELIABLE,
-                durability=DurabilityPolicy.TRANSIENT_LOCAL,
-            ),
-        )
+        self._flow = self._advertise(FlowControl, 'flow', latched_qos(1))
         one_by_one = MutuallyExclusiveCallbackGroup()
         self._subscribe(
             Belief,
             'belief',
             self._on_belief,
-            QoSProfile(depth=BELIEFS_DEPTH, reliability=ReliabilityPolicy.RELIABLE),
+            reliable_qos(BELIEFS_DEPTH),
             callback_group=one_by_one,
             raw=True,
         )
@@ -57,7 +49,7 @@ class BeliefTopics(NodePart):
             DiagnosticStatus,
             'inference_status',
             self._on_inference,
-            QoSProfile(depth=STATUS_DEPTH, reliability=ReliabilityPolicy.RELIABLE),
+            reliable_qos(STATUS_DEPTH),
             callback_group=one_by_one,
         )
 

@@ -7,8 +7,6 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
-
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.messages import (
@@ -20,6 +18,7 @@ from swarm_consensus.core.membership.messages import (
 )
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.node.runtime_requests import duration_ns
+from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.ros.same_fields import from_message, to_message
 from swarm_consensus.msg import MemberEvent
 from swarm_consensus.srv import ChangeMembership, TransferLeadership
@@ -35,15 +34,7 @@ class MembershipServices(NodePart):
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
-        self._events = self._advertise(
-            MemberEvent,
-            'member_events',
-            QoSProfile(
-                depth=EVENTS_DEPTH,
-                reliability=ReliabilityPolicy.RELIABLE,
-                durability=DurabilityPolicy.TRANSIENT_LOCAL,
-            ),
-        )
+        self._events = self._advertise(MemberEvent, 'member_events', latched_qos(EVENTS_DEPTH))
         self._serve(TransferLeadership, 'transfer_leadership', self._on_transfer)
         self._serve(ChangeMembership, 'change_membership', self._on_change)
 

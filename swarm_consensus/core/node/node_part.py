@@ -17,6 +17,7 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.qos import QoSProfile
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
+from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.node.name_conflicts import NameConflicts
 from swarm_consensus.core.node.runtime_requests import RuntimeRequests
 from swarm_consensus.core.node.topic_taps import TopicTaps
@@ -219,9 +220,8 @@ class LazyPart(NodePart, Generic[P]):
 
     def handles(self, kind: type) -> bool:
         """Ask the inner part, loading it only for a type of its own feature."""
-        if self._part is None and _feature_of(kind) != _feature_of(type(self)):
-            return False
-        return self.load().handles(kind)
+        is_own = any(each.owns(kind) and each.owns(type(self)) for each in manifests())
+        return (is_own or self._part is not None) and self.load().handles(kind)
 
     def deliver(self, output: Any) -> None:
         """Pass an output to the inner part."""
@@ -236,11 +236,6 @@ class LazyPart(NodePart, Generic[P]):
             return await callback_of(self.load())(*arguments)
 
         return forward
-
-
-def _feature_of(kind: type) -> list[str]:
-    """Return the words of `swarm_consensus.features.<name>` for a class of a feature."""
-    return kind.__module__.split('.')[:3]
 
 
 def _overridable(topic: str) -> dict[str, Any]:

@@ -7,14 +7,12 @@ DDS delivers every frame to every process on a machine, unlike a real radio.
 from __future__ import annotations
 
 from rclpy.lifecycle import LifecycleNode
-from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
+from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.msg import RadioLinks
 
 # Only the latest message matters.
-LINKS_QOS = QoSProfile(
-    depth=1, reliability=ReliabilityPolicy.RELIABLE, durability=DurabilityPolicy.TRANSIENT_LOCAL
-)
+LINKS_QOS = latched_qos(1)
 
 
 class SimulatedRadio:

@@ -11,12 +11,12 @@ from __future__ import annotations
 from typing import ClassVar
 
 from diagnostic_msgs.msg import DiagnosticArray
-from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.core.node.consensus_diagnostics import diagnosis
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros import convert
 from swarm_consensus.core.ros.host_addresses import AddressWatch
+from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.core.runtime.events import Misbehaved, RobotStatus, StatusReport
@@ -38,22 +38,13 @@ class StatusTopics(NodePart):
         self._status: RobotStatus | None = None
         self._watch: AddressWatch | None = None
 
-        def latched(depth: int) -> QoSProfile:
-            return QoSProfile(
-                depth=depth,
-                reliability=ReliabilityPolicy.RELIABLE,
-                durability=DurabilityPolicy.TRANSIENT_LOCAL,
-            )
-
-        self._statuses = self._advertise(SwarmStatus, 'swarm_status', latched(1))
-        self._radio = self._advertise(RadioStatus, 'radio_status', latched(1))
+        self._statuses = self._advertise(SwarmStatus, 'swarm_status', latched_qos(1))
+        self._radio = self._advertise(RadioStatus, 'radio_status', latched_qos(1))
         self._misbehaviour = self._advertise(
-            Misbehaviour, 'misbehaviour', latched(context.values['decision_depth'])
+            Misbehaviour, 'misbehaviour', latched_qos(context.values['decision_depth'])
         )
         self._diagnostics = self._advertise(
-            DiagnosticArray,
-            '/diagnostics',
-            QoSProfile(depth=DIAGNOSTICS_DEPTH, reliability=ReliabilityPolicy.RELIABLE),
+            DiagnosticArray, '/diagnostics', reliable_qos(DIAGNOSTICS_DEPTH)
         )
 
     def begin(self, driver: Driver) -> None:

@@ -10,7 +10,6 @@ from typing import ClassVar
 from builtin_interfaces.msg import Time
 from rclpy.action import ActionServer, CancelResponse, GoalResponse
 from rclpy.action.server import ServerGoalHandle
-from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.action import Decide
 from swarm_consensus.core.base.reasons import INACTIVE
@@ -27,7 +26,7 @@ from swarm_consensus.core.decisions.types import Level, Status, no_answer
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.ros import convert
-from swarm_consensus.core.ros.request_qos import REQUESTS
+from swarm_consensus.core.ros.qos import REQUESTS, latched_qos
 from swarm_consensus.core.ros.same_fields import from_message, to_message
 from swarm_consensus.msg import Decision
 from swarm_consensus.srv import Propose, Read
@@ -42,13 +41,7 @@ class SubjectServices(NodePart):
         super().__init__(context)
         self._goals: dict[int, ServerGoalHandle] = {}
         self._decisions = self._advertise(
-            Decision,
-            'decision',
-            QoSProfile(
-                depth=context.values['decision_depth'],
-                reliability=ReliabilityPolicy.RELIABLE,
-                durability=DurabilityPolicy.TRANSIENT_LOCAL,
-            ),
+            Decision, 'decision', latched_qos(context.values['decision_depth'])
         )
         self._serve(Propose, 'propose', self._on_propose)
         self._serve(Read, 'read', self._on_read)

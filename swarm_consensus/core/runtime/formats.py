@@ -27,7 +27,9 @@ from swarm_consensus.core.state.replicated import ReplicatedState
 # change that no manifest declares raises CORE_FORMAT.
 CORE_FORMAT = 15
 NEWEST_FORMAT = max(
-    CORE_FORMAT, *(kind.format for each in manifests() for kind in (*each.messages, *each.commands))
+    CORE_FORMAT,
+    *(kind.format for each in manifests() for kind in each.messages),
+    *(kind.format for each in manifests() for kind in each.commands),
 )
 
 # Rate limit: a new peer is notified immediately, but peers that join together share one

@@ -13,11 +13,11 @@ from itertools import count, repeat
 import threading
 
 from rclpy.event_handler import PublisherEventCallbacks, QoSPublisherMatchedInfo
-from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.time import Time
 
 from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.features.keyvalue.node import convert
 from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.msg import KeyEvent
@@ -43,11 +43,7 @@ class KeyEvents:
         self._publisher = node.create_lifecycle_publisher(
             KeyEvent,
             'key_events',
-            QoSProfile(
-                depth=depth,
-                reliability=ReliabilityPolicy.RELIABLE,
-                durability=DurabilityPolicy.TRANSIENT_LOCAL,
-            ),
+            latched_qos(depth),
             event_callbacks=PublisherEventCallbacks(matched=self._matched),
             qos_overriding_options=QoSOverridingOptions.with_default_policies(),
         )

@@ -7,23 +7,20 @@ from typing import TYPE_CHECKING, Any
 
 from rclpy.action import ActionServer, GoalResponse
 from rclpy.event_handler import PublisherEventCallbacks, QoSPublisherMatchedInfo
-from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.action import RunMission
 from swarm_consensus.core.node.node_part import LazyPart, PartContext
 from swarm_consensus.core.ros.managed import StartError
-from swarm_consensus.core.ros.request_qos import REQUESTS
+from swarm_consensus.core.ros.qos import REQUESTS, reliable_qos
 from swarm_consensus.core.runtime.driver import Driver
+from swarm_consensus.features.missions.node import EVENTS_KEY, GOALS_DIRECTORY
 from swarm_consensus.msg import MissionState
 from swarm_consensus.srv import ChangeMission, ListMissions, QueryMission
 
 if TYPE_CHECKING:
     from swarm_consensus.features.missions.node.services import MissionServices
 
-# Key of the watch on all missions, which feeds the topic; goal keys start at 1.
-EVENTS_KEY = 0
 EVENTS_DEPTH = 1000
-GOALS_DIRECTORY = 'goals'
 
 
 class MissionInterface(LazyPart['MissionServices']):
@@ -39,11 +36,7 @@ class MissionInterface(LazyPart['MissionServices']):
         self._events = self._advertise(
             MissionState,
             'mission_events',
-            QoSProfile(
-                depth=EVENTS_DEPTH,
-                reliability=ReliabilityPolicy.RELIABLE,
-                durability=DurabilityPolicy.VOLATILE,
-            ),
+            reliable_qos(EVENTS_DEPTH),
             event_callbacks=PublisherEventCallbacks(matched=self._on_matched),
         )
         action = ActionServer(

@@ -38,10 +38,9 @@ from swarm_consensus.features.missions.messages import (
     MissionWatchRequest,
     StoppedNotification,
 )
-from swarm_consensus.features.missions.node import convert
+from swarm_consensus.features.missions.node import EVENTS_KEY, GOALS_DIRECTORY, convert
 from swarm_consensus.features.missions.node.actions import RosActions
 from swarm_consensus.features.missions.node.activities import ActivityThreads
-from swarm_consensus.features.missions.node.interface import EVENTS_KEY, GOALS_DIRECTORY
 from swarm_consensus.features.missions.node.recording import code_of
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.missions.protocol.operations import BeginMission, CancelMission

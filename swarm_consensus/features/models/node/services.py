@@ -11,10 +11,9 @@ from __future__ import annotations
 from array import array
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, ClassVar
+from typing import Any, ClassVar, get_args
 
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
-from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.task import Future
 
 from swarm_consensus.core.base.reasons import INACTIVE
@@ -25,6 +24,7 @@ from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.ros import convert
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parking import YieldingFuture
+from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.models.messages import (
     ModelApplied,
@@ -72,14 +72,7 @@ class ModelServices(NodePart):
     :param trials: names of the local inference nodes that test new versions, by model.
     """
 
-    outputs: ClassVar[tuple[type, ...]] = (
-        ModelJob,
-        ModelReady,
-        ModelChunksUsed,
-        ModelApplied,
-        ModelReport,
-        ModelMergeResponse,
-    )
+    outputs: ClassVar[tuple[type, ...]] = get_args(ModelOutput)
 
     def __init__(
         self,
@@ -96,14 +89,10 @@ class ModelServices(NodePart):
         # Callers waiting for the merge in progress, by model; a request may be retried.
         self._merging: dict[str, list[Future[MergeModel.Response]]] = {}
         self._newest: dict[str, ModelVersion] = {}
-        reliable = QoSProfile(depth=10, reliability=ReliabilityPolicy.RELIABLE)
+        reliable = reliable_qos(10)
         # One message per model. All are republished when one changes, so none drops out of the
         # history.
-        latched = QoSProfile(
-            depth=len(models),
-            reliability=ReliabilityPolicy.RELIABLE,
-            durability=DurabilityPolicy.TRANSIENT_LOCAL,
-        )
+        latched = latched_qos(len(models))
         self._versions = self._advertise(ModelVersion, 'model_version', latched)
         self._candidates = self._advertise(ModelVersion, 'model_candidate', reliable)
         self._diagnostics = self._advertise(DiagnosticArray, '/diagnostics', reliable)

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from rclpy.event_handler import PublisherEventCallbacks, QoSPublisherMatchedInfo
-from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.core.node.node_part import LazyPart, PartContext
+from swarm_consensus.core.ros.qos import reliable_qos
 from swarm_consensus.msg import SharedEvent
 from swarm_consensus.srv import SharedChange, SharedRead
 
@@ -27,11 +27,7 @@ class SharedInterface(LazyPart['SharedServices']):
             self._publisher = self._advertise(
                 SharedEvent,
                 'shared_events',
-                QoSProfile(
-                    depth=depth,
-                    reliability=ReliabilityPolicy.RELIABLE,
-                    durability=DurabilityPolicy.VOLATILE,
-                ),
+                reliable_qos(depth),
                 event_callbacks=PublisherEventCallbacks(matched=self._on_matched),
             )
 

@@ -10,13 +10,13 @@ from __future__ import annotations
 from typing import ClassVar
 
 from rclpy.clock import Clock, ClockType
-from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from std_msgs.msg import Bool, String
 
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.node.runtime_requests import duration_ns
+from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
 from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.stop.messages import (
@@ -53,23 +53,15 @@ class StopServices(NodePart):
         self._refused = ''
         self._serve(Stop, 'stop', self._on_stop)
         self._serve(ReleaseStop, 'release_stop', self._on_release)
-        self._states = self._advertise(
-            StopState,
-            'stop_state',
-            QoSProfile(
-                depth=1,
-                reliability=ReliabilityPolicy.RELIABLE,
-                durability=DurabilityPolicy.TRANSIENT_LOCAL,
-            ),
-        )
-        newest = QoSProfile(depth=1, reliability=ReliabilityPolicy.RELIABLE)
+        self._states = self._advertise(StopState, 'stop_state', latched_qos(1))
+        newest = reliable_qos(1)
         self._subscribe(GateState, 'gate_state', self._on_gate, newest)
         self._subscribe(String, 'gate_hold', self._on_gate_hold, newest)
         self._connect_button(context.values['stop_button_timeout'])
 
     def _connect_button(self, timeout_s: float) -> None:
         self._button = StopButton(timeout_s)
-        qos = QoSProfile(depth=BUTTON_DEPTH, reliability=ReliabilityPolicy.RELIABLE)
+        qos = reliable_qos(BUTTON_DEPTH)
         self._subscribe(Bool, 'stop_button', self._on_button, qos)
         self._button_states = StateSubscriptions(
             self._node, Bool, 'stop_button', self._on_button, qos, self._group, BUTTON_SEARCH_S

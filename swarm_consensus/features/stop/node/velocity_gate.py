@@ -17,7 +17,7 @@ from typing import Any
 from geometry_msgs.msg import Twist, TwistStamped
 from nav_msgs.msg import Odometry
 from rclpy.clock import Clock, ClockType
-from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
+from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.task import Future
 from std_msgs.msg import String
@@ -25,6 +25,7 @@ from std_msgs.msg import String
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
+from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.features.stop.node.velocity_topics import VelocityTopics, twist_of
 from swarm_consensus.features.stop.protocol.gate import GateOrder, VelocityGate
 from swarm_consensus.features.stop.protocol.messages import Motion
@@ -76,14 +77,10 @@ class VelocityGateNode(ManagedNode):
         self._gate = VelocityGate(
             int(silence * 1000), values['linear_at_rest'], values['angular_at_rest']
         )
-        reliable = QoSProfile(depth=1, reliability=ReliabilityPolicy.RELIABLE)
+        reliable = reliable_qos(1)
         # Best effort is compatible with every publisher.
         newest = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
-        latched = QoSProfile(
-            depth=1,
-            reliability=ReliabilityPolicy.RELIABLE,
-            durability=DurabilityPolicy.TRANSIENT_LOCAL,
-        )
+        latched = latched_qos(1)
         self._velocities = VelocityTopics(
             self, TwistStamped if stamped else Twist, values['message'] != 'auto', self._on_velocity
         )

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
-
 from swarm_consensus.core.node.node_part import LazyPart, PartContext
+from swarm_consensus.core.ros.qos import reliable_qos
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
 from swarm_consensus.msg import TaskOrder, TaskState, WorkerState
 from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, ReportTask
@@ -31,20 +30,13 @@ class TaskInterface(LazyPart['TaskServices']):
         self._serve(ListTasks, 'list_tasks', self._forward(lambda part: part.on_list))
         self._serve(ReportTask, 'report_task', self._forward(lambda part: part.on_report))
 
-        def reliable(depth: int) -> QoSProfile:
-            return QoSProfile(
-                depth=depth,
-                reliability=ReliabilityPolicy.RELIABLE,
-                durability=DurabilityPolicy.VOLATILE,
-            )
-
-        self._events = self._advertise(TaskState, 'task_events', reliable(EVENTS_DEPTH))
-        self._orders = self._advertise(TaskOrder, 'task_order', reliable(ORDERS_DEPTH))
-        self._subscribe(WorkerState, 'worker', self._on_worker, reliable(1))
+        self._events = self._advertise(TaskState, 'task_events', reliable_qos(EVENTS_DEPTH))
+        self._orders = self._advertise(TaskOrder, 'task_order', reliable_qos(ORDERS_DEPTH))
+        self._subscribe(WorkerState, 'worker', self._on_worker, reliable_qos(1))
         # During a name conflict, the state may be that of the other robot's worker.
         on_worker = context.name_conflicts.guard_subscription(self._on_worker)
         workers = StateSubscriptions(
-            self._node, WorkerState, 'worker', on_worker, reliable(1), self._group
+            self._node, WorkerState, 'worker', on_worker, reliable_qos(1), self._group
         )
         self._destroyers.append(workers.destroy)
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 import threading
-from typing import Any, ClassVar
+from typing import Any, ClassVar, get_args
 
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
@@ -56,13 +56,7 @@ TaskOutput = TaskChanged | TaskGo | TaskRenewal | TaskStop | DrainResponse
 class TaskServices(NodePart):
     """Node part for tasks; `events` and `orders` publish `task_events` and `task_order`."""
 
-    outputs: ClassVar[tuple[type, ...]] = (
-        TaskChanged,
-        TaskGo,
-        TaskRenewal,
-        TaskStop,
-        DrainResponse,
-    )
+    outputs: ClassVar[tuple[type, ...]] = get_args(TaskOutput)
 
     def __init__(self, context: PartContext, events: Any, orders: Any) -> None:
         super().__init__(context)
