@@ -45,16 +45,16 @@ class Blob:
             raise ParametersError(f'{self.size} bytes named by {len(self.root)}: no blob is so')
 
     @property
-    def whole(self) -> Part:
+    def whole(self) -> BlobPart:
         """Return the root part, which covers the whole blob."""
         height, span = 0, CHUNK_BYTES
         while span < self.size:
             height, span = height + 1, span * FANOUT
-        return Part(self.root, self.size, height)
+        return BlobPart(self.root, self.size, height)
 
 
 @value
-class Part:
+class BlobPart:
     """
     A chunk of a blob together with its subtree.
 
@@ -83,13 +83,13 @@ class Part:
         """Return whether the data matches the chunk's hash."""
         return chunk_hash(data, leaf=self.height == 0) == self.hash
 
-    def children(self, data: bytes) -> Iterator[Part]:
+    def children(self, data: bytes) -> Iterator[BlobPart]:
         """Yield a node's child parts, given the chunk_bytes bytes of its chunk."""
         left = self.size
         for at in range(0, len(data), HASH_BYTES):
             size = min(left, self._span)
             left -= size
-            yield Part(data[at : at + HASH_BYTES], size, self.height - 1)
+            yield BlobPart(data[at : at + HASH_BYTES], size, self.height - 1)
 
 
 def chunk_hash(data: bytes, *, leaf: bool) -> bytes:

@@ -19,7 +19,7 @@ from dataclasses import dataclass, field
 from random import Random
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.models.protocol.blobs import Blob, Part, Read
+from swarm_consensus.features.models.protocol.blobs import Blob, BlobPart, Read
 from swarm_consensus.features.models.protocol.effects import (
     Arrived,
     ExchangeEffects,
@@ -89,7 +89,7 @@ class _Want:
     :ivar due: tick at which the request times out, or before which no request is sent.
     """
 
-    users: dict[Blob, Part] = field(default_factory=dict)
+    users: dict[Blob, BlobPart] = field(default_factory=dict)
     asked: set[str] = field(default_factory=set)
     lacking: dict[str, int] = field(default_factory=dict)
     holder: str = ''
@@ -193,7 +193,7 @@ class BlobTransfer:
             fetch.active = True
             self._walk(blob, fetch, blob.whole)
 
-    def _walk(self, blob: Blob, fetch: _Fetch, top: Part) -> None:
+    def _walk(self, blob: Blob, fetch: _Fetch, top: BlobPart) -> None:
         """Find the missing chunks below a part, and finish the blob if it is complete."""
         parts = [top]
         while parts:
@@ -214,7 +214,7 @@ class BlobTransfer:
     def _has(self, chunk: bytes) -> bool:
         return chunk in self._fresh or self._held(chunk)
 
-    def _add(self, blob: Blob, fetch: _Fetch, part: Part) -> None:
+    def _add(self, blob: Blob, fetch: _Fetch, part: BlobPart) -> None:
         want = self._wants.setdefault(part.hash, _Want())
         if blob not in want.users:
             want.users[blob] = part
