@@ -68,8 +68,8 @@ run('shared_state')
 from swarm_consensus.features.tasks.messages import TasksRequest
 world.put('r1', TasksRequest(1))
 run('tasks')
-from swarm_consensus.features.missions.messages import MissionWatchCancelled
-world.put('r1', MissionWatchCancelled(1))
+from swarm_consensus.features.missions.messages import MissionsRequest
+world.put('r1', MissionsRequest(1, '', '', 0, 1))
 run('missions')
 from swarm_consensus.features.recall.messages import SketchSyncRequest
 world.put('r1', SketchSyncRequest(1, 1))
