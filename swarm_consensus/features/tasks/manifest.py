@@ -37,7 +37,7 @@ MANIFEST = Manifest(
         RuntimePart(
             'runtime.objects:TaskObjectFeature',
             order=100,
-            requests=('object_messages:ObjectPlacesUpdate', 'object_messages:TaskAtObjectRequest'),
+            requests=('messages:ObjectPlacesUpdate', 'messages:TaskAtObjectRequest'),
             needed=lambda core: core.config.objects,
             on_demand=False,
         ),

@@ -28,6 +28,7 @@ from swarm_consensus.features.objects.perception.tracker import Tracker, Tracker
 from swarm_consensus.features.objects.runtime.labels import object_name
 from swarm_consensus.features.objects.runtime.sharing import MapSharing
 from swarm_consensus.features.tasks.messages import (
+    TaskAtObjectRequest,
     TaskChanged,
     TaskEnded,
     TaskGo,
@@ -36,7 +37,6 @@ from swarm_consensus.features.tasks.messages import (
     TaskStop,
     WorkerUpdate,
 )
-from swarm_consensus.features.tasks.object_messages import TaskAtObjectRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskAtObject, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord

@@ -19,6 +19,7 @@ from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.tasks.messages import (
     DrainRequest,
     DrainResponse,
+    TaskAtObjectRequest,
     TaskChanged,
     TaskGo,
     TaskRenewal,
@@ -31,7 +32,6 @@ from swarm_consensus.features.tasks.messages import (
 )
 from swarm_consensus.features.tasks.node import convert as task_convert
 from swarm_consensus.features.tasks.node.departure import DepartureDeadline
-from swarm_consensus.features.tasks.object_messages import TaskAtObjectRequest
 from swarm_consensus.features.tasks.protocol.operations import (
     REASON_CHARACTERS_MAX,
     AddTaskAtObject,

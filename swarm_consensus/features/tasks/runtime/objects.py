@@ -16,7 +16,7 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Notice, Output
 from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.state.replicated import Outcome
-from swarm_consensus.features.tasks.object_messages import (
+from swarm_consensus.features.tasks.messages import (
     ObjectPlace,
     ObjectPlacesUpdate,
     TaskAtObjectRequest,

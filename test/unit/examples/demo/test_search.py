@@ -26,8 +26,13 @@ from swarm_consensus.examples.demo.search.robot import INSPECT, SearchRobot
 from swarm_consensus.features.objects.map.pages import MapPage, TrackReport
 from swarm_consensus.features.objects.messages import ObjectPageNotification
 from swarm_consensus.features.objects.runtime.pages import encode_page
-from swarm_consensus.features.tasks.messages import TaskChanged, TaskEnded, TaskGo, TaskStop
-from swarm_consensus.features.tasks.object_messages import TaskAtObjectRequest
+from swarm_consensus.features.tasks.messages import (
+    TaskAtObjectRequest,
+    TaskChanged,
+    TaskEnded,
+    TaskGo,
+    TaskStop,
+)
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus

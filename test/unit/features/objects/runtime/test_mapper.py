@@ -23,7 +23,7 @@ from swarm_consensus.features.objects.runtime.mapper import (
     ObjectMapper,
     decision_request,
 )
-from swarm_consensus.features.tasks.object_messages import ObjectPlacesUpdate
+from swarm_consensus.features.tasks.messages import ObjectPlacesUpdate
 from swarm_consensus.simulation.network import Faults
 
 NAMES, POLICY, STEP_S = ('r1', 'r2', 'r3'), policy(3), 1.0

@@ -9,15 +9,13 @@ from swarm_testing.virtual_swarm import Swarm
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.features.tasks.messages import (
+    ObjectPlace,
+    ObjectPlacesUpdate,
+    TaskAtObjectRequest,
     TaskEnded,
     TaskRenewal,
     TaskResponse,
     WorkerUpdate,
-)
-from swarm_consensus.features.tasks.object_messages import (
-    ObjectPlace,
-    ObjectPlacesUpdate,
-    TaskAtObjectRequest,
 )
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskAtObject, ReportKind
