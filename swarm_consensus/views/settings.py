@@ -16,16 +16,16 @@ class ViewSettings(SettingsGroup):
     autostart: bool = True
     """Configure and activate at start, without a lifecycle manager."""
     swarm: str = ''
-    """Name of the swarm to show. Empty: the first one that is heard."""
+    """Name of the swarm to show. Empty: the first one discovered."""
     frame_id: str = 'map'
-    """Frame of the markers: the one in which tasks and robots give their places."""
+    """Frame of the markers, in which tasks and robots report their positions."""
     odom: str = 'odom'
     """Odometry topic (nav_msgs/Odometry) of each robot, relative to its namespace, for robots that
     take no tasks. Empty: none."""
     period: Annotated[float, Option(0.05, 60.0, 's')] = 0.5
-    """Time between two pictures."""
+    """Time between two updates of the markers."""
     size: Annotated[float, Option(0.01, 1000.0, 'm')] = 0.5
-    """Diameter of a robot in the picture. Everything else scales with it."""
+    """Diameter of a robot's marker. All other markers scale with it."""
 
 
 VIEW_PARAMETERS = ViewSettings.parameters()

@@ -18,44 +18,43 @@ class SubjectSettings(SettingsGroup):
     """The policy of a subject, as users write it."""
 
     labels: tuple[str, ...] = ()
-    """The possible answers, in the order of the outputs of the models. Empty: the labels that its
-    classifiers record, or without classifiers it is decided only by proposals."""
+    """The possible answers, in the order of the models' outputs. Empty: the labels stored in the
+    subject's classifiers; without classifiers, only proposals decide the subject."""
     level: Literal['fused', 'agreed', 'committed'] = 'committed'
-    """How firm an answer is: `fused` never waits for a majority, `agreed` needs no leader and
-    tolerates robots that lie, `committed` goes into the replicated log."""
+    """Consistency level: `fused` never waits for a majority, `agreed` needs no leader and tolerates
+    robots that lie, `committed` goes into the replicated log."""
     confidence: Annotated[float, Option(0.0, 1.0)] = 0.8
     """Probability that the best label must reach."""
     quorum: str = 'majority'
     """How many robots must have evidence: `majority`, `all` or a number."""
     settle_ns: Annotated[int, Option(0.0, 60.0, 's')] = 50 * MILLISECOND
-    """Once there is a quorum, wait so long for robots that are alive and have no evidence yet."""
+    """Time to wait, once there is a quorum, for live robots that have no evidence yet."""
     deadline_ns: Annotated[int, Option(0.01, 3600.0, 's')] = SECOND
     """Time from the first evidence until `on_deadline` applies."""
     on_deadline: Literal['decide', 'give_up'] = 'decide'
-    """At the deadline with a quorum: `decide` takes the best label although it has less than
-    `confidence`, `give_up` decides nothing."""
+    """Action at the deadline if there is a quorum: `decide` takes the best label even if it is
+    below `confidence`, `give_up` decides nothing."""
     revise: Literal['never', 'on_change'] = 'never'
-    """`on_change`: decide again when new evidence favours another label. `never`: a decision
-    stays."""
+    """`on_change`: decide again when new evidence favours another label. `never`: a decision is
+    final."""
     evidence_age_max_ns: Annotated[int, Option(0.0, 86_400.0, 's')] = 2 * SECOND
-    """Older evidence does not count. 0: no limit."""
+    """Maximum age of evidence; older evidence is ignored. 0: no limit."""
     half_life_ns: Annotated[int, Option(0.0, 86_400.0, 's')] = 0
-    """Evidence of this age counts half, of twice this age a quarter. 0: it does not fade. Not for
-    level `agreed`."""
+    """Age at which the weight of evidence is halved. 0: no decay. Not for level `agreed`."""
     gossip: Literal['exact', 'averaging', 'robust'] = 'exact'
-    """How evidence spreads: `exact` sends that of each robot to all (up to a few hundred robots),
-    `averaging` sends sums (swarms of any size), `robust` also outvotes `liars`. The last two are
-    for level `fused`."""
+    """How evidence spreads: `exact` sends each robot's evidence to all (up to a few hundred
+    robots), `averaging` sends sums (swarms of any size), `robust` also tolerates `liars`. The last
+    two are for level `fused`."""
     liars: Annotated[int, Option(0, 127, 'robots')] = 0
     """With `gossip: robust`: how many robots may lie. 0: a quarter of the others. The status is
-    NOT_ROBUST while too few robots hear each other for that."""
+    NOT_ROBUST while the network is too sparse to tolerate that many."""
     fusion: str = 'log_linear'
     """How evidence is combined: `log_linear` (product of likelihoods), `linear` (mean, more
     cautious) or `median`. Level `agreed` also has `plurality`, `weighted_plurality`, `trimmed_mean`
     and your own rules as `package.module:function`."""
     support: Annotated[int, Option(0, 256, 'robots')] = 0
-    """Level `agreed`: how many robots must make the same proposal. 0: one more than may lie, or one
-    if none does."""
+    """Level `agreed`: how many robots must make the same proposal. 0: one more than the number of
+    tolerated liars."""
 
 
 SUBJECT_PARAMETERS = SubjectSettings.parameters()

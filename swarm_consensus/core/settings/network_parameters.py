@@ -11,7 +11,7 @@ class NetworkSettings(SettingsGroup):
     """How the robots find each other."""
 
     domain_id: Annotated[int, Option(-1, 232)] = -1
-    """DDS domain of the swarm (ROS_DOMAIN_ID). -1: that of the environment."""
+    """DDS domain of the swarm (ROS_DOMAIN_ID). -1: taken from the environment."""
     discovery: Literal['localhost', 'subnet', 'off', 'system_default'] = 'localhost'
     """Where robots look for each other: `localhost` (this machine), `subnet` (the local network),
     `off` (nowhere), or `system_default` (as ROS is configured)."""
@@ -20,11 +20,11 @@ class NetworkSettings(SettingsGroup):
     interface: str = ''
     """Network interface that DDS uses, by name or IPv4 address. Empty: all."""
     middleware: Literal['default', 'rmw_fastrtps_cpp', 'rmw_cyclonedds_cpp'] = 'default'
-    """The middleware (RMW_IMPLEMENTATION). `default`: that of the ROS installation."""
+    """The middleware (RMW_IMPLEMENTATION). `default`: the default of the ROS installation."""
     transport: Literal['default', 'udp', 'shared_memory'] = 'default'
-    """For Fast DDS. `default`: nodes that take pictures use shared memory, the others UDP alone.
+    """For Fast DDS. `default`: nodes that receive images use shared memory, the others only UDP.
     `udp`: no node uses shared memory; needed for more than 32 nodes on one machine.
-    `shared_memory`: all nodes do, and one that is killed can hold up the others."""
+    `shared_memory`: all nodes use it, and a killed node can block the others."""
 
 
 NETWORK_PARAMETERS = NetworkSettings.parameters()
@@ -34,11 +34,11 @@ class StorageSettings(SettingsGroup):
     """Where the robots store their data."""
 
     folder: str = ''
-    """Folder in which the robots keep their logs, relative to swarm.yaml. Empty: the state
-    directory of the user."""
+    """Directory in which the robots store their logs, relative to swarm.yaml. Empty: the user's
+    state directory."""
     on_damage: Literal['rejoin', 'refuse'] = 'rejoin'
-    """If the log of a robot is damaged: `rejoin` moves the damaged files aside and starts the robot
-    without its log, as one that does not vote; `refuse` does not start it."""
+    """Action if a robot's log is damaged: `rejoin` moves the damaged files aside and starts the
+    robot without its log, as a non-voter; `refuse` does not start it."""
 
 
 STORAGE_PARAMETERS = StorageSettings.parameters()
@@ -48,8 +48,8 @@ class KeysSettings(SettingsGroup):
     """The keys with which robots sign their frames."""
 
     folder: str = ''
-    """Folder with the keys that `swarm keys` made, relative to swarm.yaml: `public.yaml` and the
-    key file of the robot. Empty: no keys, and frames are not signed."""
+    """Directory with the keys from `swarm keys`, relative to swarm.yaml: `public.yaml` and the
+    robot's key file. Empty: no keys, and frames are not signed."""
 
 
 KEYS_PARAMETERS = KeysSettings.parameters()

@@ -23,13 +23,13 @@ class AssistantSettings(SettingsGroup):
     """The changes that assistants may make."""
 
     grants: tuple[str, ...] = ()
-    """Changes that an assistant may make through `swarm mcp`: names of tools, such as
-    `stop_robots`, or with what they may change, such as `propose:mode`. Empty: none."""
+    """Changes that an assistant may make through `swarm mcp`: tool names, such as `stop_robots`,
+    optionally restricted to a target, such as `propose:mode`. Empty: none."""
     confirm: tuple[str, ...] = ()
-    """Changes that an assistant may make if a person says yes each time (`swarm approve`), named
-    like `grants`. Those that both name wait for the yes, too."""
+    """Changes that a person must approve each time (`swarm approve`), written like `grants`. A
+    change in both lists needs approval."""
     confirm_timeout: Annotated[float, Option(1.0, 86_400.0, 's')] = 50.0
-    """How long a change waits for the yes. Many assistants give up on a tool after 60 s."""
+    """How long a change waits for approval. Many assistants abort a tool call after 60 s."""
 
 
 AGENT_PARAMETERS = AssistantSettings.parameters()

@@ -16,27 +16,26 @@ class StreamSettings(SettingsGroup):
     """The settings of one stream."""
 
     topic: str = ''
-    """ROS topic whose messages are captured into the stream, relative to the namespace of the
-    robot. Empty: only what programs write."""
+    """ROS topic whose messages are captured into the stream, relative to the robot's namespace.
+    Empty: only programs append records."""
     bytes_max: Annotated[int, Option(1_000_000, 1_000_000_000_000, 'bytes')] = 64 << 20
-    """Size of the stream on the disk. Beyond it, the oldest records go."""
+    """Maximum size of the stream on disk; the oldest records are deleted first."""
     age_max_ns: Annotated[int, Option(0.0, 3_153_600_000.0, 's')] = 0
-    """Older records go. 0: none goes for its age."""
+    """Age after which a record is deleted. 0: no limit."""
     record_bytes_max: Annotated[int, Option(1, 16_777_216, 'bytes')] = 1 << 20
-    """Largest record. Larger ones are refused."""
+    """Maximum size of a record. Larger records are refused."""
     compacted: bool = False
     """Keep only the newest record of each key."""
     copies: Annotated[int, Option(1, 9)] = 1
-    """How many robots hold the stream: the one that writes it, and others that keep it in case that
-    one is lost."""
+    """How many robots store the stream: its writer, and replicas in case the writer is lost."""
     acks: Annotated[int, Option(0, 9)] = 1
-    """An append is answered when so many robots have the records on their disks, up to `copies`. 0:
-    at once, before any has."""
+    """How many robots must have the records on disk before an append is acknowledged, up to
+    `copies`. 0: acknowledge immediately."""
     play: str = ''
-    """ROS topic on which the messages of the stream are published, from the oldest on, while
-    somebody subscribes. Empty: none."""
+    """ROS topic on which the stream's messages are published, oldest first, while it has a
+    subscriber. Empty: none."""
     play_speed: Annotated[float, Option(0.01, 1_000_000.0)] = 1.0
-    """Pace of `play`, times that of the original."""
+    """Speed of `play`, relative to the original."""
 
     @property
     def segment_bytes(self) -> int:
@@ -48,10 +47,10 @@ class EventLogSettings(FeatureSettings):
     """The streams of a robot."""
 
     streams: Annotated[tuple[str, ...], Option(entries=('stream', StreamSettings))] = ()
-    """Names of the streams of the event log; `stream.<name>.<key>` has the settings of each."""
+    """Names of the streams of the event log; `stream.<name>.<key>` sets the settings of each."""
     event_streams: bool = True
-    """Keep what happens as the streams `decisions`, `evidence`, `objects`, `tasks`, `missions`,
-    `mission_steps` and `members`."""
+    """Record the robot's events in the streams `decisions`, `evidence`, `objects`, `tasks`,
+    `missions`, `mission_steps` and `members`."""
     # Whether any stream is replicated to other robots.
     copies: Annotated[bool, DERIVED] = False
 

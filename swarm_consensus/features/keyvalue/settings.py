@@ -13,4 +13,4 @@ class KeyValueSettings(FeatureSettings):
 
     key_events_depth: Annotated[int, Option(0, 10_000, 'messages')] = 1000
     """How many past changes a late subscriber of `key_events` gets, and how far a slow one may fall
-    behind. 0: no such topic."""
+    behind. 0: disables the topic."""

@@ -15,12 +15,12 @@ class MissionSettings(FeatureSettings):
     """Missions that this robot can run: `package.module:function`, or
     `<name>=package.module:function`."""
     activities: tuple[str, ...] = ()
-    """Activities that this robot can do for missions, written like `missions`, or
-    `<name>=action:<ROS action>:<package>/action/<Type>`. Add `{<field>: $token}` to put the token
-    of the activity into a field of the goal."""
+    """Activities that this robot can run for missions, written like `missions`, or
+    `<name>=action:<ROS action>:<package>/action/<Type>`. Add `{<field>: $token}` to put the
+    activity's token into a field of the goal."""
     harmless_activities: tuple[str, ...] = ()
-    """Names of activities that move nothing, and go on during a stop of all robots."""
+    """Names of activities that cause no motion and keep running during a stop of all robots."""
     mission_lease_ns: Annotated[int, Option(0.5, 3600.0, 's')] = 5 * SECOND
-    """If a robot is silent for so long, another one takes over its missions."""
+    """Silence after which another robot takes over a robot's missions."""
     mission_activities_max: Annotated[int, Option(1, 1000)] = 16
-    """How many activities run on this robot at once."""
+    """Maximum number of concurrent activities on this robot."""

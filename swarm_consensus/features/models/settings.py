@@ -16,7 +16,7 @@ class ModelSettings(FeatureSettings):
     model_files: tuple[str, ...] = ()
     """Paths of their ONNX files, in the same order."""
     model_trials: tuple[str, ...] = ()
-    """Inference nodes of this robot that try new parameters before they are proposed, as
+    """Inference nodes of this robot that test new parameters before they are proposed, as
     `<model>/<node>`. Empty: none."""
     model_encoding: Literal['float32', 'float16', 'int8'] = 'float16'
     """Number format in which robots send updates of parameters. The rounding error is added to the
@@ -25,8 +25,7 @@ class ModelSettings(FeatureSettings):
     """How contributions are merged: `weighted_mean`, or `trimmed_mean`, which leaves out the
     `model_trim` largest and smallest values of each number."""
     model_trim: Annotated[int, Option(0, 100, 'robots')] = 0
-    """With `trimmed_mean`: how many contributions to leave out at each end. As many robots may be
-    poisoned."""
+    """With `trimmed_mean`: how many contributions to leave out at each end. This many poisoned
+    contributions are tolerated."""
     model_merge_at: Annotated[int, Option(0, 256, 'robots')] = 0
-    """The leader merges by itself when there are so many contributions. 0: only when somebody
-    asks."""
+    """Number of contributions at which the leader merges automatically. 0: only on request."""

@@ -19,16 +19,16 @@ class KindRules(SettingsGroup):
     """Sharing and retention of one kind of memory."""
 
     shared: bool = True
-    """Other robots may know them."""
+    """Share memories of this kind with other robots."""
     shared_with: tuple[str, ...] = ()
-    """Only these robots may know them. Empty: all."""
+    """Share them only with these robots. Empty: all."""
     shared_after_ns: Annotated[int, Option(0.0, YEARS_100, 's')] = 0
-    """Other robots may know only what is older than this."""
+    """Minimum age before a memory is shared."""
     private_area: Annotated[tuple[float, ...], Option(unit='m')] = ()
-    """Other robots may not know what happened in this rectangle or at an unknown place: x and y of
-    one corner in the frame of the map, then of the opposite one."""
+    """Memories from this rectangle, or without a position, are not shared: x and y of two opposite
+    corners in the map frame."""
     keep_ns: Annotated[int, Option(0.0, YEARS_100, 's')] = 0
-    """Older ones are forgotten. 0: none is for its age."""
+    """Age after which a memory is deleted. 0: no limit."""
 
     def allows(self, robots: Set[str]) -> bool:
         """Return whether memories of this kind may be shared with all of the given robots."""
@@ -39,17 +39,17 @@ class RecallSettings(FeatureSettings):
     """Whether and how a robot stores memories."""
 
     memory: bool = False
-    """Remember what happens and what programs note down, and answer `swarm recall`."""
+    """Store events and notes from programs as memories, and answer `swarm recall`."""
     memory_model: str = ''
-    """Language model that finds memories by what they mean: a folder, or a name on the Hugging Face
-    hub such as `Xenova/all-MiniLM-L6-v2`. Empty: they are found by their words."""
+    """Embedding model for semantic search: a directory, or a name on the Hugging Face hub such as
+    `Xenova/all-MiniLM-L6-v2`. Empty: keyword search."""
     memory_camera: str = ''
-    """Topic of a camera in `tracks_camera_info`, Image or CompressedImage. Memories of objects get
-    a small picture from it. Empty: they have none."""
+    """Topic of a camera in `tracks_camera_info`, Image or CompressedImage, from which memories of
+    objects get a thumbnail. Empty: no thumbnails."""
     memory_count_max: Annotated[int, Option(100, 10_000_000, 'memories')] = 100_000
-    """Most memories. Beyond it, the oldest are forgotten."""
+    """Maximum number of memories; the oldest are deleted first."""
     memory_kinds: Annotated[tuple[str, ...], Option(entries=('memory', KindRules))] = ()
-    """Kinds of memories with rules of their own; `memory.<kind>.<key>` has the rules of each."""
+    """Kinds of memories with their own rules; `memory.<kind>.<key>` sets the rules of each."""
 
 
 MEMORY_KIND_PARAMETERS = KindRules.parameters()

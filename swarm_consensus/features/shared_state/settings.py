@@ -17,12 +17,12 @@ class SharedStateSettings(FeatureSettings):
     """Time between two comparisons of the shared state with the other robots. Up to 8 times as long
     while nothing changes."""
     bytes_max: Annotated[int, Option(10_000, 268_435_456, 'bytes')] = 16_777_216
-    """Memory for the shared state. A write beyond it is refused; from other robots twice as much is
-    accepted. Must be equal at all robots."""
+    """Memory limit of the shared state. Local writes beyond it are refused; twice as much is
+    accepted from other robots. Must be the same on all robots."""
     retire_ns: Annotated[int, Option(0.0, 31_536_000.0, 's', name='retire_after')] = 86_400 * SECOND
-    """A robot that is silent for so long takes no more memory in the shared state of the others. It
-    may still come back. 0: never."""
+    """Silence after which the other robots drop a robot's metadata from the shared state. It can
+    still return. 0: never."""
     ahead_ns: Annotated[int, Option(0.001, 86_400.0, 's', name='clock_ahead_max')] = 60 * SECOND
-    """Robots do not follow a clock that is further ahead of their own than this."""
+    """Maximum lead of another robot's clock that this robot's logical clock adopts."""
     events_depth: Annotated[int, Option(0, 10_000, 'messages')] = 1000
-    """How far a slow subscriber of `shared_events` may fall behind. 0: no such topic."""
+    """How far a slow subscriber of `shared_events` may fall behind. 0: disables the topic."""

@@ -21,8 +21,8 @@ class StopSettings(FeatureSettings):
     """The parameters of consensus_node for stops."""
 
     stop_button_timeout: Annotated[float, Option(0.0, 60.0, 's')] = 0.0
-    """All robots stop when `stop_button` of this robot is silent for longer. 0: it may be
-    silent."""
+    """All robots stop if this robot receives nothing on `stop_button` for this long. 0: no
+    timeout."""
 
 
 class VelocityGateSettings(SettingsGroup):
@@ -31,15 +31,15 @@ class VelocityGateSettings(SettingsGroup):
     autostart: bool = True
     """Configure and activate at start, without a lifecycle manager."""
     message: Literal['auto', 'twist', 'twist_stamped'] = 'auto'
-    """Type of the velocities for the base. `auto`: the type that the base subscribes to. The input
-    always follows its publishers."""
+    """Message type of the velocities sent to the base. `auto`: the type that the base subscribes
+    to. The input type always follows its publishers."""
     silence: Annotated[float, Option(0.0, 60.0, 's')] = 1.0
-    """A robot stops when its `consensus_node` is silent, or has heard no majority, for longer. 0:
-    it may go on alone."""
+    """A robot stops if its `consensus_node` is silent, or has no contact with a majority, for this
+    long. 0: it may keep moving alone."""
     linear_at_rest: Annotated[float, Option(0.0, 1.0, 'm/s')] = 0.01
-    """A robot that is slower by both the twist and the pose of its odometry is at rest."""
+    """Speed below which a robot is at rest, by both the twist and the pose of its odometry."""
     angular_at_rest: Annotated[float, Option(0.0, 1.0, 'rad/s')] = 0.02
-    """Likewise, turning."""
+    """Turn rate below which a robot is at rest."""
 
 
 VELOCITY_GATE_PARAMETERS = VelocityGateSettings.parameters()

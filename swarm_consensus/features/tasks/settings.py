@@ -27,46 +27,48 @@ class TaskSettings(FeatureSettings):
     prefix: ClassVar[str] = 'tasks_'
 
     method: Annotated[Method, Option(alike=True)] = Method.CBBA
-    """How robots share out tasks: `cbba` by bids; `greedy` and `optimal` by the same calculation on
+    """How tasks are allocated: `cbba` by bids; `greedy` and `optimal` by the same calculation on
     each robot, greedily or as the best assignment of one task to each robot."""
     scoring: Annotated[str, Option(alike=True)] = 'time_discounted'
-    """What a path of tasks is worth: `time_discounted`, `path_length`, or your own
+    """How a path of tasks is scored: `time_discounted`, `path_length`, or your own
     `package.module:function`."""
     discount: Annotated[float, Option(1e-6, 1.0, alike=True)] = 0.999
-    """For `time_discounted`: the part of the worth of a task that is left after a second."""
+    """For `time_discounted`: the fraction of a task's worth that remains after one second."""
     cost_per_m: Annotated[float, Option(0.0, 1e9, alike=True)] = 0.01
-    """For `path_length`: what each metre takes off the worth of a path."""
+    """For `path_length`: the cost per metre, subtracted from the worth of a path."""
     bundle_max: Annotated[int, Option(1, 64, alike=True)] = 5
     """How many tasks a robot plans ahead."""
     duty_ns: Annotated[int, Option(0.1, 3600.0, 's')] = 5 * SECOND
-    """How long a robot keeps its tasks if the log does not hear from it."""
+    """How long a robot keeps its tasks without a committed renewal of its duty."""
     renew_ns: Annotated[int, Option(0.02, 1800.0, 's', name='renew_period')] = SECOND
-    """How often a robot tells the log that it is still on duty."""
+    """Time between two renewals of a robot's duty in the log."""
     stop_ns: Annotated[int, Option(0.001, 1800.0, 's', name='stop_time')] = SECOND
-    """How long a robot needs to stop when it is told to."""
+    """Time that a robot needs to stop after a stop request."""
     leave_ns: Annotated[int, Option(0.0, 60.0, 's', name='leave_time')] = 3 * SECOND
-    """How long a robot that is shut down waits for its node to stop and hand back its tasks. After
-    that its duty has to run out first."""
+    """How long a robot waits on shutdown for its worker to stop and hand back its tasks. After
+    that, the tasks reopen only when its duty expires."""
     silence_ns: Annotated[int, Option(0.1, 3600.0, 's')] = 5 * SECOND
-    """A robot whose node is silent on `worker` for so long goes off duty."""
+    """Time without a message on `worker` after which a robot goes off duty."""
     drift_percent: Annotated[int, Option(0, 49, '%')] = 5
-    """How much faster the clock of one robot may run than that of another. If this is wrong, two
-    robots may have the same task."""
+    """Maximum clock drift between two robots. If the real drift is larger, two robots may hold the
+    same task."""
     settle_ns: Annotated[int, Option(0.0, 3600.0, 's')] = 300 * MILLISECOND
-    """How long a robot must look like the winner before it asks for the task. Raise it in swarms
-    with many hops, where bids come late."""
+    """How long a robot must be the apparent winner before it claims a task. Raise it in swarms with
+    many hops, where bids arrive late."""
     rebid_ns: Annotated[int, Option(0.0, 86_400.0, 's', name='rebid_period')] = 40 * SECOND
-    """How often a robot renews its bids from its present position. 0: only for new tasks."""
+    """Interval at which a robot recomputes its bids from its current position. 0: only for new
+    tasks."""
     compare_ns: Annotated[int, Option(0.02, 3600.0, 's', name='compare_period')] = SECOND
-    """How often robots compare the bids that they know, to replace lost messages."""
+    """Interval at which robots compare their known bids, to recover lost messages."""
     relay_ns: Annotated[int, Option(0.0, 60.0, 's', name='relay_window')] = 40 * MILLISECOND
-    """Robots pass on bids of others after a random time up to this. Longer: fewer repetitions. 0:
-    at once."""
+    """Maximum random delay before a robot relays a peer's bid. A longer delay causes fewer
+    duplicates. 0: no delay."""
     relay_heard: Annotated[int, Option(0, 1000)] = 3
-    """A robot does not pass on bids that it heard others pass on so often. 0: it always does."""
+    """Number of overheard relays of a bid after which a robot does not relay it. 0: it always
+    relays."""
     patience_ns: Annotated[int, Option(0.0, 86_400.0, 's')] = 60 * SECOND
-    """A task for several robots that does not find them for so long is left alone for as long. 0:
-    never."""
+    """Time for a multi-robot task to find its team, after which it is ignored for the same time. 0:
+    no limit."""
 
     def __post_init__(self) -> None:
         if min(self.renew_ns, self.stop_ns, self.silence_ns, self.compare_ns) <= 0:

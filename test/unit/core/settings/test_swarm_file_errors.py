@@ -287,7 +287,7 @@ CASES = {
     'unknown choice': (
         with_policy('level: comitted'),
         "swarm.yaml:6: subjects.sign.level is 'comitted', but must be one of 'fused', 'agreed', "
-        '\'committed\'; did you mean "committed"? How firm an answer is: `fused` never waits '
+        '\'committed\'; did you mean "committed"? Consistency level: `fused` never waits '
         'for a majority, `agreed` needs no leader and tolerates robots that lie, `committed` goes '
         'into the replicated log.',
     ),
@@ -620,10 +620,10 @@ CASES = {
     'unknown assumption': (
         with_section('consensus: {agreed_faults: byzantin}\n'),
         "swarm.yaml:5: consensus.agreed_faults is 'byzantin', but must be one of 'auto', "
-        "'byzantine', 'crash'; did you mean \"byzantine\"? What faulty robots may do at "
-        'level `agreed`: anything (`byzantine`, needs n >= 3f + 1 robots for f faulty ones) or '
-        'only stop (`crash`, n >= 2f + 1). `auto`: `byzantine` with keys, `crash` without. Must be '
-        'equal at all robots, like all `agreed_...`.',
+        "'byzantine', 'crash'; did you mean \"byzantine\"? Fault model of level `agreed`: "
+        'faulty robots may do anything (`byzantine`, needs n >= 3f + 1 robots for f faulty ones) '
+        'or only stop (`crash`, n >= 2f + 1). `auto`: `byzantine` with keys, `crash` without. Must '
+        'be the same on all robots, like all `agreed_...`.',
     ),
     'weights by hand': (
         with_section('consensus: {weights: [1, 2, 3]}\n'),
