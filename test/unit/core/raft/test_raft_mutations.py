@@ -369,6 +369,9 @@ def test_a_mistake_is_caught_in_bad_weather(
     for seed in range(1, SEEDS_MAX + 1):
         try:
             storm(seed)
+        except (AttributeError, TypeError):
+            # The mutation no longer fits the code, which does not count as catching it.
+            raise
         except Exception as error:  # noqa: BLE001 - whatever it breaks, it is caught
             print(f'seed {seed}: {error}')
             return
