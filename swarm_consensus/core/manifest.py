@@ -101,7 +101,7 @@ class MessageKind:
 
 
 @dataclass(frozen=True)
-class CommandKind:
+class LogCommandKind:
     """
     A log command, with its part of the replicated state. Every robot applies it.
 
@@ -215,7 +215,7 @@ class Manifest:
     requires: tuple[str, ...] = ()
     consensus_settings: NodeSettings | None = None
     messages: tuple[MessageKind, ...] = ()
-    commands: tuple[CommandKind, ...] = ()
+    commands: tuple[LogCommandKind, ...] = ()
     records: tuple[RecordKind, ...] = ()
     runtime: tuple[RuntimePart, ...] = ()
     part: Part | None = None

@@ -11,6 +11,7 @@ FORMER_NAMES = {
     'HandedBack': 'DrainResponse',
     'KeyValueAnswered': 'KeyValueResponse',
     'KeyValueAsked': 'KeyValueRequest',
+    'Manifest': 'ContributionManifest',
     'MissionAnswered': 'MissionResponse',
     'MissionAsked': 'MissionRequest',
     'MissionQueried': 'MissionQueryRequest',

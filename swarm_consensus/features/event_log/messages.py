@@ -5,7 +5,7 @@ from __future__ import annotations
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Decision, Vote
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
-from swarm_consensus.features.event_log.protocol.holders import SwarmView
+from swarm_consensus.features.event_log.protocol.holders import ReplicationView
 from swarm_consensus.features.event_log.protocol.messages import Letter, StreamMessage
 from swarm_consensus.features.missions.protocol.events import Recorded
 
@@ -29,7 +29,7 @@ class StreamMessageReceived(FeatureOutput):
 class SwarmSeen(FeatureOutput):
     """Notification that the set of live robots or possible replica holders has changed."""
 
-    view: SwarmView
+    view: ReplicationView
 
 
 @value

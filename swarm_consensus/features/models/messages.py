@@ -5,7 +5,7 @@ from __future__ import annotations
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.models.protocol.blobs import Blob
-from swarm_consensus.features.models.protocol.contributions import Manifest
+from swarm_consensus.features.models.protocol.contributions import ContributionManifest
 from swarm_consensus.features.models.protocol.effects import TransferCounters
 from swarm_consensus.features.models.protocol.exchange import Make, Ready
 
@@ -15,7 +15,7 @@ class ModelContributed(FeatureInput):
     """A local contribution to a model, whose chunks are already stored."""
 
     model: str
-    manifest: Manifest
+    manifest: ContributionManifest
 
 
 @value
@@ -44,7 +44,7 @@ class ModelMade(FeatureInput):
     make: Make
     result: Blob | None
     reason: str = ''
-    spoiled: Manifest | None = None
+    spoiled: ContributionManifest | None = None
 
 
 @value

@@ -3,8 +3,8 @@
 from swarm_consensus.core.graph.name import IN, OUT, service, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
-    CommandKind,
     Executable,
+    LogCommandKind,
     Manifest,
     MessageKind,
     NodeSettings,
@@ -40,7 +40,7 @@ MANIFEST = Manifest(
         MessageKind(80, 'protocol.messages:StopNews', TrafficClass.ELECTION, format=7),
         MessageKind(81, 'protocol.messages:HoldNews', TrafficClass.ELECTION, format=13),
     ),
-    commands=(CommandKind(16, 'protocol.releases:StopReleases', format=7),),
+    commands=(LogCommandKind(16, 'protocol.releases:StopReleases', format=7),),
     records=(RecordKind('stops', 1, 'runtime.records:KeptStops'),),
     verbs=(Verb('stop', 'cli'),),
     client=ClientAttribute('fleet', 'client:Fleet', 'client:AsyncioFleet'),

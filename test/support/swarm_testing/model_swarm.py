@@ -15,7 +15,7 @@ import numpy as np
 
 from swarm_consensus.features.models.protocol.architecture import Architecture, Vector, to_bytes
 from swarm_consensus.features.models.protocol.blobs import Blob, cut, join
-from swarm_consensus.features.models.protocol.contributions import Manifest
+from swarm_consensus.features.models.protocol.contributions import ContributionManifest
 from swarm_consensus.features.models.protocol.effects import Arrived
 from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.exchange import (
@@ -92,7 +92,7 @@ class ModelRobot:
     def _here(self, blob: Blob) -> bool:
         return join(blob, self.kept.get) is not None
 
-    def contribute(self, vector: Vector, weight: float = 1.0) -> Manifest:
+    def contribute(self, vector: Vector, weight: float = 1.0) -> ContributionManifest:
         """Hand in what this robot has learnt on the parameters in force."""
         self.version += 1
         manifest, made = contribute(
@@ -233,7 +233,7 @@ class ModelSwarm:
             if to in self.down:
                 continue
             robot = self.robots[to]
-            if isinstance(message, Manifest):
+            if isinstance(message, ContributionManifest):
                 robot.exchange.hear(message)
             else:
                 robot.transfer.receive(sender, message)

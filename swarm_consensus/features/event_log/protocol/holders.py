@@ -9,7 +9,7 @@ from swarm_consensus.core.base.values import value
 
 
 @value
-class SwarmView:
+class ReplicationView:
     """
     One robot's view of the swarm.
 

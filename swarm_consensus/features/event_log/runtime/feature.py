@@ -20,7 +20,7 @@ from swarm_consensus.features.event_log.messages import (
     StreamMessageReceived,
     SwarmSeen,
 )
-from swarm_consensus.features.event_log.protocol.holders import SwarmView
+from swarm_consensus.features.event_log.protocol.holders import ReplicationView
 from swarm_consensus.features.event_log.protocol.messages import (
     Letter,
     StreamHoldings,
@@ -63,7 +63,7 @@ class EventLogFeature(Feature):
         self._state = core.state
         self._members = core.members
         self._sender = core.sender
-        self._view: SwarmView | None = None
+        self._view: ReplicationView | None = None
         # Queued messages, by deduplication key.
         self._waiting: dict[object, Letter] = {}
         rate = core.config.bytes_per_second
@@ -94,7 +94,7 @@ class EventLogFeature(Feature):
         """Report changes in the swarm, and send queued messages as capacity allows."""
         if ticked or self._view is None:
             alive = self._members.alive(now_ns)
-            view = SwarmView(
+            view = ReplicationView(
                 tuple(self._raft.membership.robots),
                 tuple([robot for robot in alive if robot != self._robot]),
                 self._state.format >= KINDS[StreamHoldings].format,

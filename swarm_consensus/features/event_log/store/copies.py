@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 
 from swarm_consensus.features.event_log.protocol import batches
-from swarm_consensus.features.event_log.protocol.holders import SwarmView, holders
+from swarm_consensus.features.event_log.protocol.holders import ReplicationView, holders
 from swarm_consensus.features.event_log.protocol.messages import (
     HOLDINGS_MAX,
     Holding,
@@ -73,7 +73,7 @@ class Copies:
         self._outgoing = outgoing
         self._wall_ns = wall_ns
         self._complain = complain
-        self._view = SwarmView()
+        self._view = ReplicationView()
         self._question = CopyQuery(floor + 1, now_ns)
         self._tell_ns = now_ns
         self._pause_ns = TELL_NS
@@ -130,7 +130,7 @@ class Copies:
 
     # -- events ------------------------------------------------------------------------------------
 
-    def see(self, view: SwarmView, now_ns: int) -> None:
+    def see(self, view: ReplicationView, now_ns: int) -> None:
         """Update the view of the swarm."""
         gone = set(self._view.heard).difference(view.heard)
         for partition in self._partitions.values():

@@ -6,7 +6,7 @@ The disk may be new or restored from an older image, and offsets must never be r
 
 from __future__ import annotations
 
-from swarm_consensus.features.event_log.protocol.holders import SwarmView
+from swarm_consensus.features.event_log.protocol.holders import ReplicationView
 from swarm_consensus.features.event_log.store.partition import NEVER
 
 SECOND = 1_000_000_000
@@ -32,7 +32,7 @@ class CopyQuery:
         self._quorum_ns = NEVER
         self._answered: set[str] = set()
 
-    def see(self, view: SwarmView, now_ns: int) -> None:
+    def see(self, view: ReplicationView, now_ns: int) -> None:
         """Update the view of the swarm."""
         if not view.has_quorum:
             self._quorum_ns = NEVER
@@ -43,14 +43,14 @@ class CopyQuery:
         """Record a robot's response."""
         self._answered.add(robot)
 
-    def is_due(self, view: SwarmView, now_ns: int) -> bool:
+    def is_due(self, view: ReplicationView, now_ns: int) -> bool:
         """Return whether to send or resend the query now, and if so restart the timer."""
         if not view.shared or now_ns < self._ask_ns:
             return False
         self._ask_ns = now_ns + ASK_NS
         return True
 
-    def verdict(self, view: SwarmView, holders: set[str], now_ns: int) -> bool | None:
+    def verdict(self, view: ReplicationView, holders: set[str], now_ns: int) -> bool | None:
         """
         Return whether the peers' holdings are certain, or None if it is too early.
 

@@ -37,7 +37,7 @@ from swarm_consensus.features.models.messages import (
 )
 from swarm_consensus.features.models.node.config import models_from, trials_from
 from swarm_consensus.features.models.node.worker import Candidate, ModelWorker, SharedModel
-from swarm_consensus.features.models.protocol.contributions import Manifest
+from swarm_consensus.features.models.protocol.contributions import ContributionManifest
 from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.runtime.feature import SUBJECT_PREFIX
 from swarm_consensus.msg import ModelTrial, ModelVersion
@@ -248,7 +248,7 @@ class ModelServices(NodePart):
             data = request.arrays.tobytes()
             self._contributing += 1
             try:
-                manifest: Manifest = await self._in_worker(
+                manifest: ContributionManifest = await self._in_worker(
                     lambda: self._worker.contribute(
                         request.model, data, request.base, request.weight
                     )

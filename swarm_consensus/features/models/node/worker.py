@@ -27,7 +27,7 @@ from swarm_consensus.features.models.messages import (
 )
 from swarm_consensus.features.models.protocol.architecture import Architecture, Vector, to_bytes
 from swarm_consensus.features.models.protocol.blobs import HASH_BYTES, Blob, cut, join
-from swarm_consensus.features.models.protocol.contributions import Manifest
+from swarm_consensus.features.models.protocol.contributions import ContributionManifest
 from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.exchange import Ready
 from swarm_consensus.features.models.protocol.merge import Rule
@@ -96,7 +96,7 @@ class _ModelState:
         self.count = 0
         # Digest of the last contribution request, used to detect retries.
         self.asked = b''
-        self.manifest: Manifest | None = None
+        self.manifest: ContributionManifest | None = None
 
 
 class ModelWorker:
@@ -201,7 +201,9 @@ class ModelWorker:
 
     # -- in the thread ----------------------------------------------------------------------------
 
-    def contribute(self, name: str, arrays: bytes, base: str, weight: float) -> Manifest:
+    def contribute(
+        self, name: str, arrays: bytes, base: str, weight: float
+    ) -> ContributionManifest:
         """
         Create a contribution from locally trained parameters; retries are idempotent.
 

@@ -31,7 +31,7 @@ _FORM = 1
 
 
 @value
-class Manifest:
+class ContributionManifest:
     """
     Description of one robot's contribution.
 
@@ -99,7 +99,7 @@ class Manifest:
         return ''
 
 
-def manifest_from(data: bytes) -> Manifest:
+def manifest_from(data: bytes) -> ContributionManifest:
     """
     Decode a manifest received from a peer.
 
@@ -115,7 +115,7 @@ def manifest_from(data: bytes) -> Manifest:
     )
     try:
         robot = data[_HEAD.size : _HEAD.size + length].decode()
-        return Manifest(
+        return ContributionManifest(
             robot, version, base, architecture, weight, Encoding(encoding), Blob(size, root)
         )
     except ValueError as error:
@@ -127,7 +127,7 @@ class Contributions:
     """The newest contribution of each robot to one model."""
 
     def __init__(self) -> None:
-        self._newest: dict[str, Manifest] = {}
+        self._newest: dict[str, ContributionManifest] = {}
 
     def __len__(self) -> int:
         return len(self._newest)
@@ -135,15 +135,15 @@ class Contributions:
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Contributions) and self._newest == other._newest
 
-    def __iter__(self) -> Iterator[Manifest]:
+    def __iter__(self) -> Iterator[ContributionManifest]:
         """Iterate over the manifests, sorted by robot."""
         return iter([self._newest[robot] for robot in sorted(self._newest)])
 
-    def get(self, robot: str) -> Manifest | None:
+    def get(self, robot: str) -> ContributionManifest | None:
         """Return the newest contribution of a robot."""
         return self._newest.get(robot)
 
-    def join(self, manifest: Manifest) -> bool:
+    def join(self, manifest: ContributionManifest) -> bool:
         """
         Merge a manifest; return whether the state changed.
 

@@ -18,7 +18,10 @@ from collections.abc import Callable, Sequence
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.architecture import Architecture
 from swarm_consensus.features.models.protocol.blobs import Blob
-from swarm_consensus.features.models.protocol.contributions import Contributions, Manifest
+from swarm_consensus.features.models.protocol.contributions import (
+    ContributionManifest,
+    Contributions,
+)
 from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.merge import Rule
 from swarm_consensus.features.models.protocol.version import ModelVersion, version_from
@@ -48,7 +51,7 @@ class Make:
     """
 
     base: Blob
-    contributions: tuple[Manifest, ...]
+    contributions: tuple[ContributionManifest, ...]
     rule: Rule
     wanted: Blob | None
 
@@ -164,13 +167,13 @@ class Exchange:
         return not self._ready
 
     @property
-    def known(self) -> tuple[Manifest, ...]:
+    def known(self) -> tuple[ContributionManifest, ...]:
         """Return each robot's newest contribution to the current parameters."""
         base = self._result.root
         return tuple(each for each in self._contributions if each.base == base)
 
     @property
-    def complete(self) -> tuple[Manifest, ...]:
+    def complete(self) -> tuple[ContributionManifest, ...]:
         """Return the known contributions whose updates are available locally."""
         return tuple(
             each
@@ -179,7 +182,7 @@ class Exchange:
         )
 
     @property
-    def own(self) -> Manifest | None:
+    def own(self) -> ContributionManifest | None:
         """Return this robot's contribution to the current parameters, to be announced."""
         own = self._contributions.get(self._robot)
         return own if own is not None and own.base == self._result.root else None
@@ -201,7 +204,7 @@ class Exchange:
 
     # -- contributions ----------------------------------------------------------------------------
 
-    def hear(self, manifest: Manifest) -> bool:
+    def hear(self, manifest: ContributionManifest) -> bool:
         """Accept a robot's contribution; return False if it is invalid or not new."""
         objection = manifest.objection(self._architecture)
         if objection:
@@ -312,7 +315,11 @@ class Exchange:
         self._effects.append(Refused(f'blob {blob.root.hex()[:12]} contradicts itself'))
 
     def made(
-        self, make: Make, result: Blob | None, reason: str = '', spoiled: Manifest | None = None
+        self,
+        make: Make,
+        result: Blob | None,
+        reason: str = '',
+        spoiled: ContributionManifest | None = None,
     ) -> None:
         """
         Record the outcome of a Make.

@@ -47,7 +47,7 @@ class ContributionNotification:
     """
     Announcement of the sender's latest contribution to a model.
 
-    :param manifest: the result of `Manifest.encoded`.
+    :param manifest: the result of `ContributionManifest.encoded`.
     """
 
     model: Annotated[str, Bounds(length_max=NAME_CHARACTERS_MAX)]

@@ -15,7 +15,7 @@ from swarm_consensus.features.models.protocol.architecture import (
     to_bytes,
 )
 from swarm_consensus.features.models.protocol.blobs import Blob, Read, cut, join
-from swarm_consensus.features.models.protocol.contributions import Manifest
+from swarm_consensus.features.models.protocol.contributions import ContributionManifest
 from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.exchange import Make
 from swarm_consensus.features.models.protocol.merge import Update, merge
@@ -29,7 +29,7 @@ class ContributionError(ParametersError):
     :ivar manifest: manifest of the contribution.
     """
 
-    def __init__(self, manifest: Manifest, reason: str) -> None:
+    def __init__(self, manifest: ContributionManifest, reason: str) -> None:
         super().__init__(reason)
         self.manifest = manifest
 
@@ -88,7 +88,7 @@ def contribute(
     weight: float,
     encoding: Encoding,
     feedback: ErrorFeedback,
-) -> tuple[Manifest, Made]:
+) -> tuple[ContributionManifest, Made]:
     """
     Create a contribution.
 
@@ -101,7 +101,7 @@ def contribute(
     begun = parameters_of(base, architecture, read)
     data = feedback.compress(version, parameters - begun, encoding)
     made = Made(*cut(data))
-    manifest = Manifest(
+    manifest = ContributionManifest(
         robot=robot,
         version=version,
         base=base.root,

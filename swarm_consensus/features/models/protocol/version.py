@@ -11,7 +11,7 @@ import struct
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.blobs import Blob
-from swarm_consensus.features.models.protocol.contributions import ROBOTS_MAX, Manifest
+from swarm_consensus.features.models.protocol.contributions import ROBOTS_MAX, ContributionManifest
 from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
 from swarm_consensus.features.models.protocol.quantise import Encoding
@@ -40,7 +40,7 @@ class ModelVersion:
     architecture: bytes
     base: bytes
     rule: Rule
-    contributions: tuple[Manifest, ...]
+    contributions: tuple[ContributionManifest, ...]
     result: Blob
 
     def __post_init__(self) -> None:
@@ -101,7 +101,7 @@ def version_from(data: bytes) -> ModelVersion:
             number, weight, encoding, bytes_, leaf, length = _ENTRY.unpack_from(data, at)
             at += _ENTRY.size + length
             contributions.append(
-                Manifest(
+                ContributionManifest(
                     data[at - length : at].decode(),
                     number,
                     base,

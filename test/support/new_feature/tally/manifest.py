@@ -3,7 +3,7 @@
 from swarm_consensus.core.graph.name import service
 from swarm_consensus.core.manifest import (
     ClientAttribute,
-    CommandKind,
+    LogCommandKind,
     Manifest,
     MessageKind,
     NodeSettings,
@@ -20,7 +20,7 @@ MANIFEST = Manifest(
     consensus_settings=NodeSettings('settings:TallySettings'),
     # Take numbers that docs/wire.md does not list, and never change them.
     messages=(MessageKind(200, 'protocol:TallyAnnouncement', format=FORMAT),),
-    commands=(CommandKind(200, 'protocol:Tally', format=FORMAT),),
+    commands=(LogCommandKind(200, 'protocol:Tally', format=FORMAT),),
     runtime=(
         RuntimePart('runtime:TallyFeature', requests=('messages:TallyRequest',), receives=True),
     ),

@@ -11,7 +11,13 @@ import sys
 import pytest
 
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.core.manifest import CommandKind, Manifest, MessageKind, RecordKind, manifests
+from swarm_consensus.core.manifest import (
+    LogCommandKind,
+    Manifest,
+    MessageKind,
+    RecordKind,
+    manifests,
+)
 from swarm_consensus.core.membership.peer_tracker import Presence
 from swarm_consensus.core.runtime.wire import (
     KINDS,
@@ -145,7 +151,7 @@ def test_a_duplicate_message_number_is_an_error(number: int, first: str) -> None
 @pytest.mark.parametrize('number', [3, 16])
 def test_a_duplicate_command_number_is_an_error(number: int) -> None:
     again = Manifest(
-        name='stop', commands=(CommandKind(number, 'protocol.releases:StopReleases', 7),)
+        name='stop', commands=(LogCommandKind(number, 'protocol.releases:StopReleases', 7),)
     )
     with pytest.raises(ValueError, match=f'duplicate command {number}'):
         replicated_types([*manifests(), again])

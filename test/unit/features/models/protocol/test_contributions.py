@@ -12,8 +12,8 @@ from swarm_consensus.features.models.protocol.architecture import Architecture, 
 from swarm_consensus.features.models.protocol.blobs import Blob
 from swarm_consensus.features.models.protocol.contributions import (
     ROBOTS_MAX,
+    ContributionManifest,
     Contributions,
-    Manifest,
     manifest_from,
 )
 from swarm_consensus.features.models.protocol.errors import ParametersError
@@ -26,7 +26,7 @@ HASH = bytes.fromhex(ARCHITECTURE.hash)
 BASE = bytes(range(32))
 
 
-def manifest(robot: str = 'r1', version: int = 1, **changes) -> Manifest:
+def manifest(robot: str = 'r1', version: int = 1, **changes) -> ContributionManifest:
     fields = {
         'base': BASE,
         'architecture': HASH,
@@ -34,7 +34,7 @@ def manifest(robot: str = 'r1', version: int = 1, **changes) -> Manifest:
         'encoding': Encoding.FLOAT16,
         'update': Blob(600, bytes(32)),
     }
-    return Manifest(robot, version, **(fields | changes))
+    return ContributionManifest(robot, version, **(fields | changes))
 
 
 MANIFESTS = st.builds(

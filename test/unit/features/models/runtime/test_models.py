@@ -26,7 +26,7 @@ from swarm_consensus.features.models.protocol.architecture import (
     to_bytes,
 )
 from swarm_consensus.features.models.protocol.blobs import Blob, cut, join
-from swarm_consensus.features.models.protocol.contributions import Manifest
+from swarm_consensus.features.models.protocol.contributions import ContributionManifest
 from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
 from swarm_consensus.features.models.protocol.messages import ContributionNotification
@@ -67,7 +67,9 @@ class ModelSwarm(Swarm):
         assert data is not None
         return from_bytes(data)
 
-    def contribute(self, robot: str, vector: np.ndarray, base: Blob | None = None) -> Manifest:
+    def contribute(
+        self, robot: str, vector: np.ndarray, base: Blob | None = None
+    ) -> ContributionManifest:
         self._version += 1
         manifest, made = contribute(
             vector.astype(np.float32),
@@ -222,7 +224,7 @@ def test_a_contribution_of_nan_is_left_out_and_said():
     honest = swarm.contribute('r4', INITIAL)
     poison, chunks = cut(np.full(ARCHITECTURE.count, np.nan, '<f2').tobytes())
     swarm._keep('r4', chunks)
-    bad = Manifest(
+    bad = ContributionManifest(
         'r4', honest.version + 1, honest.base, honest.architecture, 1.0, honest.encoding, poison
     )
     swarm.world.put('r4', ModelContributed('net', bad))
