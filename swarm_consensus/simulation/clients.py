@@ -30,9 +30,9 @@ from swarm_consensus.features.keyvalue.protocol.operations import Expected, Put,
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.checks.history import History, HistoryEvent
 from swarm_consensus.simulation.checks.invariant_checker import InvariantChecker
+from swarm_consensus.simulation.checks.invariants import register_of
 from swarm_consensus.simulation.checks.oracle import KEY
 from swarm_consensus.simulation.checks.register import UNDECIDED, Register, RegisterCallKind
-from swarm_consensus.simulation.invariants import register_of
 from swarm_consensus.simulation.plan import Plan
 from swarm_consensus.simulation.world import World
 

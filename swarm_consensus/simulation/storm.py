@@ -1,7 +1,7 @@
 """
 One seeded run: a swarm with clients and faults, which must converge after healing.
 
-The invariants (simulation/invariants) must hold during the faults. Afterwards the swarm must
+The invariants (checks/invariants.py) must hold during the faults. Afterwards the swarm must
 recover: there is one leader, a proposal from every robot is committed (and agreed, if there are
 agreed subjects), all robots have the same state, every request has a response, and the clients'
 history is linearizable.

@@ -11,9 +11,7 @@ from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.robot import RobotRuntime
 from swarm_consensus.core.transport.frame import Frame, TrafficClass
 from swarm_consensus.simulation.checks.facts import Facts, InvariantBroken, RobotFacts
-from swarm_consensus.simulation.checks.oracle import Oracle
-from swarm_consensus.simulation.frame_reader import FrameReader
-from swarm_consensus.simulation.invariants import (
+from swarm_consensus.simulation.checks.invariants import (
     AgreedOutcomes,
     AgreedWords,
     CommitRule,
@@ -27,6 +25,8 @@ from swarm_consensus.simulation.invariants import (
     ReadLinearizability,
     StateMachineSafety,
 )
+from swarm_consensus.simulation.checks.oracle import Oracle
+from swarm_consensus.simulation.frame_reader import FrameReader
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.probe import Probe
 

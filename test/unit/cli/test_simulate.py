@@ -9,7 +9,7 @@ import pytest
 from swarm_consensus.cli import simulate
 from swarm_consensus.cli.main import main
 from swarm_consensus.simulation.adversary.checks import Validity
-from swarm_consensus.simulation.invariants import LogMatching
+from swarm_consensus.simulation.checks.invariants import LogMatching
 
 
 def test_a_seed_is_described_and_traced(capsys: pytest.CaptureFixture[str]) -> None:
