@@ -98,7 +98,7 @@ async def _serve(arguments: argparse.Namespace, access: Access, tls: ssl.SSLCont
     from aiohttp import web
 
     from swarm_consensus.views.live.listener import Listener
-    from swarm_consensus.views.live.server import LOOPBACK_HOSTS, Dashboard, DashboardSettings
+    from swarm_consensus.views.live.server import LOOPBACK_HOSTS, Dashboard, Settings
 
     hosts = LOOPBACK_HOSTS if is_loopback(arguments.host) else ()
     stop = asyncio.Event()
@@ -106,7 +106,7 @@ async def _serve(arguments: argparse.Namespace, access: Access, tls: ssl.SSLCont
     for number in (signal.SIGINT, signal.SIGTERM):
         loop.add_signal_handler(number, stop.set)
     with Listener(arguments.swarm) as listener:
-        dashboard = Dashboard(listener, access, DashboardSettings(hosts=hosts))
+        dashboard = Dashboard(listener, access, Settings(hosts=hosts))
         runner = web.AppRunner(dashboard.app(), access_log=None)
         await runner.setup()
         try:

@@ -229,7 +229,7 @@ def _knows_the_log(request: Future[RobotStatus]) -> bool:
     return status.guest or (status.has_quorum and bool(status.leader))
 
 
-class DecisionFilter(Protocol):
+class DecisionSelector(Protocol):
     """Selects the published decisions that a watch forwards; see `InForce`."""
 
     @property
@@ -248,7 +248,7 @@ class DecisionFilter(Protocol):
 
 def watch_chosen(
     connection: RobotConnection,
-    chosen: DecisionFilter,
+    chosen: DecisionSelector,
     callback: Callable[[Decision], object],
     convert: Callable[[DecisionMessage], Decision | None],
     group: CallbackGroup,

@@ -13,7 +13,7 @@ SIDE = 16  # side of the camera image in pixels
 
 
 @value
-class CameraView:
+class CameraDefects:
     """
     Image defects of a camera.
 
@@ -38,15 +38,15 @@ class CameraView:
 
 # Assigned to robots round-robin; all are of poor quality.
 ROBOT_VIEWS = (
-    CameraView(noise=0.50, occlusion=0.20, blur=0.4, shift=1),
-    CameraView(noise=0.25, occlusion=0.48, blur=0.5, shift=1),
-    CameraView(noise=0.26, occlusion=0.25, blur=1.6, shift=1),
-    CameraView(noise=0.32, occlusion=0.30, blur=0.5, shift=2),
-    CameraView(noise=0.34, occlusion=0.36, blur=0.8, shift=1),
+    CameraDefects(noise=0.50, occlusion=0.20, blur=0.4, shift=1),
+    CameraDefects(noise=0.25, occlusion=0.48, blur=0.5, shift=1),
+    CameraDefects(noise=0.26, occlusion=0.25, blur=1.6, shift=1),
+    CameraDefects(noise=0.32, occlusion=0.30, blur=0.5, shift=2),
+    CameraDefects(noise=0.34, occlusion=0.36, blur=0.8, shift=1),
 )
 
 
-def view_of(robot: int) -> CameraView:
+def view_of(robot: int) -> CameraDefects:
     """Return the view of the robot with the given zero-based index."""
     return ROBOT_VIEWS[robot % len(ROBOT_VIEWS)]
 
@@ -56,7 +56,7 @@ def scene_of(sign: NDArray[np.float64]) -> NDArray[np.float64]:
     return np.pad(np.clip(ndimage.zoom(sign, SIDE / 8, order=1), 0.0, 1.0), SIDE)
 
 
-def look(scene: NDArray[np.float64], view: CameraView, random: np.random.Generator) -> Image:
+def look(scene: NDArray[np.float64], view: CameraDefects, random: np.random.Generator) -> Image:
     """
     Return a camera image of a sign.
 
@@ -76,9 +76,9 @@ def look(scene: NDArray[np.float64], view: CameraView, random: np.random.Generat
     return np.asarray(np.clip(picture * 255.0, 0.0, 255.0), dtype=np.uint8)
 
 
-def any_view(random: np.random.Generator) -> CameraView:
+def any_view(random: np.random.Generator) -> CameraDefects:
     """Return a random view, for training."""
-    return CameraView(
+    return CameraDefects(
         noise=random.uniform(0.2, 0.5),
         occlusion=random.uniform(0.15, 0.5),
         blur=random.uniform(0.3, 1.6),

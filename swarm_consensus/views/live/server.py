@@ -61,7 +61,7 @@ HEADERS = {
 
 
 @value
-class DashboardSettings:
+class Settings:
     """
     Settings of the dashboard.
 
@@ -94,7 +94,7 @@ class Dashboard:
     :param listener: a listener whose context has been entered.
     """
 
-    def __init__(self, listener: Listener, access: Access, settings: DashboardSettings) -> None:
+    def __init__(self, listener: Listener, access: Access, settings: Settings) -> None:
         self._listener = listener
         self._access = access
         self._settings = settings

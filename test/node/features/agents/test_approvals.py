@@ -31,7 +31,7 @@ from swarm_consensus.features.agents.assistant.grants import Grants
 from swarm_consensus.features.agents.assistant.server import make_server
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.listener import Listener
-from swarm_consensus.views.live.server import Dashboard, DashboardSettings
+from swarm_consensus.views.live.server import Dashboard, Settings
 
 TOKEN = 'correct horse battery'
 EVIL = '<img src=x onerror=alert(1)>'
@@ -170,7 +170,7 @@ def test_a_yes_counts_for_the_very_arguments_and_not_after_the_time(probe: Swarm
 def test_the_dashboard_answers_with_its_token_and_for_what_it_has_shown(probe: SwarmProbe) -> None:
     async def everything() -> None:
         with Listener() as listener:
-            dashboard = Dashboard(listener, Access(TOKEN), DashboardSettings())
+            dashboard = Dashboard(listener, Access(TOKEN), Settings())
             async with (
                 AsyncioSwarmClient('robot_1') as swarm,
                 assistant(swarm) as client,

@@ -28,13 +28,7 @@ from swarm_consensus.core.client.values import with_stamp
 from swarm_consensus.core.decisions.types import Decision, Level
 from swarm_consensus.views.live import server
 from swarm_consensus.views.live.access import Access
-from swarm_consensus.views.live.server import (
-    HEADERS,
-    PAGE,
-    Dashboard,
-    DashboardSettings,
-    plotly_file,
-)
+from swarm_consensus.views.live.server import HEADERS, PAGE, Dashboard, Settings, plotly_file
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.values import SwarmView
 
@@ -83,7 +77,7 @@ class MadeUp:
 def talk(
     question: Callable[[TestClient, MadeUp], Awaitable[None]],
     token: str = TOKEN,
-    settings: DashboardSettings = DashboardSettings(period_s=0.02),  # noqa: B008
+    settings: Settings = Settings(period_s=0.02),  # noqa: B008
 ) -> None:
     """Serve, and let a client talk to it."""
     made_up = MadeUp()
