@@ -11,11 +11,10 @@ from swarm_consensus.core.decisions.types import ANY_REVISION
 from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.simulation.in_process import BootSettings, InProcessSwarm
+from swarm_consensus.simulation.in_process import BootSettings, CachingCodec, InProcessSwarm
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.probe import Probe
 from swarm_consensus.simulation.robot_settings import settings_of
-from swarm_consensus.simulation.shared_reading import CachingCodec
 from swarm_consensus.simulation.world import World
 
 BITS_PER_SECOND = 20_000_000

@@ -3,23 +3,23 @@
 from __future__ import annotations
 
 import argparse
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 import math
 import os
 from pathlib import Path
 import queue
+import re
 import signal
 import sys
 import tempfile
 import threading
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TextIO
 
-from swarm_consensus.cli._console import Console, wants_color
-from swarm_consensus.cli._running import already_running
 from swarm_consensus.cli._validation import require_valid
 from swarm_consensus.core.cli.arguments import file_name, seconds
+from swarm_consensus.core.cli.printing import unescaped, without_controls
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.graph.renaming import resolved
 from swarm_consensus.core.processes import middleware
@@ -39,8 +39,18 @@ from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.core.storage.errors import StorageError
+from swarm_consensus.core.storage.folder import default_folder, holder_of, robot_folder
 from swarm_consensus.inference.manifest import INFERENCE_NODE
 from swarm_consensus.views.view_spec import compose_view
+
+# Distinguishable on dark and light backgrounds; red is reserved for errors.
+_COLORS = (36, 33, 35, 32, 34, 96, 93, 95, 92, 94)
+_RED = 31
+_BOLD = 1
+# Loggers put a colour before a line and a reset after it. Codes in between come from data.
+_LOG_STYLES = re.compile(r'^(?:\x1b\[[\d;]*m)+|\x1b\[0?m$')
+_LOG_COLOR = re.compile(r'(?:\x1b\[0m)?\x1b\[(?:[01];)?([39][1-6])m')
 
 if TYPE_CHECKING:
     from swarm_consensus.cli._readiness import ReadinessState
@@ -50,6 +60,95 @@ READY_TIMEOUT_S = 30.0
 STOP_TIMEOUT_S = Patience().before_kill
 _LOOK = 1.0  # s
 _OVER = (Phase.DOWN, Phase.ENDED, Phase.FAILED)
+
+
+def already_running(swarm: Swarm, specs: Iterable[NodeSpec]) -> str:
+    """Describe the robots that are already running and their processes; '' if there are none."""
+    running = {}
+    for spec in specs:
+        if spec.executable == CONSENSUS_NODE:
+            base = str(spec.parameters.get('storage_folder', ''))
+            try:
+                folder = (
+                    robot_folder(Path(base).expanduser(), swarm.name, spec.robot)
+                    if base
+                    else default_folder(swarm.name, spec.robot)
+                )
+            except StorageError:
+                # The node itself will report the error and the setting at fault.
+                continue
+            if process := holder_of(folder):
+                running[spec.robot] = process
+    if not running:
+        return ''
+    robots = ', '.join(running)
+    starters = sorted({_parent(process) for process in running.values()} - {0, 1})
+    verb = 'runs' if len(running) == 1 else 'run'
+    by = f', started by process {", ".join(map(str, starters))}' if starters else ''
+    nodes = ', '.join(map(str, running.values()))
+    return (
+        f'{robots} of swarm {swarm.name} {verb} here already{by} (consensus_node: {nodes}); end '
+        'that first, or start others with --robots'
+    )
+
+
+def _parent(process: int) -> int:
+    """Return the ID of the parent process, or 0 if it is unavailable."""
+    try:
+        status = Path(f'/proc/{process}/stat').read_text()
+    except OSError:
+        return 0
+    # The preceding process name may contain spaces and parentheses.
+    return int(status.rpartition(')')[2].split()[1])
+
+
+def wants_color(stream: TextIO) -> bool:
+    """Return whether a stream is a terminal and NO_COLOR is unset (no-color.org)."""
+    return stream.isatty() and not os.environ.get('NO_COLOR')
+
+
+class Console:
+    """
+    Thread-safe printer of whole lines.
+
+    :param labels: node names, `<robot>/<node>`; the nodes of one robot share a colour.
+    """
+
+    def __init__(self, labels: Iterable[str], stream: TextIO | None = None) -> None:
+        self._stream = unescaped(sys.stdout if stream is None else stream)
+        self.color = wants_color(self._stream)
+        names = list(labels)
+        self._width = max((len(name) for name in [*names, 'swarm']), default=0)
+        robots = list(dict.fromkeys(name.partition('/')[0] for name in names))
+        self._colors = {
+            robot: _COLORS[number % len(_COLORS)] for number, robot in enumerate(robots)
+        }
+        self._lock = threading.Lock()
+
+    def line(self, label: str, text: str) -> None:
+        """Print a line of a node's output."""
+        color = self._colors.get(label.partition('/')[0], _BOLD)
+        shown = without_controls(_LOG_STYLES.sub('', text))
+        if log_color := _LOG_COLOR.match(text):
+            shown = self._painted(shown, int(log_color[1]))
+        self._print(f'{self._painted(label.ljust(self._width), color)} | {shown}')
+
+    def say(self, text: str, *, error: bool = False) -> None:
+        """Print a message from the `swarm` command itself."""
+        text = without_controls(text)
+        name = self._painted('swarm'.ljust(self._width), _RED if error else _BOLD)
+        self._print(f'{name} | {self._painted(text, _RED) if error else text}')
+
+    def _painted(self, text: str, color: int) -> str:
+        return f'\x1b[{color}m{text}\x1b[0m' if self.color else text
+
+    def _print(self, text: str) -> None:
+        with self._lock:
+            try:
+                print(text, file=self._stream, flush=True)
+            except BrokenPipeError:
+                # The reader closed the pipe; the swarm keeps running until a signal stops it.
+                self._stream = open(os.devnull, 'w', encoding='utf-8')  # noqa: SIM115
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

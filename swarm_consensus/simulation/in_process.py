@@ -8,13 +8,16 @@ determines the run, which goes as fast as the CPU allows.
 
 from __future__ import annotations
 
+from collections import OrderedDict
 from collections.abc import Callable, Sequence
 from random import Random
-from typing import Protocol
+from typing import Any, Protocol
 
 from swarm_consensus.core.decisions.messages import DecisionMade
 from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.core.runtime.events import Input, Output, StatusReport
+from swarm_consensus.core.runtime.wire import MESSAGE_KINDS
+from swarm_consensus.core.transport.codec import BatchItem, Buffer, Codec
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.missions.messages import (
@@ -25,13 +28,52 @@ from swarm_consensus.features.missions.messages import (
 from swarm_consensus.simulation.activities import VirtualActivities
 from swarm_consensus.simulation.network import Faults, Network
 from swarm_consensus.simulation.observer import Observer
-from swarm_consensus.simulation.shared_reading import CachingCodec
 from swarm_consensus.simulation.world import World
+
+# Cache size; larger than the number of batches that can be in flight.
+BATCHES_MAX = 1_000
 
 # Typical queueing delay for the frames of 100 robots that share a radio.
 SLOT_NS = 10 * MILLISECOND
 # Callback that receives (time in ns, robot, output).
 Listener = Callable[[int, str, Output], None]
+
+
+class CachingCodec(Codec[Any]):
+    """
+    The message codec, with a cache of recently decoded batches.
+
+    Real robots each decode their own frames. In one process, 99 of 100 robots would repeat the same
+    work; messages are immutable, so they can be shared.
+    """
+
+    def __init__(self) -> None:
+        super().__init__(MESSAGE_KINDS)
+        self._read: OrderedDict[bytes, tuple[BatchItem[Any], ...]] = OrderedDict()
+        # Messages of the batches that contain only broadcasts.
+        self._for_all: dict[bytes, tuple[Any, ...]] = {}
+
+    def decode_batch(self, data: Buffer, receiver: str | None = None) -> tuple[Any, ...]:
+        """Return the messages of a batch in their order, as `Codec` does."""
+        if not isinstance(data, bytes):
+            return super().decode_batch(data, receiver)
+        messages = self._for_all.get(data)
+        if messages is not None:
+            return messages
+        items = self._read.get(data)
+        if items is None:
+            items = self._read[data] = self.inspect_batch(data)
+            if not any(item.to for item in items):
+                self._for_all[data] = tuple(item.message for item in items)
+            if len(self._read) > BATCHES_MAX:
+                self._for_all.pop(self._read.popitem(last=False)[0], None)
+        return tuple(
+            [
+                item.message
+                for item in items
+                if receiver is None or not item.to or receiver in item.to
+            ]
+        )
 
 
 class BootSettings(Protocol):

@@ -1,7 +1,7 @@
 """
 Trains the simulation's detector on rendered views and exports it as ONNX.
 
-    python -m detector_training.train
+    PYTHONPATH=tools python -m detector_training.train
 
 Requires PyTorch; the CPU build is enough. Training and testing use different arenas.
 """

@@ -25,12 +25,11 @@ from swarm_consensus.features.agreed.protocol.messages import (
     Piece,
     Statement,
 )
-from swarm_consensus.simulation.adversary.arena import AdversaryRun
+from swarm_consensus.simulation.adversary.arena import AdversaryRun, AgreementTrace
 from swarm_consensus.simulation.adversary.checks import CheckedSwarm, PropertyCheck
 from swarm_consensus.simulation.adversary.follow_coin import COIN_FOLLOWER
 from swarm_consensus.simulation.adversary.liars import LIARS
 from swarm_consensus.simulation.adversary.plan import AdversaryPlan
-from swarm_consensus.simulation.adversary.trace import AgreementTrace
 from swarm_consensus.simulation.adversary.words import CODEC, words
 
 PLOT = Path('build/agreement_rounds.png')

@@ -9,7 +9,7 @@ from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.recall.messages import RecallRequest, RecallResponse, SketchUpdate
-from swarm_consensus.features.recall.node.jobs import MemoryJob, carry_out
+from swarm_consensus.features.recall.node.services import MemoryJob, carry_out
 from swarm_consensus.features.recall.protocol.messages import Memory
 from swarm_consensus.features.recall.protocol.steps import Question
 from swarm_consensus.features.recall.store.database import MemoryStore

@@ -35,8 +35,8 @@ from swarm_consensus.simulation.adversary.radio import RADIO, RadioOrder
 from swarm_consensus.simulation.adversary.robot import SUBJECT, AgreementRobot, Disk, StepResult
 from swarm_consensus.simulation.adversary.scripted import Conspiracy, Scripted
 from swarm_consensus.simulation.adversary.styles import STYLES, Flight, Style
-from swarm_consensus.simulation.adversary.trace import AgreementTrace
 from swarm_consensus.simulation.adversary.words import words
+from swarm_consensus.simulation.trace_lines import TraceLines
 
 VALUE_BYTES_MAX = 4096
 # Number of in-flight messages still delivered after all robots have finished.
@@ -51,6 +51,37 @@ PROMISES: tuple[type[PropertyCheck], ...] = (
     Consistency,
     Custody,
 )
+
+
+class AgreementTrace(TraceLines):
+    """
+    The trace of one run of the agreement.
+
+    The hash covers every message, its route and every reboot, so runs with equal hashes are
+    identical byte for byte.
+    """
+
+    def sent(self, robot: int, receivers: tuple[int, ...], message: InstanceMessage) -> None:
+        """Record a sent message."""
+        self._hash.update(f'{robot}>{receivers}{message!r}'.encode())
+
+    def delivered(self, step: int, flight: Flight) -> None:
+        """Record a delivered message."""
+        self._hash.update(b'%d %d\n' % (flight.number, flight.receiver))
+        if flight.number < 0:
+            # Forged by the scheduler, so it was never recorded as sent.
+            self._hash.update(repr(flight.message).encode())
+        if self._verbose:
+            self._line(step, f'{flight.sender} -> {flight.receiver}: {flight.message!r}')
+
+    def noted(self, step: int, text: str) -> None:
+        """Record any other event."""
+        self._hash.update(text.encode())
+        if self._verbose:
+            self._line(step, text)
+
+    def _line(self, step: int, text: str) -> None:
+        self._keep(f'step {step:6}', text)
 
 
 class Failure(Enum):

@@ -8,7 +8,7 @@ Robots are discovered by their topic types, so renamed topics and other namespac
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 import math
 import threading
@@ -33,7 +33,6 @@ from swarm_consensus.core.ros.convert import (
 )
 from swarm_consensus.msg import Belief, Decision, RadioStatus, StopState, SwarmStatus, WorkerState
 from swarm_consensus.views.detectors import Detectors
-from swarm_consensus.views.holds import hold_alarms
 from swarm_consensus.views.live.graph import topics_of
 from swarm_consensus.views.live.stage_statuses import stage_status
 from swarm_consensus.views.picture import Picture
@@ -75,6 +74,19 @@ _QOS = {
     WorkerState: _NEWEST,
     StopState: _LATCHED,
 }
+
+
+def hold_alarms(reasons: Mapping[str, str]) -> tuple[str, ...]:
+    """
+    Return one line per reason, listing the robots that it holds.
+
+    :param reasons: reason by robot; '' if the robot may move.
+    """
+    robots: dict[str, list[str]] = {}
+    for robot, reason in sorted(reasons.items()):
+        if reason:
+            robots.setdefault(reason, []).append(robot)
+    return tuple(f'{", ".join(names)} must not move: {reason}' for reason, names in robots.items())
 
 
 @dataclass(slots=True)

@@ -7,29 +7,78 @@ of them for tasks. It does so only while it is active.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 import sys
 import time
 from typing import Any
 
+from builtin_interfaces.msg import Time
+from geometry_msgs.msg import Point, Vector3
 from rclpy.clock import Clock, ClockType
 from rclpy.duration import Duration
 from rclpy.exceptions import InvalidTopicNameException
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.validate_topic_name import validate_topic_name
+from std_msgs.msg import ColorRGBA
+from visualization_msgs.msg import Marker as MarkerMessage
 from visualization_msgs.msg import MarkerArray
 
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
-from swarm_consensus.views.live.marker_messages import marker_array
 from swarm_consensus.views.live.swarm_observer import SwarmObserver
-from swarm_consensus.views.markers import Marker, markers
+from swarm_consensus.views.markers import Marker, Shape, markers
 from swarm_consensus.views.settings import MARKERS_TOPIC, VIEW_PARAMETERS
+
+_TYPES = {
+    Shape.CUBE: MarkerMessage.CUBE,
+    Shape.CYLINDER: MarkerMessage.CYLINDER,
+    Shape.LINES: MarkerMessage.LINE_LIST,
+    Shape.STRIP: MarkerMessage.LINE_STRIP,
+    Shape.TEXT: MarkerMessage.TEXT_VIEW_FACING,
+}
 
 # Maximum wait in seconds at shutdown for viewers to receive the empty marker array.
 LEAVE_S = 1.0
+
+
+def marker_array(markers: Iterable[Marker], frame_id: str, stamp: Time) -> MarkerArray:
+    """
+    Return a complete marker array that starts by deleting all previous markers.
+
+    A subscriber therefore needs only the newest message and shows no stale markers.
+    """
+    wipe = MarkerMessage(action=MarkerMessage.DELETEALL)
+    array = MarkerArray(markers=[wipe])
+    numbers: dict[str, int] = {}
+    for marker in markers:
+        # RViz identifies markers by namespace and ID.
+        number = numbers[marker.layer] = numbers.get(marker.layer, -1) + 1
+        array.markers.append(_message(marker, number))
+    for message in array.markers:
+        message.header.frame_id = frame_id
+        message.header.stamp = stamp
+    return array
+
+
+def _message(marker: Marker, number: int) -> MarkerMessage:
+    message = MarkerMessage(
+        ns=marker.layer,
+        id=number,
+        type=_TYPES[marker.shape],
+        action=MarkerMessage.ADD,
+        text=marker.text,
+    )
+    x, y, z = marker.at
+    message.pose.position = Point(x=x, y=y, z=z)
+    message.pose.orientation.w = 1.0
+    wide, deep, high = marker.size_m
+    message.scale = Vector3(x=wide, y=deep, z=high)
+    color = marker.color
+    message.color = ColorRGBA(r=color.red, g=color.green, b=color.blue, a=color.alpha)
+    message.points = [Point(x=x, y=y, z=z) for x, y, z in marker.points]
+    return message
 
 
 class ViewNode(ManagedNode):

@@ -10,7 +10,7 @@ from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.transport.frame import Frame
 from swarm_consensus.features.recall.messages import RecallRequest, RecallResponse, SketchUpdate
-from swarm_consensus.features.recall.node.jobs import MemoryJob, carry_out
+from swarm_consensus.features.recall.node.services import MemoryJob, carry_out
 from swarm_consensus.features.recall.protocol.messages import Memory, Query, Relation
 from swarm_consensus.features.recall.protocol.steps import Question, parse_steps
 from swarm_consensus.features.recall.settings import KindRules

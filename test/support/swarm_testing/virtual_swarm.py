@@ -44,10 +44,9 @@ from swarm_consensus.features.keyvalue.protocol.operations import Operation
 from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.features.models.runtime.setup import ModelSetup
 from swarm_consensus.missions import Registry
-from swarm_consensus.simulation.in_process import SLOT_NS
+from swarm_consensus.simulation.in_process import SLOT_NS, CachingCodec
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.observer import Observer
-from swarm_consensus.simulation.shared_reading import CachingCodec
 from swarm_consensus.simulation.world import World
 
 LABELS = ('cat', 'dog', 'fox')

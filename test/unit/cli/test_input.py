@@ -10,7 +10,7 @@ import sys
 import pytest
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.features.event_log.cli.kafka import kafka_target
+from swarm_consensus.features.event_log.cli.log import kafka_target
 from swarm_consensus.features.keyvalue import cli as kv
 from swarm_consensus.views.live.access import AccessError, token_from
 

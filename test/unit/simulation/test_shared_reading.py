@@ -8,8 +8,8 @@ from swarm_consensus.core.membership.peer_tracker import Presence
 from swarm_consensus.core.raft.messages import Heartbeat
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.simulation import shared_reading
-from swarm_consensus.simulation.shared_reading import CachingCodec
+from swarm_consensus.simulation import in_process as shared_reading
+from swarm_consensus.simulation.in_process import CachingCodec
 
 
 def batch(number: int) -> bytes:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.membership.protocol.errors import SwimConfigError
 from swarm_consensus.core.membership.protocol.messages import CLAIMS_MAX, TARGETS_MAX
 
 _FROM_1 = (
@@ -25,6 +24,10 @@ _FROM_1 = (
 )
 # Maximum number of concurrent indirect probes for other robots. Each lasts one probe timeout.
 RELAYS_MAX = 256
+
+
+class SwimConfigError(ValueError):
+    """The settings are inconsistent; the message says what to change."""
 
 
 @value

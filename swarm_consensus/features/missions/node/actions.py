@@ -5,12 +5,13 @@ to finish.
 
 Each activity runs in its own thread, which also polls for cancellation. Only the action server
 knows the outcome of an accepted goal. If the server disappears or forgets the goal, the outcome is
-logged as unknown and the goal is still cancelled as an orphan (`orphan_goals.py`).
+logged as unknown and the goal is still cancelled as an orphan (`OrphanGoals`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from pathlib import Path
 import threading
 import time
@@ -18,8 +19,10 @@ from typing import Any
 import uuid
 
 from action_msgs.msg import GoalStatus
+from rclpy.action.client import ClientGoalHandle
 from rclpy.callback_groups import CallbackGroup
 from rclpy.clock import Clock, ClockType
+from rclpy.node import Node
 
 from swarm_consensus.core.ros.action_client import ActionClient, goal_id
 from swarm_consensus.core.ros.managed import ManagedNode
@@ -30,12 +33,11 @@ from swarm_consensus.features.missions.engine.errors import MissionError
 from swarm_consensus.features.missions.engine.payload import pack
 from swarm_consensus.features.missions.node.action_types import action_of
 from swarm_consensus.features.missions.node.activities import ActivityContext, OutcomeUnknown
-from swarm_consensus.features.missions.node.orphan_goals import (
-    DISCOVERY_S,
-    RETRY_S,
-    OrphanCanceller,
-)
 from swarm_consensus.features.missions.runtime.goal_journal import GoalJournal
+
+# A server that is not discovered within this time is considered down.
+DISCOVERY_S = 10.0
+RETRY_S, RETRY_LONGEST_S = 0.5, 8.0
 
 # Timeout for a server to accept or reject a goal.
 ANSWER_S = 10.0
@@ -47,6 +49,66 @@ RENEW_S = 5.0
 RENEW_LONGEST_S = 30.0
 _POLL_S = 0.05
 _LOOK_S = 1.0
+
+
+class OrphanCanceller:
+    """
+    Cancels the orphaned goals of one journal; `sweep` runs in the executor.
+
+    :param clients: action clients by action name.
+    """
+
+    def __init__(
+        self, node: Node, clients: Mapping[str, ActionClient], journal: GoalJournal
+    ) -> None:
+        self.journal = journal
+        self._logger = node.get_logger()
+        self._clients = clients
+        self._absent_since: dict[str, float] = {}
+        # For each goal, the time of the next attempt and the interval after that.
+        self._retries: dict[bytes, tuple[float, float]] = {}
+
+    def sweep(self) -> None:
+        """Cancel each orphan and request its result, which confirms that it finished."""
+        now, orphans, absent = time.monotonic(), self.journal.orphans(), {}
+        self._retries = {goal: due for goal, due in self._retries.items() if goal in orphans}
+        for goal, action in orphans.items():
+            client = self._clients.get(action)
+            due, interval = self._retries.get(goal, (now, RETRY_S))
+            if client is None:
+                self._logger.error(
+                    f"cannot cancel the goal {goal.hex()} of an earlier run: '{action}' is no "
+                    'longer among `activities`. Check that its server is idle'
+                )
+                self.close(goal)
+            elif not client.server_is_ready():
+                absent[action] = self._absent_since.get(action, now)
+            elif now >= due:
+                if goal not in self._retries:
+                    self._logger.info(f"cancelling a goal of '{action}' whose step has ended")
+                self._retries[goal] = now + interval, min(2 * interval, RETRY_LONGEST_S)
+                handle = ClientGoalHandle(client, goal_id(goal), None)
+                handle.cancel_goal_async()
+                handle.get_result_async().add_done_callback(partial(self.close, goal))
+        self._absent_since = absent
+        self.journal.set_unserved({name for name, at in absent.items() if now - at > DISCOVERY_S})
+
+    def close(self, goal: bytes, _result: Any = None) -> None:
+        """Remove a finished goal. A leftover file only causes one redundant cancel."""
+        try:
+            self.journal.close(goal)
+        except OSError as error:
+            self._logger.warning(f'cannot remove the record of a goal: {error}')
+
+    def accepted_late(self, goal: bytes, action: str, handle: Any) -> None:
+        """Cancel a goal that was accepted after its step had ended."""
+        # A sweep's cancel request may have overtaken the goal, and failed as unknown.
+        handle.cancel_goal_async()
+        try:
+            self.journal.open(goal, action)
+        except OSError as error:
+            self._logger.warning(f'cannot record a goal: {error}')
+        self.journal.abandon(goal)
 
 
 class RosActions:

@@ -9,7 +9,7 @@ same events, and only the one with the higher epoch succeeds.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterator, Sequence
 import hashlib
 
 from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
@@ -19,6 +19,7 @@ from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.state.replicated import Applied, Outcome
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.features.missions.engine.errors import NonDeterminismError
+from swarm_consensus.features.missions.engine.handles import ANY_STEP, TimerHandle
 from swarm_consensus.features.missions.engine.interpreter import Interpreter
 from swarm_consensus.features.missions.engine.registry import MissionCode, Registry
 from swarm_consensus.features.missions.messages import (
@@ -28,8 +29,11 @@ from swarm_consensus.features.missions.messages import (
     MissionInput,
     OrphanGoals,
 )
-from swarm_consensus.features.missions.protocol.activity_policy import ANY_ROBOT
-from swarm_consensus.features.missions.protocol.bounds import MESSAGE_CHARACTERS_MAX
+from swarm_consensus.features.missions.protocol.activity_policy import ANY_ROBOT, ROBOT_ACTIVITY
+from swarm_consensus.features.missions.protocol.bounds import (
+    APPEND_EVENTS_MAX,
+    MESSAGE_CHARACTERS_MAX,
+)
 from swarm_consensus.features.missions.protocol.events import (
     ActivityScheduled,
     MissionCommandEvent,
@@ -37,21 +41,25 @@ from swarm_consensus.features.missions.protocol.events import (
     event_bytes,
 )
 from swarm_consensus.features.missions.protocol.operations import (
+    PAUSE_FORMAT,
+    PAUSE_MS,
     AppendCommands,
     ClaimMission,
     Halt,
     MissionResult,
     MissionResultStatus,
+    Pause,
 )
 from swarm_consensus.features.missions.protocol.rows import ActivityState, MissionRow
 from swarm_consensus.features.missions.runtime.activities import ActivityHost
 from swarm_consensus.features.missions.runtime.lease import MissionLease
 from swarm_consensus.features.missions.runtime.observer import MissionObserver
-from swarm_consensus.features.missions.runtime.pauses import MissionPauses
 from swarm_consensus.features.missions.runtime.requests import MISSIONS, MissionRequests
 from swarm_consensus.features.missions.runtime.robots import MissionRobots
 from swarm_consensus.features.missions.settings import MissionSettings
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
+
+RENEW_NS = PAUSE_MS * MILLISECOND // 3
 
 # Limits of one append to a mission, which must fit into a frame.
 BATCH_EVENTS_MAX = 64
@@ -66,6 +74,64 @@ TURNS_MAX_NS = 2 * SECOND
 
 # After these results, the state determines the next step.
 _SEEN = (MissionResultStatus.DONE, MissionResultStatus.CONFLICT)
+
+
+class MissionPauses:
+    """
+    A mission's worker pauses all of its steps; any other robot pauses those that it runs.
+
+    :param interpreter: returns a mission's interpreter if this robot is its worker.
+    """
+
+    def __init__(self, core: Core, interpreter: Callable[[MissionRow], Interpreter | None]) -> None:
+        self._core = core
+        self._harmless = core.config.of(MissionSettings).harmless_activities
+        self._interpreter = interpreter
+        # The pauses that were proposed, and when each is due again.
+        self._due_ns: dict[Pause, int] = {}
+
+    def reason(self, row: MissionRow) -> str:
+        """Return the stop that pauses a mission, or '' if there is none."""
+        stopped = self._core.interlock.stopped
+        return f'paused, {stopped}' if stopped and self._waits(row) else ''
+
+    def step(self, now_ns: int) -> None:
+        """Propose the pauses that are new or due; call it at each tick of a stop."""
+        core, before, self._due_ns = self._core, self._due_ns, {}
+        if core.state.format < PAUSE_FORMAT:
+            return
+        for row in core.state.missions.running.values():
+            numbers = sorted(core.state.missions.timers.numbers(row.mission) & {*self._own(row)})
+            for first in range(0, len(numbers), APPEND_EVENTS_MAX):
+                pause = Pause(row.mission, row.run, tuple(numbers[first:][:APPEND_EVENTS_MAX]))
+                self._due_ns[pause] = before.get(pause, now_ns)
+                if self._due_ns[pause] <= now_ns:
+                    self._due_ns[pause] = now_ns + RENEW_NS
+                    # If the proposal fails, the next renewal retries it.
+                    core.proposals.propose(MISSIONS, pause, lambda outcome: None)
+
+    def _own(self, row: MissionRow) -> Iterator[int]:
+        """Yield the numbers of the activities and timers that this robot pauses."""
+        robot, held = self._core.config.robot, self._held(row)
+        yield from (each for each in held if robot in (row.worker, row.activities[each].robot))
+        interpreter = self._interpreter(row)
+        if interpreter is not None and self._waits(row):
+            for number, handle in interpreter.waiting.items():
+                if isinstance(handle, TimerHandle) and handle.limits in (ANY_STEP, *held):
+                    yield number
+
+    def _held(self, row: MissionRow) -> list[int]:
+        """Return the activities blocked by a stop, including searches for a robot."""
+        return [
+            number
+            for number, activity in row.activities.items()
+            if activity.scheduled.name not in self._harmless
+            and not (activity.scheduled.name == ROBOT_ACTIVITY and activity.robot)
+        ]
+
+    def _waits(self, row: MissionRow) -> bool:
+        children = map(self._core.state.missions.running.get, row.children.values())
+        return bool(self._held(row)) or any(self._waits(each) for each in children if each)
 
 
 class _Local:

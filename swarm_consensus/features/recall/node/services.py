@@ -4,7 +4,7 @@ Recall in consensus_node: services `remember` and `recall`, and automatic memori
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -12,14 +12,17 @@ import time
 from typing import Any, ClassVar
 
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.features.recall.messages import (
     MemoryCheck,
+    MemoryChecked,
     MemoryFetch,
+    MemoryFetched,
     MemorySearch,
+    MemorySearched,
     RecallRequest,
     RecallResponse,
     SketchSyncRequest,
@@ -30,19 +33,123 @@ from swarm_consensus.features.recall.node.convert import (
     memory_from_request,
     question_from_request,
 )
-from swarm_consensus.features.recall.node.events import makers
-from swarm_consensus.features.recall.node.jobs import MemoryJob, carry_out, failure
-from swarm_consensus.features.recall.protocol.messages import NAME_MAX, TEXT_MAX, Memory
-from swarm_consensus.features.recall.protocol.words import analyzer_for
+from swarm_consensus.features.recall.protocol.messages import (
+    NAME_MAX,
+    TEXT_MAX,
+    Memory,
+    RecallReply,
+)
+from swarm_consensus.features.recall.protocol.words import UNICODE, Analyzer, analyzer_for
 from swarm_consensus.features.recall.settings import KindRules, RecallSettings
+from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.sketcher import SketchChange
 from swarm_consensus.features.recall.store.stems import word_stems
 from swarm_consensus.features.recall.store.worker import MemorySettings, MemoryWorker
+from swarm_consensus.msg import Decision, MissionState, TaskState
 from swarm_consensus.srv import Recall, Remember
+
+MemoryJob = MemorySearch | MemoryFetch | MemoryCheck
+JobResult = MemorySearched | MemoryFetched | MemoryChecked
+
+_TASKS = {
+    TaskState.DONE: 'is done',
+    TaskState.FAILED: 'has failed',
+    TaskState.CANCELLED: 'was cancelled',
+    TaskState.EXPIRED: 'has expired',
+}
+_MISSIONS = {
+    MissionState.COMPLETED: 'is completed',
+    MissionState.FAILED: 'has failed',
+    MissionState.CANCELLED: 'was cancelled',
+}
 
 TIMEOUT_DEFAULT_NS = 2_000_000_000
 # Maximum time that `remember` waits for peers to receive the updated sketch.
 SYNC_NS = 1_000_000_000
+
+
+def carry_out(
+    job: MemoryJob, store: MemoryStore, now_ns: int, analyzer: Analyzer = UNICODE
+) -> JobResult:
+    """
+    Run a job and return its result for the runtime.
+
+    :raises MemoryStoreError: disk access failed.
+    """
+    if isinstance(job, MemorySearch):
+        found = store.search(job.query, job.asker, now_ns, analyzer)
+        return MemorySearched(job.asker, RecallReply(job.number, store.by_words, found))
+    if isinstance(job, MemoryFetch):
+        memories = store.read(job.numbers, job.asker, now_ns, job.pictures)
+        return MemoryFetched(job.asker, job.number, tuple(memories.items()))
+    return MemoryChecked(job.number, store.overstated(job.text, job.claims, analyzer))
+
+
+def failure(job: MemoryJob) -> JobResult:
+    """Return a job's result for an unreadable store; the robot then counts as silent."""
+    if isinstance(job, MemorySearch):
+        return MemorySearched(job.asker, RecallReply(job.number, False, (), failed=True))
+    if isinstance(job, MemoryFetch):
+        return MemoryFetched(job.asker, job.number, ())
+    return MemoryChecked(job.number, ())
+
+
+class DecisionMemories:
+    """Converts decisions to memories; fused decisions only when they change."""
+
+    def __init__(self) -> None:
+        self._fused: dict[str, str] = {}
+
+    def __call__(self, message: Decision, time_ns: int) -> Memory | None:
+        """Return the memory for a decision, or None if it is not worth storing."""
+        if message.status != Status.DECIDED:
+            return None
+        subject, choice = message.subject, message.choice
+        event = f'decision/{subject}/{message.revision}'
+        if message.level == Level.FUSED:
+            if self._fused.get(subject) == choice:
+                return None
+            self._fused[subject] = choice
+            # No shared event ID: each robot reaches a fused decision at a different time.
+            event = ''
+        confidence = min(1.0, max(0.0, message.confidence))
+        text = f'{_words(subject)}: {_words(choice)}'
+        return Memory(0, 'decision', text, time_ns, (), subject, event, confidence)
+
+
+def ended_task(message: TaskState, time_ns: int) -> Memory | None:
+    """Return the memory for a finished task, or None if it is unfinished."""
+    how = _TASKS.get(message.status)
+    if how is None:
+        return None
+    by = f' by {", ".join(message.robots)}' if message.robots else ''
+    text = f'task {message.task} {how}{by}' + (f': {message.reason}' if message.reason else '')
+    event = f'task/{message.task}/{message.index}'
+    return Memory(0, 'task', text, time_ns, (message.x, message.y), message.task, event)
+
+
+def ended_mission(message: MissionState, time_ns: int) -> Memory | None:
+    """Return the memory for a finished mission, or None if it is unfinished."""
+    how = _MISSIONS.get(message.status)
+    if how is None:
+        return None
+    text = f'mission {message.mission} ({_words(message.name)}) {how}'
+    text += f': {message.reason}' if message.reason else ''
+    event = f'mission/{message.mission}/{message.epoch}/{message.run}'
+    return Memory(0, 'mission', text, time_ns, (), message.mission, event)
+
+
+def makers() -> Mapping[str, Callable[[Any, int], Memory | None]]:
+    """Return the message-to-memory converters, keyed by topic."""
+    return {
+        'decision': DecisionMemories(),
+        'task_events': ended_task,
+        'mission_events': ended_mission,
+    }
+
+
+def _words(name: str) -> str:
+    return name.replace('_', ' ')
 
 
 class MemoryServices(NodePart):

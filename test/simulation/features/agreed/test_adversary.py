@@ -25,6 +25,7 @@ from swarm_consensus.simulation.adversary.arena import (
     SCRIPTS,
     AdversaryReport,
     AdversaryRun,
+    AgreementTrace,
     run_seed,
 )
 from swarm_consensus.simulation.adversary.liars import LIARS
@@ -32,7 +33,6 @@ from swarm_consensus.simulation.adversary.plan import draw
 from swarm_consensus.simulation.adversary.radio import RADIO
 from swarm_consensus.simulation.adversary.report import failure_text
 from swarm_consensus.simulation.adversary.styles import STYLES
-from swarm_consensus.simulation.adversary.trace import AgreementTrace
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 
 # Of which every size, strategy and style is drawn.

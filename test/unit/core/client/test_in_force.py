@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 from rclpy.task import Future
 
+from swarm_consensus.core.client.decisions import FromNow
 from swarm_consensus.core.client.errors import RobotNotFoundError
-from swarm_consensus.core.client.from_now import FromNow
 from swarm_consensus.core.client.in_force import InForce
 from swarm_consensus.core.client.values import Decision, Reading
 from swarm_consensus.core.decisions.types import Level, Status

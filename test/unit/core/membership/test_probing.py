@@ -5,9 +5,8 @@ from __future__ import annotations
 import pytest
 from swim_net import GOSSIP, PROBE, TIMEOUT, Lone, alive, dead, suspect
 
-from swarm_consensus.core.membership.protocol.config import SwimConfig
+from swarm_consensus.core.membership.protocol.config import SwimConfig, SwimConfigError
 from swarm_consensus.core.membership.protocol.effects import News, SwimSend
-from swarm_consensus.core.membership.protocol.errors import SwimConfigError
 from swarm_consensus.core.membership.protocol.messages import (
     Ack,
     Digest,

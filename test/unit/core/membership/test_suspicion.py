@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from swarm_consensus.core.membership.protocol.config import SwimConfig
-from swarm_consensus.core.membership.protocol.suspicion import Suspicion, timeout_ticks
+from swarm_consensus.core.membership.protocol.member_table import Suspicion, timeout_ticks
 
 SECOND = 1_000
 

@@ -10,7 +10,7 @@ import pytest
 from visualization_msgs.msg import Marker as MarkerMessage
 import yaml
 
-from swarm_consensus.views.live.marker_messages import marker_array
+from swarm_consensus.views.live.view_node import marker_array
 from swarm_consensus.views.markers import BLUE, LAYERS, Marker, Shape
 from swarm_consensus.views.settings import MARKERS_TOPIC, VIEW_PARAMETERS
 

@@ -23,10 +23,10 @@ from random import Random
 
 import numpy as np
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.board import Board
 from swarm_consensus.features.tasks.protocol.allocation.bundle import Bend, Bundle, first_missing
 from swarm_consensus.features.tasks.protocol.allocation.config import BidderConfig, Method
-from swarm_consensus.features.tasks.protocol.allocation.effects import AllocationSend
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.field import Flags, Floats, OpenTasks
 from swarm_consensus.features.tasks.protocol.allocation.greedy import (
@@ -52,6 +52,18 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task, Work
 ROBOTS_MAX = 1024
 # Maximum number of task kinds for which an example of a clamped bid is kept.
 KINDS_MAX = 16
+
+
+@value
+class AllocationSend:
+    """
+    A message to send.
+
+    :param to: recipients, never including this robot; () for all robots.
+    """
+
+    to: tuple[str, ...]
+    message: Message
 
 
 class Bidder:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.features.event_log.cli.kafka import kafka_target
+from swarm_consensus.features.event_log.cli.log import kafka_target
 
 
 @pytest.mark.parametrize('address', ['kafka://a:1', 'kafka:///t', 'http://a/t', 'kafka://a/t/u'])

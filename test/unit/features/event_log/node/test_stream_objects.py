@@ -6,7 +6,7 @@ import json
 
 from rclpy.serialization import serialize_message
 
-from swarm_consensus.features.event_log.node.objects import ObjectRecords
+from swarm_consensus.features.event_log.node.streams import ObjectRecords
 from swarm_consensus.msg import MapObject, ObjectMap
 
 

@@ -1,6 +1,6 @@
 """Which aborted goals are faults of the robot."""
 
-from swarm_consensus.features.tasks.worker.nav2_errors import robot_fault
+from swarm_consensus.features.tasks.worker.navigator import robot_fault
 
 
 def test_codes_about_the_robot_are_its_faults_and_those_about_the_goal_are_not() -> None:
