@@ -1,7 +1,6 @@
 """
 Inference from sensor data to calibrated log-likelihoods, using onnxruntime.
 
-This package does not use ROS, only numpy, onnxruntime and, for compressed images, Pillow. Models
-are validated at load time, with errors that name the parameter to change. Invalid sensor data
-raises FrameError, so that the frame is counted and dropped.
+Only `node/` uses ROS. Models are validated at load time, with errors that name the parameter to
+change. Invalid sensor data raises FrameError, so that the frame is counted and dropped.
 """

@@ -77,7 +77,7 @@ class CachingCodec(Codec[Any]):
 
 
 class BootSettings(Protocol):
-    """Boot settings of one robot; `nodes.robot_settings` builds them from a file."""
+    """Boot settings of one robot; `robot_settings.py` builds them from a file."""
 
     @property
     def config(self) -> RuntimeConfig:

@@ -1,7 +1,7 @@
 """
 Human-readable snapshots of a swarm, built from the robots' reports and rendered as text.
 
-Package rules: values in, values out; no ROS, clock (callers pass the time), thread or file. All
-input comes from other processes, so it is bounded and never assumed to be consistent;
-contradictions are displayed as such.
+Except in `live/`, values go in and out; there is no ROS, clock, thread or file. All input comes
+from other processes, so it is bounded and never assumed to be consistent; contradictions are
+displayed as such.
 """

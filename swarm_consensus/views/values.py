@@ -102,7 +102,7 @@ class RobotRow:
     :param part: voter, learner or guest; '' if no fresh status reports it.
     :param bytes_per_second: its byte budget; 0 means no limit.
     :param refused_frames: number of frames rejected as invalid or untrusted since boot.
-    :param sees: whether its beliefs count, or a short reason why not (`runtime.sight.Sight.sees`);
+    :param sees: whether its beliefs count, or a short reason why not (`BeliefHealth.sees`);
         '' if not reported.
     :param blind: whether `sees` reports a problem that needs fixing.
     :param apart: subjects on which its belief differs from the majority's.

@@ -160,7 +160,7 @@ def test_every_import_of_the_package_is_a_requirement_of_the_wheel(
 ) -> None:
     prefix = 'ros-jazzy-' if ros == 'jazzy' else 'ros-'
     extras = requirements.extras(ros)
-    optional = extras['demo'] + extras['sim'] + extras['train'] + extras['view']
+    optional = extras['demo'] + extras['sim'] + extras['view']
     optional += extras['agents'] + extras['feed'] + extras['recall']
     declared = names(requirements.runtime(ros) + optional + extras['kafka'])
     declared |= GENERATED
@@ -183,10 +183,10 @@ def test_every_import_of_the_package_is_a_dependency_for_rosdep_or_in_the_pip_li
     key_of = {'pillow': 'python3-pil', 'pyyaml': 'python3-yaml'}
     # Installed by a command of its own, unless the robot has a build with an accelerator.
     by_pip.add('onnxruntime')
-    # For the demo, the simulation, its training and looking on only, which no robot runs; and for
+    # For the demo, the simulation and the views only, which no robot runs; and for
     # language models, which no robot needs.
     extras = requirements.extras('kilted')
-    demo = names(extras['demo'] + extras['sim'] + extras['train'] + extras['view'])
+    demo = names(extras['demo'] + extras['sim'] + extras['view'])
     demo |= names(extras['agents'] + extras['recall'])
     # `swarm feed` plays files at a desk.
     demo |= names(extras['feed'])
@@ -247,7 +247,7 @@ def test_what_tests_and_figures_import_is_set_up_for_them(
     optional = extras['demo'] + extras['scores'] + extras['view'] + extras[folder]
     declared = names(requirements.runtime(ros) + optional)
     declared |= GENERATED
-    local = {path.stem for path in (ROOT / folder).rglob('*.py')} | {'bench'}
+    local = {path.stem for path in (ROOT / folder).rglob('*.py')} | {'bench', 'detector_training'}
     local |= {path.name for path in (ROOT / folder).rglob('*') if path.is_dir()}
     # Figures of failover are taken with the processes and checks of the tests.
     local |= {path.name for path in (ROOT / 'test' / 'support').iterdir()}

@@ -2,7 +2,7 @@
 Tracks when each peer was last heard from, and detects duplicate robot names.
 
 A robot that is silent here may still be alive: the membership asks other robots
-(membership_service.py).
+(service.py).
 
 Every header shows whether its sender supports direct frames. A robot uses them unless it hears a
 peer that does not. It cannot wait for the log to enable them: a large fleet that broadcasts

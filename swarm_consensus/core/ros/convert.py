@@ -1,7 +1,7 @@
 """
 Conversion between ROS messages and protocol values.
 
-Features with their own messages have their own modules, such as keyvalue_convert.py. Frames and
+Features with their own messages have their own `node/convert.py`. Frames and
 beliefs are untrusted and are parsed from their serialized bytes instead (serialized.py).
 """
 

@@ -95,7 +95,7 @@ class StopOnSignal:
         for number in (signal.SIGINT, signal.SIGTERM):
             # The pipe is written only if a Python handler is installed.
             signal.signal(number, lambda *_: None)
-        # The parent may have blocked these signals until now (composition/child_process).
+        # The parent may have blocked these signals until now (processes/child_process.py).
         signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT, signal.SIGTERM})
         threading.Thread(target=self._wait, name='signals', daemon=True).start()
 

@@ -1,5 +1,5 @@
 """
-Turns declared parameters (composition.parameter.Parameter) into ROS parameters of a node.
+Turns declared parameters (core.settings.parameter.Parameter) into ROS parameters of a node.
 
 composition.value_check validates user values, so files and services produce the same errors. A
 change by service is fully validated before any of it is applied. A parameter that is not tunable

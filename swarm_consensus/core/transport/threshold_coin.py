@@ -29,7 +29,7 @@ _POINTS_MAX = 256
 
 class ThresholdCoin:
     """
-    One robot's implementation of the port `protocols.agreement.coin.CommonCoin`.
+    One robot's implementation of the `CommonCoin` of the level `agreed`.
 
     :ivar threshold: number of shares that reveal the outcome, f + 1.
     """

@@ -49,7 +49,7 @@ class Mint:
 
 
 class IdealCoin:
-    """One robot's view of the coin; a `protocols.agreement.coin.CommonCoin`."""
+    """One robot's view of the coin; a `CommonCoin`."""
 
     def __init__(self, mint: Mint, robot: str) -> None:
         self._mint = mint

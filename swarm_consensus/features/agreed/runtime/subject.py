@@ -1,7 +1,7 @@
 """
 State of one AGREED subject on one robot: its inputs and pending requests.
 
-This module decides when to submit a ballot; `agreed_subjects.py` manages all subjects and calls the
+This module decides when to submit a ballot; `subjects.py` manages all subjects and calls the
 agreement.
 """
 

@@ -1,5 +1,5 @@
 """
-Reads and writes one shared stream across leader changes (`log_epochs.py`).
+Reads and writes one shared stream across leader changes (`epochs.py`).
 
 An append is written to the leader's stream, and then the epoch is extended to cover it. If the
 leader does not respond, the records go to the next robot and start a new epoch. Each record's key
