@@ -20,9 +20,10 @@ from swarm_consensus.features.objects.landmarks.frames import Frames, SavedLandm
 from swarm_consensus.features.objects.landmarks.map import SECOND
 from swarm_consensus.features.objects.landmarks.slam import LandmarkSlam, Sector, SlamSettings
 from swarm_consensus.features.objects.landmarks.teammates import TeamPaths
-from swarm_consensus.features.objects.map.alignment import Alignment, AlignmentSettings
+from swarm_consensus.features.objects.map.alignment import Alignment, AlignmentSettings, deviations
 from swarm_consensus.features.objects.map.frames import Told, way_of
 from swarm_consensus.features.objects.map.pages import FramePlacement
+from swarm_consensus.features.objects.perception.assignment import assign
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
 from swarm_consensus.features.objects.perception.tracker import Tracks
 
@@ -37,6 +38,8 @@ VIEW_SHARE = 0.85
 GROWN_S, STRAY_S = 100.0, 20.0
 # Allowed distance between current tracks and landmarks, since map corrections lag behind.
 SIGN_M = 0.15
+# A track matches a landmark within this many standard deviations, unless it is probably moving.
+MATCH_DEVIATIONS, MOVING_MAX = 3.0, 0.5
 # A landmark that is another robot is hidden immediately, and dropped when unseen for this long.
 MATE_KEPT_S = 30.0
 # Interval for refreshing the landmarks borrowed from other robots.
@@ -117,6 +120,35 @@ class LocalizationResult:
         covariances = tracks.covariances.copy()
         covariances[:, (0, 1, 2), (0, 1, 2)] += SIGN_M**2
         return replace(tracks, states=states, covariances=covariances)
+
+    def with_current_labels(self, tracks: Tracks) -> Tracks:
+        """
+        Return the landmarks, with the label evidence and stamp of newer matching tracks.
+
+        Landmarks lag by `SlamSettings.judged_s`. A stamp is only replaced together with its
+        evidence. A track with another label may be another object, so it does not match.
+
+        :param tracks: current tracks in the odometry frame.
+        """
+        known, tracks = self.tracks, self.signs(tracks)
+        if not known.labels or not tracks.labels:
+            return known
+        same_label = np.array(known.labels)[:, None] == np.array(tracks.labels)
+        possible = (
+            same_label[np.ix_(known.log_beliefs.argmax(axis=1), tracks.log_beliefs.argmax(axis=1))]
+            & (known.last_seen_ns[:, None] < tracks.last_seen_ns)
+            & (tracks.moving < MOVING_MAX)
+        )
+        apart = np.linalg.norm(known.states[:, None, :2] - tracks.states[:, :2], axis=2)
+        worth = MATCH_DEVIATIONS - apart / deviations(tracks.covariances)
+        pairs = [(row, track, worth[row, track]) for row, track in np.argwhere(possible).tolist()]
+        existence, seen_ns = known.existence.copy(), known.last_seen_ns.copy()
+        beliefs = known.log_beliefs.copy()
+        for row, track, _ in (pairs[each] for each in assign(pairs)):
+            existence[row] = min(existence[row], tracks.existence[track])
+            seen_ns[row] = tracks.last_seen_ns[track]
+            beliefs[row] = np.where(same_label, tracks.log_beliefs[track], -math.inf).max(axis=1)
+        return replace(known, existence=existence, last_seen_ns=seen_ns, log_beliefs=beliefs)
 
     def _odometry_3d(self) -> tuple[Floats, Floats]:
         turn = np.eye(3)

@@ -17,7 +17,7 @@ from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.perception.labels import SCORE_MAX
-from swarm_consensus.features.objects.perception.tracker import Tracks
+from swarm_consensus.features.objects.perception.tracker import SECOND, Tracks
 
 # Interval at which a robot publishes its belief about a visible object.
 PERIOD_NS = 500_000_000
@@ -76,6 +76,10 @@ class ObjectLabels:
     def subject(self, number: int) -> str:
         """Return the subject on which an object's label is decided."""
         return f'{self._prefix}/{object_name(number)}'
+
+    def is_too_old(self, age_s: float) -> bool:
+        """Return whether the subject ignores evidence of this age."""
+        return self._policy is not None and 0 < self._policy.evidence_age_max_ns < age_s * SECOND
 
     def beliefs(
         self, tracks: Tracks, taken_for: Mapping[int, int], now_ns: int

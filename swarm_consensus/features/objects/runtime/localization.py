@@ -57,6 +57,8 @@ class MapLocalizer:
         self._localization = LandmarkLocalization(robot, slam, AlignmentSettings(), saved)
         self._sharing = sharing
         self._submit = submit
+        # Landmarks combine more viewpoints than tracks, but a subject may reject them as too old.
+        self._needs_tracks = sharing.labels.is_too_old(slam.judged_s + slam.glimpse_s)
         self._job: Future[Estimate] | None = None
         self._aligned_s = -math.inf
         self.looks: deque[OdometryLook] = deque(maxlen=LOOKS_MAX)
@@ -105,7 +107,10 @@ class MapLocalizer:
             sharing.map.look(located.signs(seen.tracks), located.view(view), seen.stamp_ns)
         x, y, heading = located.pose.tolist()
         sharing.pose = (x, y, 0.0, heading)
-        return sharing.share(located.tracks, located.stamp_ns, now_ns)
+        evidence = None
+        if seen is not None and self._needs_tracks:
+            evidence = located.with_current_labels(seen.tracks)
+        return sharing.share(located.tracks, located.stamp_ns, now_ns, evidence=evidence)
 
     @property
     def is_aligned(self) -> bool:

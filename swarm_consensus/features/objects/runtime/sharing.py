@@ -69,9 +69,18 @@ class MapSharing:
         self._shared_ns = 0
 
     def share(
-        self, tracks: Tracks, stamp_ns: int, now_ns: int, view: FieldOfView | None = None
+        self,
+        tracks: Tracks,
+        stamp_ns: int,
+        now_ns: int,
+        view: FieldOfView | None = None,
+        evidence: Tracks | None = None,
     ) -> list[Input]:
-        """Return the changed pages and the label beliefs; objects missing from `view` count."""
+        """
+        Return the changed pages and the label beliefs; objects missing from `view` count.
+
+        :param evidence: the same tracks with newer label evidence, for the beliefs only.
+        """
         self.latest, self._shared_ns = (tracks, stamp_ns), now_ns
         if view is not None:
             self.map.look(tracks, view, stamp_ns)
@@ -79,7 +88,7 @@ class MapSharing:
         if self.is_held_back:
             self.problems.add(PerceptionError('old_format', OLD_FORMAT))
         pages = tuple((number, encode_page(page)) for number, page in due)
-        beliefs = self.labels.beliefs(tracks, self.map.taken_for(), now_ns)
+        beliefs = self.labels.beliefs(evidence or tracks, self.map.taken_for(), now_ns)
         return [ObjectPagesUpdate(pages), *beliefs] if pages else [*beliefs]
 
     def receive(self, sent: ObjectPageNotification, now_ns: int) -> bool:

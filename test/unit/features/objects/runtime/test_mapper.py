@@ -11,7 +11,8 @@ import pytest
 from swarm_testing.virtual_swarm import LABELS, Swarm, policy
 
 from swarm_consensus.core.base.problems import Problems
-from swarm_consensus.core.decisions.messages import DecisionReadResponse
+from swarm_consensus.core.decisions.messages import BeliefSeen, DecisionReadResponse
+from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.features.objects.landmarks.filter import rotation
 from swarm_consensus.features.objects.landmarks.slam import SlamSettings
@@ -36,13 +37,13 @@ THINGS = np.column_stack((XS, (0.5, 2.6, 3.4, 2.4, -0.4, -2.5, -3.1, -2.0, 1.1, 
 class Robot:
     """One boot of a robot that stands still; it drives its mapper as the node part does."""
 
-    def __init__(self, name: str, seed: int, odometry_only: bool) -> None:
+    def __init__(self, name: str, seed: int, odometry_only: bool, subject: Policy = POLICY) -> None:
         self.name, self.noise = name, np.random.default_rng((seed, NAMES.index(name)))
         self.tracking = Tracking(TrackingSettings(existence_min=0.8))
         self.problems = Problems()
         slam = SlamSettings() if odometry_only else None
         settings = MapSettings(name, NAMES)
-        self.mapper = ObjectMapper(settings, self.tracking, self.problems, POLICY, slam)
+        self.mapper = ObjectMapper(settings, self.tracking, self.problems, subject, slam)
         x, y, heading = POSES[name]
         add = self.tracking.transforms.add
         add('odom', 'base_link', 0, (0.0, 0.0, 0.0), (0.0, 0.0, 0.0, 1.0), static=True)
@@ -137,10 +138,14 @@ def test_robots_end_with_one_map_and_a_seed_repeats_exactly(odometry_only: bool)
     first, *others = (robot.objects() for robot in team.robots.values())
     assert others == [first, first]
     assert len(first) == len(THINGS)
-    # Landmarks found after the alignment lag by 9 s, so beliefs about them are too old to count.
-    count = 8 if odometry_only else 10
-    assert sorted(first[each][0] for each in sorted(first)[:count]) == sorted((LABELS * 4)[:count])
     positions = np.array([each[1:3] for each in first.values()])
+    # The common frame may differ from the true one, so identify objects by their distances.
+    found, true = (
+        np.linalg.norm(each[:, None] - each, axis=2).sum(axis=1) for each in (positions, THINGS)
+    )
+    things = np.abs(found[:, None] - true).argmin(axis=1).tolist()
+    assert sorted(things) == list(range(len(THINGS)))
+    assert [each[0] for each in first.values()] == [LABELS[each % 3] for each in things]
     if not odometry_only:
         assert np.linalg.norm(positions[:, None] - THINGS, axis=2).min(axis=0).max() < 0.1
     names = {f'object_{number}' for number in first}
@@ -151,6 +156,23 @@ def test_robots_end_with_one_map_and_a_seed_repeats_exactly(odometry_only: bool)
         assert (robot.effects.transform is not None) == odometry_only
         assert not robot.problems.reasons and not robot.tracking.problems.reasons
     assert again.inputs == team.inputs and again.swarm.told == team.swarm.told
+
+
+@pytest.mark.parametrize(('age_max_s', 'last_age_s'), [(2, 0), (0, 9), (30, 9)])
+def test_beliefs_use_tracks_only_if_landmarks_are_too_old_and_stop_with_the_detections(
+    age_max_s: int, last_age_s: int
+) -> None:
+    robot = Robot('r1', 1, True, policy(3, evidence_age_max_ns=age_max_s * SECOND))
+    robot.mapper.start()
+    ages = {}
+    for second in range(1, 41):
+        robot.look(range(4 if second <= 35 else 3), second * SECOND)
+        inputs = robot.mapper.step(second * SECOND, second).inputs
+        for each in inputs:
+            if isinstance(each, BeliefSeen):
+                ages[each.subject] = (second - each.age_ns / SECOND, each.age_ns / SECOND)
+    assert {age for _, age in ages.values()} == {last_age_s}
+    assert len(ages) == 4 and min(ages.values())[0] <= 35
 
 
 def test_tracks_wait_for_the_saved_ids_and_are_shared_without_a_new_detection() -> None:

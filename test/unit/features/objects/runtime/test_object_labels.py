@@ -11,6 +11,8 @@ from rclpy.serialization import deserialize_message
 from swarm_testing.virtual_swarm import policy
 
 from swarm_consensus.core.decisions.types import Decision, Level, Status
+from swarm_consensus.features.objects.landmarks.localization import LocalizationResult
+from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.node.convert import map_to_serialized
@@ -74,6 +76,52 @@ def test_a_weak_track_gives_a_weak_belief() -> None:
     weak = replace(tracks((1e-9, 1.0, 1e-9)), existence=np.array([0.6]))
     (belief,) = ObjectLabels(THING).beliefs(weak, {1: 3}, SEEN_NS)
     assert belief.log_likelihood == pytest.approx((0.0, math.log(0.2 / 0.8)))
+
+
+def located(landmarks: Tracks) -> LocalizationResult:
+    """Return an estimate whose odometry frame has its origin at x = -2 m."""
+    odometry = Alignment(0.0, np.array([-2.0, 0.0]), (), 0.0, 0.0)
+    return LocalizationResult(SEEN_NS, 1, landmarks, np.zeros(3), np.eye(3), odometry, None, (), '')
+
+
+LANDMARK = tracks((0.01, 0.98, 0.01), seen_ns=PERIOD_NS)
+TRACK = replace(
+    tracks((0.7, 0.2, 0.1)),
+    states=np.array([[2.1, 0.0, 0.0, 0.0, 0.0, 0.0]]),
+    existence=np.array([0.8]),
+    labels=('cup', 'jug', 'cat'),
+)
+
+
+def test_a_landmark_takes_the_stamp_of_a_track_only_with_its_evidence() -> None:
+    found = located(LANDMARK).with_current_labels(TRACK)
+    assert (found.last_seen_ns.tolist(), found.existence.tolist()) == ([SEEN_NS], [0.8])
+    assert np.exp(found.log_beliefs[0]) == pytest.approx([0.2, 0.7, 0.0])
+    assert LANDMARK.last_seen_ns.tolist() == [PERIOD_NS]
+
+
+def test_a_track_renews_only_the_nearest_landmark() -> None:
+    two = tracks((0.01, 0.98, 0.01), (0.01, 0.98, 0.01), seen_ns=PERIOD_NS)
+    two.states[0, 0] = 0.3
+    assert located(two).with_current_labels(TRACK).last_seen_ns.tolist() == [PERIOD_NS, SEEN_NS]
+
+
+@pytest.mark.parametrize(
+    'other',
+    [
+        replace(TRACK, states=TRACK.states + (0.5, 0.0, 0.0, 0.0, 0.0, 0.0)),
+        replace(TRACK, labels=('jug', 'cup', 'cat')),
+        replace(TRACK, moving=np.array([0.9])),
+        replace(TRACK, last_seen_ns=np.array([0])),
+        replace(TRACK, labels=(), log_beliefs=np.zeros((1, 0))),
+        TRACK.take(np.array([False])),
+    ],
+    ids=['far', 'other_label', 'moving', 'older', 'no_labels', 'no_tracks'],
+)
+def test_a_landmark_without_a_matching_track_keeps_its_old_stamp(other: Tracks) -> None:
+    found = located(LANDMARK).with_current_labels(other)
+    assert found.last_seen_ns.tolist() == [PERIOD_NS]
+    assert (found.log_beliefs == LANDMARK.log_beliefs).all()
 
 
 def test_what_is_decided_stands_in_the_map_whatever_the_object_is_called_by_now() -> None:
