@@ -155,7 +155,7 @@ def trouble_of(belief: BeliefSeen, policy: Policy | None) -> BeliefProblem | Non
             f"beliefs about '{policy.name}' that are no numbers",
             'they are refused; see what the model gives out',
         )
-    limit_ns, limit = _age_limit(policy)
+    limit_ns, limit = age_limit(policy)
     if not limit_ns or belief.age_ns <= limit_ns:
         return None
     if belief.age_ns >= UNSTAMPED_NS:
@@ -173,7 +173,7 @@ def trouble_of(belief: BeliefSeen, policy: Policy | None) -> BeliefProblem | Non
     )
 
 
-def _age_limit(policy: Policy) -> tuple[int, str]:
+def age_limit(policy: Policy) -> tuple[int, str]:
     """Return the maximum belief age (0 for no limit) and the setting that defines it."""
     age_max_ns, deadline_ns = policy.evidence_age_max_ns, policy.deadline_ns
     pooled = policy.level is not Level.AGREED and policy.gossip is Gossip.EXACT

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping
 
 import numpy as np
 
+from swarm_consensus.core.decisions.belief_health import age_limit
 from swarm_consensus.core.decisions.messages import BeliefSeen
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Level, Status
@@ -78,8 +79,8 @@ class ObjectLabels:
         return f'{self._prefix}/{object_name(number)}'
 
     def is_too_old(self, age_s: float) -> bool:
-        """Return whether the subject ignores evidence of this age."""
-        return self._policy is not None and 0 < self._policy.evidence_age_max_ns < age_s * SECOND
+        """Return whether a belief of this age exceeds the subject's limit."""
+        return self._policy is not None and 0 < age_limit(self._policy)[0] < age_s * SECOND
 
     def beliefs(
         self, tracks: Tracks, taken_for: Mapping[int, int], now_ns: int

@@ -76,9 +76,9 @@ class Robot:
 class Team:
     """Three robots on a link that loses a fifth of the packets."""
 
-    def __init__(self, seed: int, odometry_only: bool) -> None:
-        self.swarm = Swarm(3, seed, Faults(loss=0.2), [POLICY], objects=True)
-        self.robots = {name: Robot(name, seed, odometry_only) for name in NAMES}
+    def __init__(self, seed: int, odometry_only: bool, subject: Policy = POLICY) -> None:
+        self.swarm = Swarm(3, seed, Faults(loss=0.2), [subject], objects=True)
+        self.robots = {name: Robot(name, seed, odometry_only, subject) for name in NAMES}
         self.inputs, self._heard = [], 0
         for robot in self.robots.values():
             robot.mapper.start()
@@ -158,21 +158,20 @@ def test_robots_end_with_one_map_and_a_seed_repeats_exactly(odometry_only: bool)
     assert again.inputs == team.inputs and again.swarm.told == team.swarm.told
 
 
-@pytest.mark.parametrize(('age_max_s', 'last_age_s'), [(2, 0), (0, 9), (30, 9)])
-def test_beliefs_use_tracks_only_if_landmarks_are_too_old_and_stop_with_the_detections(
-    age_max_s: int, last_age_s: int
-) -> None:
-    robot = Robot('r1', 1, True, policy(3, evidence_age_max_ns=age_max_s * SECOND))
-    robot.mapper.start()
-    ages = {}
-    for second in range(1, 41):
-        robot.look(range(4 if second <= 35 else 3), second * SECOND)
-        inputs = robot.mapper.step(second * SECOND, second).inputs
-        for each in inputs:
-            if isinstance(each, BeliefSeen):
-                ages[each.subject] = (second - each.age_ns / SECOND, each.age_ns / SECOND)
-    assert {age for _, age in ages.values()} == {last_age_s}
-    assert len(ages) == 4 and min(ages.values())[0] <= 35
+@pytest.mark.parametrize('limit_s', [2, 30])
+def test_beliefs_come_from_tracks_only_if_landmarks_are_too_old(limit_s: int) -> None:
+    limit_ns = limit_s * SECOND
+    team = Team(1, True, policy(3, evidence_age_max_ns=limit_ns, deadline_ns=limit_ns, revise=True))
+    team.run(30.0, r1=range(8), r2=range(8))
+    team.inputs.clear()
+    team.run(4.0, r1=range(7))
+    beliefs = [each for each in team.inputs if isinstance(each, BeliefSeen)]
+    subjects, ages = {each.subject for each in beliefs}, {each.age_ns for each in beliefs}
+    if limit_s == 2:
+        # The object that is no longer detected gets no belief.
+        assert len(subjects) == 7 and ages == {0}
+    else:
+        assert len(subjects) == 8 and min(ages) >= 9 * SECOND
 
 
 def test_tracks_wait_for_the_saved_ids_and_are_shared_without_a_new_detection() -> None:

@@ -16,7 +16,7 @@ from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.node.convert import map_to_serialized
-from swarm_consensus.features.objects.perception.tracker import Tracks
+from swarm_consensus.features.objects.perception.tracker import SECOND, Tracks
 from swarm_consensus.features.objects.runtime.labels import PERIOD_NS, ObjectLabels
 from swarm_consensus.msg import ObjectMap
 
@@ -76,6 +76,16 @@ def test_a_weak_track_gives_a_weak_belief() -> None:
     weak = replace(tracks((1e-9, 1.0, 1e-9)), existence=np.array([0.6]))
     (belief,) = ObjectLabels(THING).beliefs(weak, {1: 3}, SEEN_NS)
     assert belief.log_likelihood == pytest.approx((0.0, math.log(0.2 / 0.8)))
+
+
+@pytest.mark.parametrize(
+    ('age_max_s', 'quorum', 'too_old'), [(2, 1, True), (30, 1, False), (0, 1, False), (0, 2, True)]
+)
+def test_the_deadline_also_limits_the_age_if_peers_are_needed(
+    age_max_s: int, quorum: int, too_old: bool
+) -> None:
+    subject = replace(THING, evidence_age_max_ns=age_max_s * SECOND, quorum=quorum)
+    assert ObjectLabels(subject).is_too_old(11.0) == too_old
 
 
 def located(landmarks: Tracks) -> LocalizationResult:
