@@ -68,9 +68,7 @@ class ModelInfo:
 
     path: Path
     sha256: str
-    input_name: str
     input_shape: tuple[int, ...]
-    input_type: str
     output_name: str
     providers: tuple[str, ...]
     fallback: str
@@ -140,9 +138,7 @@ class OpenedModel:
         return ModelInfo(
             path=self.path,
             sha256=self.sha256,
-            input_name=self.source.name,
             input_shape=shape,
-            input_type=self.source.type,
             output_name=output_name,
             providers=tuple(self._started),
             fallback=describe_fallback(self._choice, self._started, self._errors),

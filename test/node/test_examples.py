@@ -13,10 +13,11 @@ from std_msgs.msg import String
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
+from swarm_testing.small_network import first_parameters, write_onnx
 from swarm_testing.swarm_processes import SwarmProcesses
 
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
-from swarm_consensus.examples._small_network import accuracy, first_parameters, write_onnx
+from swarm_consensus.examples._small_network import accuracy
 
 YAML = """
 swarm: examples_test

@@ -376,7 +376,6 @@ MissionCommandEvent = (
     | MissionContinued
 )
 Event = Fact | MissionCommandEvent
-Closing = MissionCompleted | MissionFailed | MissionCancelled | MissionContinued
 
 COMMAND_TYPES: frozenset[type] = frozenset(cls for _, cls in COMMANDS)
 CLOSING_TYPES: frozenset[type] = frozenset(

@@ -50,8 +50,3 @@ class HybridClock:
             return False
         self.latest = time
         return True
-
-
-def milliseconds(time: int) -> int:
-    """Return the physical part of a timestamp."""
-    return time >> COUNTER_BITS

@@ -36,7 +36,6 @@ from swarm_consensus.features.shared_state.protocol.messages import (
     HASH_BYTES,
     Delta,
     HashRange,
-    tabled,
 )
 from swarm_consensus.features.shared_state.protocol.operations import SharedItem
 
@@ -393,18 +392,6 @@ class ReplicaState:
 def size_of(writes: Iterable[Write]) -> int:
     """Return the approximate memory used by the writes."""
     return sum(len(w[0]) + len(w[2]) + len(w[6]) + WRITE_OVERHEAD_BYTES for w in writes)
-
-
-def whole(state: ReplicaState) -> Delta:
-    """Return a whole state as one delta; for tests and for small states."""
-    spans = [span for span in state.context.spans() if span[2]]
-    writers, wire = tabled(spans)
-    places = {writer: place for place, writer in enumerate(writers)}
-    writes = [
-        (key, kind, item, places.setdefault(writer, len(places)), sequence, time, value)
-        for key, kind, item, writer, sequence, time, value in state.writes()
-    ]
-    return Delta(tuple(places), tuple(writes), wire)
 
 
 def bucket_of(place: Place) -> int:

@@ -7,9 +7,9 @@ from random import Random
 
 from swarm_consensus.features.shared_state.protocol.config import ReplicaConfig
 from swarm_consensus.features.shared_state.protocol.kinds import SharedKind
-from swarm_consensus.features.shared_state.protocol.messages import Delta
+from swarm_consensus.features.shared_state.protocol.messages import Delta, tabled
 from swarm_consensus.features.shared_state.protocol.replica import Replica
-from swarm_consensus.features.shared_state.protocol.state import ReplicaState, whole
+from swarm_consensus.features.shared_state.protocol.state import ReplicaState
 
 KEYS = ('a', 'a/b', 'a/c', 'd')
 ITEMS = (b'x', b'y', b'')
@@ -98,3 +98,15 @@ def read(state: ReplicaState) -> dict[tuple[str, SharedKind], object]:
             else:
                 found[key, kind] = kinds.items_of(writes)
     return found
+
+
+def whole(state: ReplicaState) -> Delta:
+    """Return a whole state as one delta."""
+    spans = [span for span in state.context.spans() if span[2]]
+    writers, wire = tabled(spans)
+    places = {writer: place for place, writer in enumerate(writers)}
+    writes = [
+        (key, kind, item, places.setdefault(writer, len(places)), sequence, time, value)
+        for key, kind, item, writer, sequence, time, value in state.writes()
+    ]
+    return Delta(tuple(places), tuple(writes), wire)

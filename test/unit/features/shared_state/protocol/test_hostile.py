@@ -10,11 +10,7 @@ from crdt_ops import deltas, random_op, replica
 import pytest
 
 from swarm_consensus.core.transport.errors import EncodeError, MalformedError
-from swarm_consensus.features.shared_state.protocol.clock import (
-    COUNTER_BITS,
-    HybridClock,
-    milliseconds,
-)
+from swarm_consensus.features.shared_state.protocol.clock import COUNTER_BITS, HybridClock
 from swarm_consensus.features.shared_state.protocol.context import SEQUENCE_MAX, Context, context_of
 from swarm_consensus.features.shared_state.protocol.ids import (
     BOOT_MAX,
@@ -45,6 +41,11 @@ from swarm_consensus.features.shared_state.protocol.replica import Replica
 
 ID = replica_id('r9', 0, 1, 9)
 OTHER = replica_id('r8', 0, 1, 8)
+
+
+def milliseconds(time: int) -> int:
+    """Return the physical part of a timestamp."""
+    return time >> COUNTER_BITS
 
 
 def delta(**changes: object) -> Delta:

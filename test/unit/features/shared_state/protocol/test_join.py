@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
-from crdt_ops import deltas, joined, merge, random_op, read, replica
+from crdt_ops import deltas, joined, merge, random_op, read, replica, whole
 from crdt_twin import Twin
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -12,7 +12,7 @@ from swarm_testing.seeds import seeds
 
 from swarm_consensus.features.shared_state.protocol.messages import Delta
 from swarm_consensus.features.shared_state.protocol.replica import Replica
-from swarm_consensus.features.shared_state.protocol.state import ReplicaState, whole
+from swarm_consensus.features.shared_state.protocol.state import ReplicaState
 
 ROBOTS = ('r1', 'r2', 'r3')
 

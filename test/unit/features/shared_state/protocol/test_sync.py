@@ -5,12 +5,11 @@ from __future__ import annotations
 from random import Random
 
 from crdt_net import Net
-from crdt_ops import deltas, joined, random_op, read, replica
+from crdt_ops import deltas, joined, random_op, read, replica, whole
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.features.shared_state.protocol.kinds import SharedKind
 from swarm_consensus.features.shared_state.protocol.replica import Replica
-from swarm_consensus.features.shared_state.protocol.state import whole
 
 
 def storm(seed: int) -> None:
