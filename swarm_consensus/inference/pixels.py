@@ -278,3 +278,16 @@ def pixels_of(array: NDArray[Any], color: Color) -> Pixels:
     pixel = 1 if array.ndim == 2 else array.shape[2]
     geometry = Geometry(height, width, width * pixel, pixel, color, array.dtype.str)
     return Pixels(geometry, array.reshape(-1))
+
+
+def read_image(message: Any, pixels_max: int) -> Pixels:
+    """Return the pixels of a sensor_msgs/Image; raise FrameError if it is invalid."""
+    return view_pixels(
+        message.data,
+        encoding=message.encoding,
+        height=message.height,
+        width=message.width,
+        step=message.step,
+        is_bigendian=bool(message.is_bigendian),
+        pixels_max=pixels_max,
+    )

@@ -13,11 +13,8 @@ import PIL.Image
 from sensor_msgs.msg import CompressedImage, Image
 
 from swarm_consensus.cli._feed.source import COMPRESSED_IMAGE, IMAGE
-from swarm_consensus.inference.compressed import decode
 from swarm_consensus.inference.detection.drawing import as_rgb
-from swarm_consensus.inference.node.image_messages import PIXELS_MAX
-from swarm_consensus.inference.node.sensors import read_image
-from swarm_consensus.inference.pixels import Pixels
+from swarm_consensus.inference.node.image_messages import pixels_of
 
 CAMERA_FRAME = 'camera'
 JPEG_QUALITY = 95
@@ -42,13 +39,6 @@ def image_message(rgb: NDArray[np.uint8]) -> Image:
     message.header.frame_id = CAMERA_FRAME
     message.data = array('B', rgb.tobytes())
     return message
-
-
-def pixels_of(message: Image | CompressedImage) -> Pixels:
-    """Return the pixels of a raw or compressed image; raises FrameError."""
-    if isinstance(message, CompressedImage):
-        return decode(message.data, PIXELS_MAX)
-    return read_image(message, PIXELS_MAX)
 
 
 def converted(message: Any, wanted: str) -> Any:

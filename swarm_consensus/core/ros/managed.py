@@ -155,6 +155,15 @@ class ManagedNode(LifecycleNode):
         self.get_logger().fatal(reason)
         self.end()
 
+    def raise_in_executor(self, error: Exception) -> None:
+        """Re-raise another thread's error in the executor, so the process exits with a traceback."""
+
+        def fail() -> None:
+            raise error
+
+        assert self.executor is not None
+        self.executor.create_task(fail)
+
     def start_anew(self, reason: str) -> None:
         """Shut down and restart the process with the same arguments."""
         self.anew = True

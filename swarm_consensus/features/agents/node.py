@@ -43,7 +43,8 @@ from swarm_consensus.features.agents.judge.replies import AnswerError
 from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS
 from swarm_consensus.features.agents.judge.validation import PIXELS_MAX, validate_judge
 from swarm_consensus.inference.errors import FrameError
-from swarm_consensus.inference.node.sensors import read_image, stamp_and_frame
+from swarm_consensus.inference.node.sensors import stamp_and_frame
+from swarm_consensus.inference.pixels import read_image
 from swarm_consensus.inference.worker import InferenceWorker
 from swarm_consensus.msg import Belief
 
@@ -138,7 +139,7 @@ class AgentNode(ManagedNode):
         for period_s, callback in ((LOOK_S, self._look), (REPORT_S, self._report)):
             timer = self.create_timer(period_s, callback, callback_group=group, clock=clock)
             self._entities.append(partial(self.destroy_timer, timer))
-        self._worker = InferenceWorker(self._judge, self._worker_failed)
+        self._worker = InferenceWorker(self._judge, self.raise_in_executor)
         self._endpoint = endpoint
         self.get_logger().info(f'a model at {endpoint.name} judges {self._subject!r}')
 
@@ -322,15 +323,6 @@ class AgentNode(ManagedNode):
         if now_s - self._said.get(kind, -math.inf) >= REMINDER_S:
             self._said[kind], self._warned = now_s, True
             self.get_logger().warning(f'no evidence on {self._subject!r}: {trouble}')
-
-    def _worker_failed(self, error: Exception) -> None:
-        """Re-raise an unexpected error in the executor, so the process exits with a traceback."""
-
-        def fail() -> None:
-            raise error
-
-        assert self.executor is not None
-        self.executor.create_task(fail)
 
 
 def _note(memory: RecalledMemory, now_s: float) -> str:

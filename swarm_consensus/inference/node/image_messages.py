@@ -1,14 +1,21 @@
-"""Pixel access to serialized image messages."""
+"""Pixel access to image messages."""
 
 from __future__ import annotations
 
 from rclpy.serialization import deserialize_message
-from sensor_msgs.msg import CompressedImage
+from sensor_msgs.msg import CompressedImage, Image
 
 from swarm_consensus.inference.compressed import decode
-from swarm_consensus.inference.pixels import Pixels, view_pixels
+from swarm_consensus.inference.pixels import Pixels, read_image
 
 PIXELS_MAX = 50_000_000
+
+
+def pixels_of(message: Image | CompressedImage) -> Pixels:
+    """Return the pixels of a raw or compressed image; raises FrameError."""
+    if isinstance(message, CompressedImage):
+        return decode(message.data, PIXELS_MAX)
+    return read_image(message, PIXELS_MAX)
 
 
 def pixels_from_serialized(kind: type, data: bytes) -> Pixels:
@@ -17,15 +24,4 @@ def pixels_from_serialized(kind: type, data: bytes) -> Pixels:
 
     :raises FrameError: the image cannot be decoded.
     """
-    message = deserialize_message(data, kind)
-    if kind is CompressedImage:
-        return decode(message.data, PIXELS_MAX)
-    return view_pixels(
-        message.data,
-        encoding=message.encoding,
-        height=message.height,
-        width=message.width,
-        step=message.step,
-        is_bigendian=bool(message.is_bigendian),
-        pixels_max=PIXELS_MAX,
-    )
+    return pixels_of(deserialize_message(data, kind))

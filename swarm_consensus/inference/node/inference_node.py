@@ -119,10 +119,12 @@ class InferenceNode(ManagedNode):
         self._level = DiagnosticStatus.OK
         self._complained, self._complained_at = '', 0.0
         self._worker = InferenceWorker(
-            self.process, self._worker_failed, slots=values['subjects_max'] if self._by_frame else 1
+            self.process,
+            self.raise_in_executor,
+            slots=values['subjects_max'] if self._by_frame else 1,
         )
         self._adoption = ModelAdoption(
-            spec, values['held_out'], values['trial_margin'], self._swap, self._worker_failed
+            spec, values['held_out'], values['trial_margin'], self._swap, self.raise_in_executor
         )
         self._loaded = Loaded(model, sensor)
         self._output = self._make_output(model)
@@ -423,15 +425,6 @@ class InferenceNode(ManagedNode):
         if not self._complained or now - self._complained_at >= waited:
             self._complained, self._complained_at = message, now
             self.get_logger().warning(message)
-
-    def _worker_failed(self, error: Exception) -> None:
-        """Re-raise an unexpected error in the executor, so the process exits with a traceback."""
-
-        def fail() -> None:
-            raise error
-
-        assert self.executor is not None
-        self.executor.create_task(fail)
 
 
 def main(arguments: Sequence[str] | None = None) -> int:

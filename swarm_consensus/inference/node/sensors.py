@@ -16,7 +16,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.model import Preprocessor
-from swarm_consensus.inference.pixels import Pixels, view_pixels
+from swarm_consensus.inference.pixels import Pixels, read_image
 from swarm_consensus.inference.preprocess import (
     ImagePreprocessor,
     ScanPreprocessor,
@@ -65,19 +65,6 @@ def stamp_and_frame(message: Any) -> tuple[Time | None, str]:
     # With more than a second in `nanosec`, the time may not fit a normalized stamp.
     fits = stamp.sec + stamp.nanosec // 1_000_000_000 < 2**31
     return (stamp if set_by_driver and fits else None), header.frame_id
-
-
-def read_image(message: Any, pixels_max: int) -> Pixels:
-    """Return the pixels of a sensor_msgs/Image; raise FrameError if it is invalid."""
-    return view_pixels(
-        message.data,
-        encoding=message.encoding,
-        height=message.height,
-        width=message.width,
-        step=message.step,
-        is_bigendian=bool(message.is_bigendian),
-        pixels_max=pixels_max,
-    )
 
 
 def _image(spec: Spec, preprocessor: Preprocessor) -> Sensor:
