@@ -11,7 +11,6 @@ import numpy as np
 from numpy.typing import NDArray
 from vision_msgs.msg import Detection2DArray
 
-from swarm_consensus.cli._feed.messages import pixels_of
 from swarm_consensus.cli._feed.routes import FeedTarget
 from swarm_consensus.cli._feed.session import Session
 from swarm_consensus.cli._feed.source import FeedError
@@ -19,6 +18,7 @@ from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.inference.detection.detector import Boxes
 from swarm_consensus.inference.detection.drawing import draw
 from swarm_consensus.inference.node.detector_status import summary
+from swarm_consensus.inference.node.image_messages import pixels_of
 from swarm_consensus.views.detectors import ERROR, StageStatus
 
 if TYPE_CHECKING:

@@ -156,7 +156,7 @@ class ManagedNode(LifecycleNode):
         self.end()
 
     def raise_in_executor(self, error: Exception) -> None:
-        """Re-raise another thread's error in the executor, so the process exits with a traceback."""
+        """Re-raise a thread's error in the executor, so the process exits with a traceback."""
 
         def fail() -> None:
             raise error
