@@ -64,11 +64,6 @@ class Adoption:
             self._held_out = load_held_out(Path(held_out).expanduser().absolute(), original)
             self._score = score(original, self._held_out)
 
-    @property
-    def architecture_hash(self) -> str:
-        """Return the hash of the model's architecture."""
-        return self._blueprint.architecture.hash
-
     def read(self, file: str) -> Vector:
         """
         Read parameters from a .npz file with one array per initializer name.

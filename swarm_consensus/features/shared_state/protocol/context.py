@@ -58,10 +58,6 @@ class Context:
 
     __hash__ = None  # type: ignore[assignment]
 
-    def copy(self) -> Context:
-        """Return an independent copy."""
-        return Context(self.level, self.rows, self.gaps)
-
     def contains(self, writer: str, sequence: int) -> bool:
         """Return whether a dot was seen."""
         row = self.rows.get(writer)
