@@ -19,7 +19,6 @@ from typing import Any
 
 import pytest
 from swarm_testing.client_attributes import attribute_classes
-from swarm_testing.client_reference import GROUPS
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.seeds import BASE, TIMES
@@ -27,6 +26,7 @@ from swarm_testing.unicode_robot import ARRAYS, MODEL, ROBOT, STREAM, unicode_ro
 from swarm_testing.unicode_texts import invalid_texts, is_invalid, mixed_text, texts
 
 from swarm_consensus.client import NoAnswerError, Status, SwarmClient
+from swarm_consensus.client.reference import GROUPS
 from swarm_consensus.features.recall.store.sharing import stored_kind
 
 NEW = object()  # Replaced by a name that no earlier call has used.

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from swarm_testing.client_reference import reference
+from swarm_consensus.client.reference import reference
 
 
 def test_the_page_is_up_to_date(repository: Path) -> None:
-    """If this fails: `python -m swarm_testing.client_reference > docs/client.md`."""
+    """If this fails: `python -m swarm_consensus.client.reference > docs/client.md`."""
     assert (repository / 'docs' / 'client.md').read_text() == reference()

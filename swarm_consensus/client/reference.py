@@ -1,7 +1,7 @@
 """
 Writes the reference of the client from its docstrings:
 
-    PYTHONPATH=test/support python -m swarm_testing.client_reference > docs/client.md
+    python -m swarm_consensus.client.reference > docs/client.md
 """
 
 from __future__ import annotations
