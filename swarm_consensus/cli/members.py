@@ -58,7 +58,7 @@ def changed(
             target.append(robot)
     for robot in arguments.remove:
         if robot not in new_voters + new_learners:
-            raise ValueError(f"--remove {robot}: '{robot}' is no member")
+            raise ValueError(f"--remove {robot}: '{robot}' is not a member")
         (new_voters if robot in new_voters else new_learners).remove(robot)
     for robot in arguments.add:
         if robot in new_voters + new_learners:

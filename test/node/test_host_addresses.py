@@ -27,7 +27,7 @@ from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 LATE, ELSEWHERE = 2, '10.77.0.33'
-BEGINS_ANEW = f'this host has come to {ELSEWHERE} and no other robot is heard'
+RESTARTS = f'this host has gained the address {ELSEWHERE} and no other robot is heard'
 
 # Says whenever Cyclone DDS has found one more, itself among them; as a node of ours or of others.
 FINDS = """
@@ -77,11 +77,11 @@ def test_a_robot_that_starts_before_its_radio_joins_when_that_comes(hosts, proce
         robots['robot_1'].wait_for_output('in contact with a quorum')
         probe.run(fusion_checks.hears, 'robot_3', ['robot_3'], WAIT_S)
         hosts.give_address(LATE, ELSEWHERE)
-        robots['robot_3'].wait_for_output(BEGINS_ANEW)
+        robots['robot_3'].wait_for_output(RESTARTS)
         robots['robot_3'].wait_for_output('in contact with a quorum')
         # What was started before the radio came, and did not begin anew.
         probe.run(fusion_checks.hears, 'robot_3', robots.names, WAIT_S)
-        assert robots['robot_3'].output.count(BEGINS_ANEW) == 1
+        assert robots['robot_3'].output.count(RESTARTS) == 1
         assert robots['robot_3'].interrupt() == 0
     finally:
         probe.close()
@@ -118,7 +118,7 @@ def test_an_inference_node_without_its_robot_begins_anew_with_the_network(
         hosts.give_address(0, ELSEWHERE)
         if heard:
             time.sleep((LOOKS + 2) * LOOK_S)
-            assert 'begins anew' not in node.output
+            assert 'node restarts' not in node.output
             return
         node.wait_for_output(f'{ELSEWHERE} and no consensus_node is heard')
         deadline = time.monotonic() + WAIT_S

@@ -332,7 +332,7 @@ def test_answers_that_are_not_finite_are_dropped_and_counted(processes, probe, p
     assert any(dropped in status.message for status in troubled)
     sensor.answer(Float32MultiArray(data=[0.0, 2.0, 1.0]))
     node.wait_for_output('answer dropped')
-    node.wait_for_output('frames on /robot_1/features are of use now')
+    node.wait_for_output('frames on /robot_1/features are usable now')
 
 
 def test_frames_that_lie_about_themselves_are_dropped_and_counted(processes, probe, model):

@@ -32,7 +32,7 @@ def test_an_invalid_time_on_the_clock_is_ignored(processes):
 
 def test_a_frame_with_an_overlong_sender_is_counted(processes):
     robot = RobotProcesses(processes, 1).start('robot_1')
-    robot.wait_for_output('all robots know format')
+    robot.wait_for_output('all robots support format')
     frame = Frame(version=1, swarm=swarm_hash(SWARM), sender='x' * 257, sequence=1)
     with NodeProbe('/robot_1') as probe:
         frames = probe.publisher(Frame, '/swarm/frames/control')

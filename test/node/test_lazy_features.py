@@ -50,7 +50,7 @@ def started(processes: ProcessGroup, *, event_streams: bool = False) -> RobotPro
     for robot in robots.names:
         robots.start(robot, module=listing_node.__name__)
     for robot in robots.names:
-        robots[robot].wait_for_output(f'all robots know format {NEWEST_FORMAT}')
+        robots[robot].wait_for_output(f'all robots support format {NEWEST_FORMAT}')
     return robots
 
 

@@ -80,7 +80,7 @@ def test_robots_serve_its_verb_and_its_client(processes, package, tmp_path: Path
     up = [sys.executable, *SWARM, 'up', str(file), '--stop-timeout', str(WAIT_S)]
     swarm = processes.start(up, 'swarm up', environment)
     swarm.wait_for_output('ready after')
-    swarm.wait_for_output('all robots know format')
+    swarm.wait_for_output('all robots support format')
 
     def tally(amount: int, robot: str, code: int = 0) -> str:
         words = ('tally', str(amount), '--robot', robot, '--timeout', str(WAIT_S))

@@ -104,6 +104,6 @@ def test_a_robot_of_a_simulation_that_is_not_there_says_what_it_waits_for(
     processes: ProcessGroup,
 ) -> None:
     robot = RobotProcesses(processes, 1, PARAMETERS).start('robot_1')
-    line = robot.wait_for_output('this robot waits for a simulation')
-    assert 'nothing is heard on /clock (use_sim_time) and /radio_links (radio)' in line
+    line = robot.wait_for_output('this robot is waiting for a simulation')
+    assert 'no messages on /clock (use_sim_time) and /radio_links (radio)' in line
     assert robot.interrupt() == 0

@@ -81,7 +81,8 @@ def test_a_robot_of_format_12_is_stopped_replayed_and_updated(processes, reposit
     swarm.start('robot_1')
     swarm.start('robot_2', environment=second)
     for robot in swarm.names:
-        swarm[robot].wait_for_output('all robots know format 12')
+        # Both releases log this part of the message.
+        swarm[robot].wait_for_output('format 12: it is used from now on')
 
     async def stop_and_release():
         async with SwarmClient.connect('robot_1', timeout=WAIT_S) as client:
@@ -95,4 +96,4 @@ def test_a_robot_of_format_12_is_stopped_replayed_and_updated(processes, reposit
     (recording,) = (tmp_path / 'records').rglob('robot_2*.mcap')
     assert main(['replay', str(recording)]) == 0
     swarm.start('robot_2')
-    swarm['robot_2'].wait_for_output(f'all robots know format {NEWEST_FORMAT}')
+    swarm['robot_2'].wait_for_output(f'all robots support format {NEWEST_FORMAT}')

@@ -146,7 +146,7 @@ def test_a_robot_without_keys_is_not_heard(processes, keys):
 @pytest.mark.parametrize(
     ('spoil', 'said'),
     [
-        (lambda keys: (keys / 'robot_1.key').unlink(), 'robot_1.key: is not there; copy it from'),
+        (lambda keys: (keys / 'robot_1.key').unlink(), 'robot_1.key: is missing; copy it from'),
         (lambda keys: (keys / 'robot_1.key').chmod(0o644), 'chmod 600'),
         (lambda keys: write_keys(keys, deal('other', ROBOTS, 0), replace=True), "swarm 'other'"),
         (lambda keys: write_keys(keys, deal(SWARM, ROBOTS[:2], 0), replace=True), 'key of robot_3'),

@@ -62,7 +62,7 @@ def test_it_has_the_topics_of_the_bridge_and_robots_that_drive_and_see(
         probe.wait_for(lambda: scans[-1].ranges[180] < ahead - 0.4)
         command.linear.x = float('nan')
         drive.publish(command)
-        processes.processes[0].wait_for_output('cmd_vel of a is no finite number')
+        processes.processes[0].wait_for_output('cmd_vel of a is not finite')
         at = odometry[-1].pose.pose.position.x
         probe.wait_for(lambda: odometry[-1].pose.pose.position.x > at + 0.1)
         where = still[-1].pose.pose.position

@@ -68,13 +68,13 @@ def test_a_node_begins_anew_after_a_stall_unless_it_would_lose_something(process
     node.suspend()
     time.sleep(1.5 * STALL_S)
     node.resume()
-    told = node.wait_for_output('this process stood still for')
+    told = node.wait_for_output('this process stalled for')
     with NodeProbe('/') as probe:
         if kind == 'restartable':
-            assert told.endswith('this node begins anew')
+            assert told.endswith('this node restarts')
             probe.wait_for(lambda: node.output.count('now spinning') >= 2)
         else:
-            assert told.endswith('restart this node if they do not hear each other')
+            assert told.endswith('restart this node if it cannot communicate with them')
             states = {'with state': 'active', 'managed': 'unconfigured', 'deactivated': 'inactive'}
             assert probe.state('/sample') == states[kind]
             assert node.output.count('now spinning') == 1
@@ -83,7 +83,7 @@ def test_a_node_begins_anew_after_a_stall_unless_it_would_lose_something(process
 
 def has_begun_anew(robot: Process, since: int) -> bool:
     """Whether it has done so and found its swarm, by its output behind so many characters."""
-    return 'in contact with a quorum' in robot.output[since:].partition('begins anew')[2]
+    return 'in contact with a quorum' in robot.output[since:].partition('node restarts')[2]
 
 
 def test_robots_commit_again_after_each_stall_that_outlasts_the_lease(processes, program):

@@ -170,7 +170,7 @@ def test_node_with_a_wrong_configuration_is_given_up_and_the_others_go_on(
     swarm_file.write_text(alone + 'inference: [{subject: sign, model: model.onnx}]\n')
     swarm = up(processes, swarm_file)
     line = swarm.wait_for_output('beta/inference_node not restarted')
-    assert 'it must be set right: cannot start: ' in line
+    assert 'fix its configuration: cannot start: ' in line
     assert 'model.onnx' in line
     swarm.wait_for_output('not ready: beta/inference_node has ended')
     assert 'ready after' not in swarm.output

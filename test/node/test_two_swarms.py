@@ -52,7 +52,7 @@ def test_two_robots_of_one_name_refuse_all_requests_until_one_is_gone(processes,
         assert not [d for d in probe.decisions['robot_1'] if d.subject == 'animal']
 
         assert theirs['robot_1'].interrupt() == 0
-        probe.wait_for(lambda: 'its own again' in ours['robot_1'].output)
+        probe.wait_for(lambda: 'conflict is resolved' in ours['robot_1'].output)
         assert probe.proposed(probe.propose('robot_1', 'goal', 'after')).status == DECIDED
         probe.keep_believing('robot_1', 'cat')
         probe.wait_for_decision('animal')

@@ -63,7 +63,9 @@ class Fleet:
         from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 
         for robot in self.robots.names:
-            self.robots[robot].wait_for_output(f'all robots know format {NEWEST_FORMAT}', START_S)
+            self.robots[robot].wait_for_output(
+                f'all robots support format {NEWEST_FORMAT}', START_S
+            )
             self.bases[robot].wait_for_output('moves', START_S)
         time.sleep(SETTLE_S)
 

@@ -426,7 +426,7 @@ class BeliefHealth:
             if self._said.get(what) != trouble.kind:
                 outputs.append(Notice(trouble.text, warning=True))
         for what in sorted(self._said.keys() - troubles.keys()):
-            outputs.append(Notice(f'{what}: that is over'))
+            outputs.append(Notice(f'{what}: problem resolved'))
         self._said = {what: trouble.kind for what, trouble in troubles.items()}
 
 

@@ -92,7 +92,7 @@ def _module(name: str, module_name: str) -> Any:
         if missing == module_name or module_name.startswith(f'{missing}.'):
             raise ValueError(
                 f"is '{name}', but this robot has no module '{missing}'; install its package, or "
-                'put its folder on PYTHONPATH'
+                'put its directory on PYTHONPATH'
             ) from None
         raise ValueError(
             f"is '{name}', but {module_name} imports '{missing}', which this robot does not have"

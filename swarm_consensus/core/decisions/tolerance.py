@@ -65,9 +65,10 @@ def tolerance(assumption: str, faults_max: int, robots: int, *, has_keys: bool) 
     if lies and not faults and robots > 1:
         said = '' if assumption == 'byzantine' else ', which is byzantine where there are keys'
         raise ValueError(
-            f'agreed_faults is {assumption}{said}, but {robots} robots bear none that lies: with '
-            f'n = 3f robots or fewer, f liars can tell each half of the others what suits it. Make '
-            'it 4 robots, or write `agreed_faults: crash` if no robot can lie'
+            f'agreed_faults is {assumption}{said}, but {robots} robots cannot tolerate one that '
+            'lies: with n = 3f robots or fewer, f liars can send conflicting values to the two '
+            'halves of the others. Use at least 4 robots, or write `agreed_faults: crash` if no '
+            'robot can lie'
         )
     return Tolerance(lies, faults)
 

@@ -167,8 +167,8 @@ class Admission:
         self._told = problem
         for robot in self._untold:
             text = (
-                f'{robot!r} speaks in this swarm, and the swarm.yaml of this robot does not name '
-                f'it: it is not heard. Give all robots the same file (here: {self._names()})'
+                f"{robot!r} is sending to this swarm but is not in this robot's swarm.yaml, so it "
+                f'is ignored. Give all robots the same file (here: {self._names()})'
             )
             outputs.append(Notice(text, warning=True))
         self._untold.clear()

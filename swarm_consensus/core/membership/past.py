@@ -142,9 +142,9 @@ class LossNotices:
         for robot in forgetful:
             if robot not in self._told:
                 text = (
-                    f'{robot} has come back without what it had acknowledged: its disk is new, '
-                    'damaged or an older copy, and its own log says which. It does not vote, and '
-                    'its copy does not count, until it is let in again as a learner'
+                    f'{robot} restarted without data that it had acknowledged: its disk is new, '
+                    'damaged or an older copy (see its log output). It does not vote, and its '
+                    'copy does not count, until it is readmitted as a learner'
                 )
                 outputs.append(Notice(text, error=True))
         self._told = forgetful

@@ -214,7 +214,9 @@ class Reach:
                 self._fit_heir = best, self._now_ns
             elif not raft.status().transfer:
                 gained = ', '.join(robot for robot in missed if robot in survey.reached[best])
-                outputs.append(Notice(f'{best} is to lead: unlike this robot it reaches {gained}'))
+                outputs.append(
+                    Notice(f'transferring leadership to {best}: it also reaches {gained}')
+                )
                 raft.transfer(best)
 
     def _best(self, survey: _Survey, least: int) -> str:

@@ -39,10 +39,10 @@ RECONNECT_NS = 5 * SECOND
 
 _TEXTS = {
     News.JOINED: 'has joined',
-    News.DIED: 'is taken for dead',
+    News.DIED: 'is presumed dead',
     News.LEFT: 'has left',
     News.RETURNED: 'is back',
-    News.FORGOTTEN: 'is forgotten',
+    News.FORGOTTEN: 'was removed from the member list',
 }
 
 

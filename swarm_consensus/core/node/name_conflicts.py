@@ -122,7 +122,7 @@ class NameConflicts:
             if writers > 1 and not self.conflict:
                 self._suspend(IDENTIFY_S)
             elif writers <= 1 and self.conflict:
-                self._node.get_logger().info('the names of this robot are its own again')
+                self._node.get_logger().info('the namespace conflict is resolved')
                 self._publish_held(lambda: setattr(self, 'conflict', ''))
         return self.silent
 

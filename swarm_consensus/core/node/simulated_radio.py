@@ -58,5 +58,5 @@ class SimulatedRadio:
         if not self._foreign:
             self._foreign = True
             self._node.get_logger().warning(
-                f'the simulated radio knows no robot {self._robot}: all frames arrive here'
+                f'the simulated radio does not know robot {self._robot}: it receives all frames'
             )

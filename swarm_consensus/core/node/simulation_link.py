@@ -76,6 +76,6 @@ class SimulationLink:
             missing.append(f'{self._radio_topic} (radio)')
         if missing:
             self._node.get_logger().warning(
-                f'nothing is heard on {" and ".join(missing)}: this robot waits for a simulation; '
-                'start one, or leave these parameters out'
+                f'no messages on {" and ".join(missing)}: this robot is waiting for a simulation; '
+                'start one, or remove these parameters'
             )

@@ -334,7 +334,7 @@ class Supervisor:
     def _next_signal(self, slot: _Slot) -> None:
         assert slot.process is not None
         if not slot.signals:
-            self._say(ProcessEventKind.STUCK, slot, f'did not end, process {slot.process.pid}')
+            self._say(ProcessEventKind.STUCK, slot, f'did not exit, process {slot.process.pid}')
             return
         number, seconds = slot.signals.popleft()
         slot.process.signal(number)
@@ -399,7 +399,7 @@ class Supervisor:
             slot.phase = Phase.FAILED
             reason = _reason(slot.last_lines)
             self._say(
-                ProcessEventKind.FAILED, slot, f'not restarted, it must be set right: {reason}'
+                ProcessEventKind.FAILED, slot, f'not restarted, fix its configuration: {reason}'
             )
         elif self._respawn is None or not slot.command.respawn:
             slot.phase = Phase.ENDED

@@ -226,7 +226,7 @@ class RaftLog:
         fits = self.snapshot_index < mark.index <= self.handed
         if not fits or self.term(mark.index) != mark.term:
             raise InvariantError(
-                'a snapshot stands at an entry that was handed out, behind the one before',
+                'a snapshot must be at an entry that was handed out, after the previous snapshot',
                 mark=(mark.index, mark.term),
                 handed=self.handed,
                 snapshot_index=self.snapshot_index,

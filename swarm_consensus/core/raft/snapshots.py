@@ -65,7 +65,7 @@ class SnapshotSender:
         self.check_size(len(data))
         if index > log.handed:
             raise InvariantError(
-                'a snapshot stands at an entry that was handed out', index=index, handed=log.handed
+                'a snapshot must be at an entry that was handed out', index=index, handed=log.handed
             )
         if index == log.snapshot_index:
             return
@@ -110,7 +110,9 @@ class SnapshotSender:
         source, snapshot = self._source, self._log.snapshot
         if source is None or source.index < self._log.base_index:
             if snapshot is None:
-                raise InvariantError('what is no more in the log is under a snapshot')
+                raise InvariantError(
+                    'a snapshot must cover the entries that were removed from the log'
+                )
             # The in-memory log no longer follows on from the older snapshot.
             source = self._source = SnapshotSource(snapshot)
         for p in group:

@@ -61,7 +61,7 @@ FORMER_QUALIFIED_NAMES = {
     'protocols.crdt.operations:Operation': 'SharedOperation',
 }
 
-# Messages that were reworded; recordings hold the earlier wording.
+# Texts in the status that were reworded; recordings hold the earlier wording.
 FORMER_TEXTS = {
     'told how it fares, and does no longer': 'no longer publishes on inference_status',
     'none has come since this robot': 'none has come on the topic belief since this robot',

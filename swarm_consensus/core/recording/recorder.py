@@ -186,5 +186,5 @@ class RecordedRuntime:
         if not self._problem:
             return outputs
         problem, self._problem = self._problem, ''
-        text = f'the recording has ended: {problem}; what came before stays in {self._path}'
+        text = f'recording stopped: {problem}; the data recorded so far is in {self._path}'
         return [*outputs, Notice(text, warning=True)]

@@ -57,6 +57,9 @@ SECOND = 1_000_000_000
 # A quoted string, which is kept, or the class name of a nested value or enum member.
 _NESTED_NAME = re.compile(r"""('(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")|\w+(?=\()|(?<=<)\w+""")
 
+# The text of a `Notice`, which a release may reword.
+_NOTICE_TEXT = re.compile(r"""^Notice\(text=(?:'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")""")
+
 
 @value
 class Begun:
@@ -235,7 +238,7 @@ class _Calls:
         try:
             yield
         except (ValueError, TypeError, IndexError) as error:
-            raise JournalError(f'{self._path}: call {self.number} is none: {error}') from None
+            raise JournalError(f'{self._path}: call {self.number} is invalid: {error}') from None
 
     def result(self, frames: int, decisions: Sequence[Decision]) -> Replayed:
         """Return the result of the calls so far."""
@@ -341,11 +344,11 @@ def _begun(path: Path, first: Any) -> Begun:
             data.get('before'),
         )
     except (KeyError, TypeError, ValueFormError) as error:
-        raise JournalError(f'{path}: its beginning is none: {error}') from None
+        raise JournalError(f'{path}: its header is invalid: {error}') from None
     except ValueError as error:
         if isinstance(error, JournalError):
             raise
-        raise JournalError(f'{path}: its beginning is none: {error}') from None
+        raise JournalError(f'{path}: its header is invalid: {error}') from None
 
 
 def _compare_outputs(recorded: Sequence[str], outputs: Sequence[Output]) -> None:
@@ -360,7 +363,8 @@ def _compare_outputs(recorded: Sequence[str], outputs: Sequence[Output]) -> None
 
 
 def _comparable(output: str) -> str:
-    """Return an output with its current name and wording, and without nested class names."""
+    """Return an output with its current name and wording, without log text or nested names."""
+    output = _NOTICE_TEXT.sub('Notice(', output)
     for former, now in FORMER_TEXTS.items():
         output = output.replace(former, now)
     name, bracket, content = output.partition('(')

@@ -90,7 +90,9 @@ class Values:
         short = str(name).rpartition(':')[2]
         cls = self.types.get(self._former.get(name) or self._former.get(short, short))
         if cls is None:
-            raise ValueFormError(f'{name} is no type of a recording; another version made it')
+            raise ValueFormError(
+                f'{name} is not a known type; the recording is from another version'
+            )
         try:
             if issubclass(cls, Enum):
                 return cls(content)

@@ -149,8 +149,8 @@ class AddressWatch:
             return
         if self._known <= now:
             self._node.start_anew(
-                f'this host has come to {_listed(new)} and {self._missed}: DDS looks for '
-                'addresses at start alone, so this node begins anew'
+                f'this host has gained the address {_listed(new)} and {self._missed}: DDS reads '
+                'the addresses only at startup, so this node restarts'
             )
         elif now != self._told:
             self._told = now

@@ -191,15 +191,17 @@ class ManagedNode(LifecycleNode):
     def stalled(self, seconds: float) -> None:
         """Restart, or ask the operator to, after the process stalled (see `StallWatch`)."""
         self.restart_or_ask(
-            f'this process stood still for {seconds:.0f} s, and DDS may have lost other nodes'
+            f'this process stalled for {seconds:.0f} s, and DDS may have lost other nodes'
         )
 
     def restart_or_ask(self, reason: str) -> None:
         """Restart the process if the node comes back in the same state; else log an error."""
         if self.restartable and self.autostart and self._is_active:
-            self.start_anew(f'{reason}: this node begins anew')
+            self.start_anew(f'{reason}: this node restarts')
         else:
-            self.get_logger().error(f'{reason}: restart this node if they do not hear each other')
+            self.get_logger().error(
+                f'{reason}: restart this node if it cannot communicate with them'
+            )
 
     def when_finished(self, callback: Callable[[], object]) -> None:
         """Register a callback that runs during shutdown, before entities are destroyed."""

@@ -224,7 +224,7 @@ def park_service(service: Service, node: Node) -> None:
             send(response, header)
         except InvalidHandle:
             # The node was shut down in the meantime; the caller sees the service disappear.
-            node.get_logger().debug(f'{service.srv_name} is gone before its answer')
+            node.get_logger().debug(f'{service.srv_name} was destroyed before it responded')
 
     def respond(response: Any, header: Any) -> None:
         assert isinstance(response, _Coming) and node.executor is not None

@@ -97,7 +97,9 @@ class SensorSubscription:
         self._subscription = self._subscribe(wanted, not reliable)
         if changed:
             how = 'reliably' if reliable else 'with best effort'
-            self._node.get_logger().info(f'{self.topic_name} is taken {how}, as it is published')
+            self._node.get_logger().info(
+                f'receiving {self.topic_name} {how}, to match its publishers'
+            )
 
     def destroy(self) -> None:
         """Unsubscribe."""

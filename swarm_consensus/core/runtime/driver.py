@@ -239,7 +239,7 @@ class Driver:
         stalled_s, self._stalled_s = self._stalled_s, 0.0
         if stalled_s < STALL_TOLD_S:
             return []
-        text = f'the disk took {stalled_s:.1f} s for a write; nothing was decided here meanwhile'
+        text = f'a disk write took {stalled_s:.1f} s; this robot made no decisions during that time'
         return [Notice(text, warning=True)]
 
 

@@ -123,7 +123,7 @@ class MessageDispatcher:
             if in_use is not None:
                 self._sender.offer(in_use, (receipt.sender,))
         if self._members.heard(receipt.sender, receipt.incarnation, now_ns):
-            outputs.append(Notice(f'{receipt.sender} is there'))
+            outputs.append(Notice(f'{receipt.sender} is reachable'))
             self._swim.heard(receipt.sender, receipt.incarnation, now_ns)
             self._formats.heard(now_ns)
             for feature in self._features.all:

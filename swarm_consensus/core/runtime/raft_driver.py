@@ -180,7 +180,7 @@ class RaftDriver:
                     self._held = effects
                     return
                 if self._held is not None:
-                    outputs.append(Notice('there is room on the disk; the log goes on'))
+                    outputs.append(Notice('disk space is available again; the log resumes'))
                     self._held = None
                     self._let_missed_time_pass()
                 if (end := effects.persist.end) is not None:
@@ -224,8 +224,9 @@ class RaftDriver:
         if len(data) > SNAPSHOT_BYTES_MAX:
             outputs.append(
                 Notice(
-                    f'the state has {len(data)} bytes, a snapshot may have {SNAPSHOT_BYTES_MAX}: '
-                    'the log grows on; remove keys, or make subjects fewer',
+                    f'the state has {len(data)} bytes, but a snapshot is limited to '
+                    f'{SNAPSHOT_BYTES_MAX}: the log keeps growing; remove keys, or use fewer '
+                    'subjects',
                     warning=True,
                 )
             )

@@ -24,9 +24,9 @@ from swarm_consensus.core.runtime.formats import Formats
 from swarm_consensus.core.transport.frame import FrameCounters, TrafficClass
 
 FORK_ADVICE = (
-    'A disk was put back to an older copy while others were off. Both sides keep their data and '
-    'nothing is overwritten. Choose the side whose data counts. On each robot of the other side: '
-    'stop it, move its storage folder away, and start it with rejoin: true'
+    'A disk was restored from an older copy while other robots were off. Both sides keep their '
+    'data and nothing is overwritten. Choose the side whose data to keep. On each robot of the '
+    'other side: stop it, move its storage directory away, and start it with rejoin: true'
 )
 
 
@@ -58,7 +58,7 @@ def _fork_text(found: LogConflict) -> str:
         here = f'of term {found.term}' if found.term else 'missing'
         what = f'entry {found.index} is {here} here and of term {found.other_term} there'
     else:
-        what = f'its snapshot differs in what the entries up to {found.index} left'
+        what = f'its snapshot of the state at entry {found.index} differs'
     return (
         f'the log of {found.robot} contradicts what this robot has committed: {what}. Neither '
         f'follows the other. {FORK_ADVICE}'
@@ -116,8 +116,8 @@ class Reporter:
             f'{SUBJECT_CHARACTERS_MAX} characters',
             'NOT_SENT_OVERSIZE': 'messages were not sent: they are larger than frame_bytes_max '
             f'({config.frame_bytes_max}) allows',
-            'BELIEFS_REFUSED': 'beliefs were dropped: they came faster than this robot takes them '
-            'in; lower rate_max of inference_node',
+            'BELIEFS_REFUSED': 'beliefs were dropped: they arrived faster than this robot can '
+            'process them; lower rate_max of inference_node',
         }
         self._changes = 0
         self.period_ns = config.status_period_ns
@@ -251,7 +251,9 @@ class Reporter:
         """Report a format upgrade, and the robots that do not support the format."""
         if self._format != self._formats.in_force:
             self._format = self._formats.in_force
-            outputs.append(Notice(f'all robots know format {self._format}: it is used from now on'))
+            outputs.append(
+                Notice(f'all robots support format {self._format}: it is used from now on')
+            )
         boots = [(robot, self._members.silence(robot, now_ns)[1]) for robot in alive]
         if self._members.direct:
             # The release of a robot that was never heard from directly is unknown.
@@ -259,8 +261,8 @@ class Reporter:
         lagging = self._formats.lagging(boots, now_ns)
         for robot in set(lagging) - set(self._lagging):
             text = (
-                f'{robot} runs an older release, which does not know format {self._format} that '
-                'this swarm uses: update it'
+                f'{robot} runs an older release, which does not support format {self._format} '
+                'that this swarm uses: update it'
             )
             outputs.append(Notice(text, warning=True))
         self._lagging = lagging
@@ -301,10 +303,10 @@ class Reporter:
             outputs.append(Notice(f'voters: {", ".join(new.voters)}{learners}'))
         if status.lost and not self._lost:
             text = (
-                'this robot lost its log: it does not vote until the others have let it in again '
-                'as a learner, which needs a quorum without it'
+                'this robot lost its log: it does not vote until the others readmit it as a '
+                'learner, which needs a quorum without it'
             )
             outputs.append(Notice(text, warning=True))
         elif self._lost and not status.lost:
-            outputs.append(Notice('this robot was let in again, as a learner'))
+            outputs.append(Notice('this robot was readmitted as a learner'))
         self._lost = status.lost

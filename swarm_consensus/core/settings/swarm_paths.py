@@ -51,7 +51,7 @@ def expanded(name: str) -> Path:
         if user == '~':
             raise ValueError('this user has no home directory; set HOME') from None
         raise ValueError(
-            f'there is no user "{user[1:]}"; a folder of that name is `./{user}`'
+            f'there is no user "{user[1:]}"; for a directory of that name, write `./{user}`'
         ) from None
 
 

@@ -50,7 +50,7 @@ def default_folder(swarm: str, robot: str, environment: Mapping[str, str] = os.e
         home = environment.get('HOME') or os.path.expanduser('~')
         if not os.path.isabs(home):
             raise StorageError(
-                '~', 'this user has no home directory; set HOME, or name a folder for the storage'
+                '~', 'this user has no home directory; set HOME, or specify a storage directory'
             )
         state = os.path.join(home, '.local', 'state')
     return robot_folder(Path(state) / 'swarm_consensus', swarm, robot)
@@ -82,13 +82,14 @@ def make_folder(folder: Path) -> None:
             path.mkdir(mode=0o700, exist_ok=True)
             sync_folder(path.parent)
     except OSError as error:
-        raise storage_error(folder, error, 'the folder cannot be made') from error
+        raise storage_error(folder, error, 'the directory cannot be created') from error
     if not folder.is_dir():
-        raise StorageError(folder, 'this is a file; the storage needs a folder')
+        raise StorageError(folder, 'this is a file; the storage needs a directory')
     if not os.access(folder, os.R_OK | os.W_OK | os.X_OK):
         if os.statvfs(folder).f_flag & os.ST_RDONLY:
             raise StorageError(
-                folder, 'this file system is read-only; name a folder on another one, or remount it'
+                folder,
+                'this file system is read-only; specify a directory on another one, or remount it',
             )
         raise StorageError(folder, 'this user may not write here')
 
@@ -133,7 +134,7 @@ class FolderLock:
         try:
             self._descriptor = os.open(self.path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         except OSError as error:
-            raise storage_error(self.path, error, 'the lock cannot be made') from error
+            raise storage_error(self.path, error, 'the lock cannot be created') from error
         try:
             fcntl.flock(self._descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:

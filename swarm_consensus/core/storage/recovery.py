@@ -28,10 +28,10 @@ from swarm_consensus.core.storage.sqlite import SqliteStorage
 
 _LOST = (
     'This robot does not vote and its copy does not count until the swarm has made it a learner; '
-    'it then catches up and may be promoted again. That needs a leader among the other voters: '
-    'where this robot was the only voter, or the others are damaged too, there is none. Then put a '
-    'good copy of the files back, or, if what was committed may be given up, start all robots on '
-    'empty folders'
+    'it then catches up and may be promoted again. That needs a leader among the other voters, '
+    'and there is none if this robot was the only voter or the others are damaged too. In that '
+    'case restore a good copy of the files or, if losing the committed data is acceptable, start '
+    'all robots with empty storage directories'
 )
 
 
@@ -143,7 +143,9 @@ def open_recovering(
         try:
             storage, recovered, before = _begin(place, now_ms)
             lost = recovered.hard_state.lost
-            notice = f'this robot lost its log ({lost}) and still waits to be let in. {_LOST}'
+            notice = (
+                f'this robot lost its log ({lost}) and is still waiting to be readmitted. {_LOST}'
+            )
             return _opened(storage, recovered, notice if lost else '', before)
         except StorageDamaged as error:
             damage = error

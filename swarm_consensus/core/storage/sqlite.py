@@ -218,22 +218,21 @@ class SqliteStorage:
                 )
             if application != APPLICATION_ID:
                 raise StorageForeign(
-                    self._path,
-                    'another program made this file; name another folder for the storage',
+                    self._path, 'another program made this file; specify another storage directory'
                 )
             raise StorageVersionError(
                 self._path,
                 f'written in version {version}, this package reads {SCHEMA_VERSION}; install the '
                 'swarm_consensus that wrote it, or remove the robot from the swarm and let it '
-                'join again under an empty folder',
+                'join again with an empty directory',
             )
         with self._damage_in('table identity'):
             found = read_identity(connection.execute('SELECT * FROM identity').fetchall())
         if found[:2] != (swarm, robot):
             raise StorageForeign(
                 self._path,
-                f"the log of robot '{found[1]}' of swarm '{found[0]}', not of robot "
-                f"'{robot}' of swarm '{swarm}'; name another folder for the storage",
+                f"the log of robot '{found[1]}' of swarm '{found[0]}', not of robot '{robot}' of "
+                f"swarm '{swarm}'; specify another storage directory",
             )
 
     def _is_ours(self, tables: set[str]) -> bool:

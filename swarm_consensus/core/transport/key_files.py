@@ -81,8 +81,9 @@ def load_keys(folder: Path, swarm: str, robot: str, robots: Iterable[str]) -> Ke
     if digest != public.digest:
         raise KeysError(
             path,
-            f'is not of the dealing of {folder / PUBLIC_FILE}, or one of the two was changed; copy '
-            f'both from the folder that {_DEAL} wrote, to all robots from the same one',
+            f'was not generated together with {folder / PUBLIC_FILE}, or one of the two was '
+            f'changed; copy both from the directory that {_DEAL} wrote, using the same one for '
+            'all robots',
             fields.line('public'),
         )
     share = curve.scalar_from(share_bytes)
@@ -104,8 +105,8 @@ def load_public(folder: Path, swarm: str, robots: Iterable[str]) -> PublicKeys:
     if not folder.is_dir():
         raise KeysError(
             folder,
-            'there is no such folder; make the keys of the swarm with `swarm keys FILE`, and copy '
-            f'{PUBLIC_FILE} and the key file of each robot to it',
+            'there is no such directory; make the keys of the swarm with `swarm keys FILE`, and '
+            f'copy {PUBLIC_FILE} and the key file of each robot to it',
         )
     path = folder / PUBLIC_FILE
     fields = _Fields(path, _root(path, _read(path)), _PUBLIC_FIELDS)
@@ -114,8 +115,8 @@ def load_public(folder: Path, swarm: str, robots: Iterable[str]) -> PublicKeys:
     if found != swarm:
         raise KeysError(
             path,
-            f"holds the keys of swarm '{found}', not of '{swarm}'; name the folder of this swarm, "
-            f'or deal keys for it with {_DEAL}',
+            f"holds the keys of swarm '{found}', not of '{swarm}'; specify the directory of this "
+            f'swarm, or generate keys for it with {_DEAL}',
             line,
         )
     members = fields.fields('robots')
@@ -154,11 +155,11 @@ def _read(path: Path, secret: bool = False) -> str:
     except FileNotFoundError:
         raise KeysError(
             path,
-            f'is not there; copy it from the folder that {_DEAL} wrote, or make keys with '
-            '`swarm keys FILE`',
+            f'is missing; copy it from the directory that {_DEAL} wrote, or make keys with `swarm '
+            'keys FILE`',
         ) from None
     except IsADirectoryError:
-        raise KeysError(path, f'is a folder, where {_DEAL} writes a file') from None
+        raise KeysError(path, f'is a directory, where {_DEAL} writes a file') from None
     except OSError as error:
         text = f'cannot be read: {error.strerror}; it must belong to the user that runs the robot'
         raise KeysError(path, text) from None
@@ -166,7 +167,7 @@ def _read(path: Path, secret: bool = False) -> str:
         raise KeysError(
             path,
             f'is open to others (mode {stat.S_IMODE(mode):04o}), who may have read the secrets in '
-            f'it; close it with: chmod 600 {path} (and deal new keys where somebody has read it)',
+            f'it; close it with: chmod 600 {path} (and generate new keys if it may have been read)',
         )
     if len(data) > _FILE_BYTES_MAX:
         raise KeysError(path, f'is larger than {_FILE_BYTES_MAX} bytes; {_DEAL} has not written it')
@@ -186,12 +187,14 @@ def _root(path: Path, text: str) -> yaml.Node:
         mark = error.problem_mark or error.context_mark
         line = mark.line + 1 if mark is not None else 0
         # Omit the source snippet, which may contain a secret.
-        raise KeysError(path, f'is no YAML ({error.problem}); {_again(path)}', line) from None
+        raise KeysError(
+            path, f'is not valid YAML ({error.problem}); {_again(path)}', line
+        ) from None
     except yaml.reader.ReaderError as error:
         line = text[: error.position].count('\n') + 1
         raise KeysError(path, f'has a control character; {_again(path)}', line) from None
     except (yaml.YAMLError, RecursionError):
-        raise KeysError(path, f'is no YAML; {_again(path)}') from None
+        raise KeysError(path, f'is not valid YAML; {_again(path)}') from None
     if node is None:
         raise KeysError(path, f'is empty; {_again(path)}')
     return node
@@ -216,7 +219,7 @@ class _Fields:
         for key, value in node.value:
             name = key.value if isinstance(key, yaml.ScalarNode) else ''
             if name in self._nodes:
-                raise self._error(name, 'stands twice', _line(key))
+                raise self._error(name, 'appears twice', _line(key))
             if names is not None and name not in names:
                 raise self._error(name[:100], 'is not known', _line(key))
             self._nodes[name] = (value, _line(key))
@@ -330,8 +333,8 @@ def write_keys(folder: Path, dealt: Mapping[str, Keys], *, replace: bool = False
             raise KeysError(
                 folder,
                 f'holds keys already ({shown}). Robots that have them do not understand robots '
-                'with new ones: to replace the keys of all, add --force; to keep these, name '
-                'another folder with --out',
+                'with new ones: to replace the keys of all, add --force; to keep these, specify '
+                'another directory with --out',
             )
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         for name, text in texts.items():

@@ -52,13 +52,13 @@ class PublicKeys:
         owner: dict[bytes, str] = {}
         for robot, key in self.robots.items():
             if not curve.is_point(key):
-                raise ValueError(f"the key of robot '{robot}' is no public key of Ed25519")
+                raise ValueError(f"the key of robot '{robot}' is not an Ed25519 public key")
             if key in owner:
                 raise ValueError(f"robots '{owner[key]}' and '{robot}' have the same key")
             owner[key] = robot
         for number, point in enumerate(self.commitments):
             if not curve.is_point(point):
-                raise ValueError(f'commitment {number} is no point of the group')
+                raise ValueError(f'commitment {number} is not a point of the group')
 
     @cached_property
     def places(self) -> dict[str, int]:

@@ -186,7 +186,7 @@ class SchemaBuilder:
         numbers = dict(kinds.table)
         classes = {cls: number for number, cls in kinds.table}
         if not len(numbers) == len(classes) == len(kinds.table):
-            raise TypeError(f'{path}: a number or a dataclass stands twice in its kinds')
+            raise TypeError(f'{path}: a number or a dataclass appears twice in its kinds')
         if set(classes) != set(get_args(hint)):
             raise TypeError(f'{path}: its kinds are not the dataclasses of {hint!r}')
         flatten: dict[type, tuple[int, Callable[[Any], Any]]] = {}

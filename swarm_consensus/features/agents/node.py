@@ -223,10 +223,10 @@ class AgentNode(ManagedNode):
         answer: MemoryList | None = None if error is not None else future.result()
         if answer is None or answer.status is not Status.DECIDED:
             why = error if answer is None else answer.reason
-            self._complain(f'the robots tell no memories: {why}')
+            self._complain(f'cannot recall memories: {why}')
             self._busy = False
         elif not answer.memories and matter.picture is None:
-            self._complain('there is nothing to judge: the robots remember nothing that fits')
+            self._complain('there is nothing to judge: the robots have no matching memories')
             self._busy = False
         else:
             now_s = self.get_clock().now().nanoseconds * 1e-9
@@ -272,7 +272,7 @@ class AgentNode(ManagedNode):
             if not self._learner.ready:
                 self._learner.learn()
                 right = f'{self._learner.right} of {self._examples} examples right'
-                self.get_logger().info(f'the model is calibrated; it has judged {right}')
+                self.get_logger().info(f'the model is calibrated; it got {right}')
                 # The input is stale after calibration, so fetch a new one.
                 self._due_s = 0.0
                 return

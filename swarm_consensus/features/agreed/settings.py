@@ -73,9 +73,9 @@ class AgreedSettings(FeatureSettings):
         dealt, borne, robots = keys.public.faults_max, self.faults, len(core.robots)
         if self.lies and (dealt < borne or dealt + 1 > robots - borne):
             raise ValueError(
-                f'the keys in keys_folder were dealt for {dealt} robots that lie, but these '
-                f'{robots} bear {borne}: deal them again with `swarm keys FILE --force` and copy '
-                f'them to all robots, or write `agreed_faults_max: {dealt}`'
+                f'the keys in keys_folder were generated for {dealt} robots that lie, but these '
+                f'{robots} tolerate {borne}: generate them again with `swarm keys FILE --force` '
+                f'and copy them to all robots, or write `agreed_faults_max: {dealt}`'
             )
 
 

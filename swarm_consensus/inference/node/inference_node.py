@@ -344,7 +344,7 @@ class InferenceNode(ManagedNode):
         if status.level == DiagnosticStatus.STALE != self._level:
             self.get_logger().warning(f'{status.message}: is there a camera that publishes it?')
         elif self._level in BLIND and status.level not in BLIND:
-            self.get_logger().info(f'frames on {self._subscription.topic_name} are of use now')
+            self.get_logger().info(f'frames on {self._subscription.topic_name} are usable now')
             self._complained = ''
         self._level = status.level
 
@@ -377,8 +377,8 @@ class InferenceNode(ManagedNode):
         """Switch models from the next frame on; the current frame keeps the old one."""
         self._loaded = Loaded(model, sensor_for(model))
         self.get_logger().info(
-            f'from the next frame on model {model.info.sha256[:12]} for {self._subject!r}, '
-            f'{model.info.run_time * 1e3:.2f} ms a run'
+            f'from the next frame on, using model {model.info.sha256[:12]} for {self._subject!r}, '
+            f'{model.info.run_time * 1000.0:.2f} ms a run'
         )
 
     # -- in the worker's thread -------------------------------------------------------------------

@@ -114,8 +114,8 @@ class GazeboNode(WorldNode):
         before_s, self._now_s = self._now_s, _seconds(message.clock)
         if self._now_s < before_s:
             self.get_logger().warning(
-                f'the world was reset at {before_s:.1f} s: the robots are back at their starts, '
-                'and keep their tasks and maps'
+                f'the world was reset at {before_s:.1f} s: the robots are back at their start '
+                'poses, and keep their tasks and maps'
             )
             self._bodies = GazeboBodies()
             if self._navigation is not None:

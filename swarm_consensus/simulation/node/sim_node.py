@@ -146,7 +146,7 @@ class SimNode(WorldNode):
             if robot not in self._said:
                 self._said.add(robot)
                 self.get_logger().warning(
-                    f'cmd_vel of {robot} is no finite number and is not followed (said once)'
+                    f'cmd_vel of {robot} is not finite and is ignored (logged once)'
                 )
             return
         if self._world is not None:

@@ -77,5 +77,5 @@ def token_from(path: Path) -> str:
         raise AccessError(_TOKEN_FILE.exceeded(str(path), None))
     token = text.strip()
     if not token:
-        raise AccessError(f'{path}: there is no token in it; remove it to have one made')
+        raise AccessError(f'{path}: it contains no token; remove it to generate a new one')
     return token

@@ -153,7 +153,7 @@ def record(bag: Bag, stop: threading.Event, describe: Callable[[FrameArrived], l
             return
         subscribed.add(topic)
         if message is None:
-            node.get_logger().warning(f'{topic} is left out: this release has no {kind}')
+            node.get_logger().warning(f'skipping {topic}: this release has no type {kind}')
             return
         qos = _LATCHED if kind in _KEPT else _RELIABLE
         if kind in (BELIEF, FRAME, WORKER):

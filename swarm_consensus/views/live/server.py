@@ -268,7 +268,7 @@ class Dashboard:
         except Exception:
             if self._last_picture is None:
                 raise
-            logging.getLogger(__name__).exception('the stop goes to the robots last heard')
+            logging.getLogger(__name__).exception('sending the stop to the last known robots')
             picture = self._last_picture
         answer = await self._ask_in_turn(
             self._stop_clients,

@@ -378,7 +378,10 @@ class SwarmObserver:
         return take
 
     def _odd_message(self, station: _Station, error: ValueError) -> None:
-        text = f'a message of {station.namespace} is passed over: {error}; is that robot newer?'
+        text = (
+            f'ignoring a message from {station.namespace}: {error}; does that robot run a newer '
+            'release?'
+        )
         if text not in self._odd:
             self._odd.add(text)
             self._node.get_logger().warning(text)

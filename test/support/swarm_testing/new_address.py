@@ -96,7 +96,7 @@ def check_new_address(
 
         hosts.take_address(1)
         hosts.give_address(1, '10.77.0.33')
-        reason = robot.wait_for_output('no other robot is heard: this node begins anew')
+        reason = robot.wait_for_output('no other robot is heard: this node restarts')
         assert ('your own ROS nodes' in reason) is not fixed_address
         if not fixed_address:
             old.kill()
@@ -107,5 +107,5 @@ def check_new_address(
         assert 'drives' not in old.output + driver.output
         until('released', 'stop', '--release', '--robot', 'robot_2')
         driver.wait_for_output('drives')
-        assert 'begins anew' not in other.output
+        assert 'node restarts' not in other.output
         assert 'Traceback' not in robot.output

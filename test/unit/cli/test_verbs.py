@@ -327,7 +327,7 @@ def test_check_says_which_keys_are_missing(
     assert main(['check', str(signing)]) == 2
     captured = capsys.readouterr()
     assert captured.out == ''
-    assert f' more: {keys}: there is no such folder; make the keys of the swarm' in captured.err
+    assert f' more: {keys}: there is no such directory; make the keys of the swarm' in captured.err
     assert captured.err.endswith('\n1 problem\n')
     assert main(['keys', str(signing)]) == 0
     capsys.readouterr()
@@ -335,7 +335,7 @@ def test_check_says_which_keys_are_missing(
     (keys / 'c.key').chmod(0o644)
     assert main(['check', str(signing)]) == 2
     lines = capsys.readouterr().err.splitlines()
-    assert lines[0].startswith(f'b/consensus_node: {keys}/b.key: is not there; copy it from the')
+    assert lines[0].startswith(f'b/consensus_node: {keys}/b.key: is missing; copy it from the')
     assert lines[1].startswith(f'c/consensus_node: {keys}/c.key: is open to others (mode 0644)')
     assert lines[2:] == ['2 problems']
     # On a robot only its own file is.

@@ -136,7 +136,9 @@ class Accusations:
             return None
         self._note(accusation)
         excluded = robot in self.excluded
-        consequence = 'it is heard no more' if excluded else 'it is still heard'
+        consequence = (
+            'its messages are now ignored' if excluded else 'its messages are still accepted'
+        )
         text = f"'{robot}' lies: {what}; {consequence} (agreed_on_equivocation)"
         outputs.append(Notice(text, warning=True))
         proof = self._messages.encode(accusation)

@@ -371,7 +371,7 @@ class AgreedFeature(AgreedLevel):
                 self._held = effects
                 return False
         if self._held is not None:
-            outputs.append(Notice('there is room on the disk; the level agreed goes on'))
+            outputs.append(Notice('disk space is available again; the level agreed resumes'))
             self._held = None
         self._lost = self._lost and self.agreement.recovering
         self._records = []

@@ -47,7 +47,9 @@ class Streams:
     def __init__(self, folders: Sequence[Path]) -> None:
         for folder in folders:
             if not folder.is_dir():
-                raise ValueError(f'{folder}: no folder; give that of a robot, or one above it')
+                raise ValueError(
+                    f"{folder}: not a directory; give a robot's directory, or a parent of it"
+                )
         self._folders = folders
         self.problems: list[str] = []
 

@@ -92,7 +92,7 @@ class Epochs:
                 key = f'{self._prefix}epochs/{number}'
                 fields, version = await self._get(key)
                 if not version:
-                    raise ValueError(f"somebody has deleted the key '{key}' of a shared stream")
+                    raise ValueError(f"the key '{key}' of a shared stream was deleted")
                 self._ended[number] = Epoch(*fields)
             epoch = self._ended[number]
         return epoch

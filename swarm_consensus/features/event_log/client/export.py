@@ -80,7 +80,9 @@ async def play(records: AsyncIterator[LogRecord], topic: str, speed: float) -> i
     try:
         async for record in records:
             if record.encoding != 'cdr':
-                raise ValueError(f'record {record.offset} is no ROS message, and cannot be played')
+                raise ValueError(
+                    f'record {record.offset} is not a ROS message, and cannot be played'
+                )
             place = (topic or record.topic, record.type, record.qos)
             publisher = publishers.get(place)
             if publisher is None:

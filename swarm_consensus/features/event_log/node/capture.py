@@ -109,7 +109,7 @@ class _Topic:
                 )
         except (ValueError, rclpy_implementation.RCLError) as error:
             # The next check retries.
-            self._warn(f'it is not captured: {error}')
+            self._warn(f'cannot capture the topic: {error}')
             return
         self._unsubscribe(self._subscriptions.keys() - wanted.keys())
 
@@ -159,7 +159,7 @@ class _Topic:
             if self._seen.setdefault(identity, terms) == terms:
                 messages.append((data, published_ns))
         self._node.get_logger().warning(
-            f'{self._name} comes faster than it is captured; messages may be lost',
+            f'{self._name} is published faster than it can be captured; messages may be lost',
             throttle_duration_sec=60.0,
         )
         return messages

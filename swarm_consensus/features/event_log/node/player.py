@@ -89,7 +89,7 @@ class Player:
             elif answer is not None:
                 for gone in answer.missing:
                     if gone.reason is not Reason.COMPACTED:
-                        self._warn(f'records are left out: {gone.reason.text}')
+                        self._warn(f'skipping records: {gone.reason.text}')
                 yield from answer.records
                 offset = answer.next
 
@@ -97,7 +97,7 @@ class Player:
         """Return whether a record is playable; the first message sets the topic type."""
         kind = record.channel.schema_name
         if record.channel.encoding != 'cdr':
-            self._warn('records that are no ROS messages are left out')
+            self._warn('skipping records that are not ROS messages')
             return False
         if self._publisher is None:
             try:
@@ -108,7 +108,7 @@ class Player:
             self._publisher = self._node.create_publisher(message, self._topic, qos)
             self._type = kind
         if kind != self._type:
-            self._warn(f'messages of {kind} are left out: the topic is of {self._type}')
+            self._warn(f'skipping messages of type {kind}: the topic has type {self._type}')
         return kind == self._type
 
     def _newest_qos(self, first: Channel) -> str:

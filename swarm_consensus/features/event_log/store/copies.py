@@ -375,7 +375,7 @@ class Copies:
         elif sender == partition.key.writer:
             aside = self._book.set_aside(partition.key)
             self._outgoing.forget(partition.key)
-            text = f'{sender} has written other records than this copy has, which is now {aside}'
+            text = f'the records of {sender} differ from the local copy, which was moved to {aside}'
             self._complain(partition.key.stream, text)
             self._request(partition, sender)
 

@@ -152,8 +152,8 @@ class Stream(StreamReader):
                 )
         if self._is_over:
             self.notices.append(
-                f'stream {self._name}: {last.name} is damaged; what can be read of it is served, '
-                f'and new records begin at {self.end} in another file'
+                f'stream {self._name}: {last.name} is damaged; its readable records are still '
+                f'served, and new records start at {self.end} in another file'
             )
         self._epoch = max(contents.epoch, self._origin(last).epoch) + 1
         self._recall()

@@ -62,7 +62,7 @@ def given(text: str, what: str) -> object:
     try:
         value: object = json.loads(text)
     except ValueError as error:
-        raise ValueError(f'{what} is no JSON: {error}') from None
+        raise ValueError(f'{what} is not valid JSON: {error}') from None
     return value
 
 

@@ -137,7 +137,7 @@ def load(entry_point: str) -> object:
     except (Exception, SystemExit) as error:
         raise RegistryError(
             f"'{entry_point}': importing {module_name} failed: {type(error).__name__}: {error}; "
-            'install its package, or put its folder on PYTHONPATH'
+            'install its package, or put its directory on PYTHONPATH'
         ) from error
     for word in path.split('.'):
         if not hasattr(found, word):

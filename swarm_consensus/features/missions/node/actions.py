@@ -358,7 +358,7 @@ class _Goal:
     def _unknown(self, why: str) -> OutcomeUnknown:
         text = f"the server of the action '{self._topic}' {why}"
         self._node.get_logger().warning(
-            f"mission '{self._context.mission}', attempt {self._context.attempt}: {text}; how far "
-            'the goal came is not known'
+            f"mission '{self._context.mission}', attempt {self._context.attempt}: {text}; the "
+            'outcome of the goal is unknown'
         )
         return OutcomeUnknown(text)

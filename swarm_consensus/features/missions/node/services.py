@@ -236,9 +236,7 @@ class MissionServices(NodePart):
             )
             if answer is None or answer.status is Status.DECIDED:
                 return
-            self._node.get_logger().warning(
-                f"mission '{mission}' was not asked to end: {answer.reason}"
-            )
+            self._node.get_logger().warning(f"cannot cancel mission '{mission}': {answer.reason}")
             if answer.status is Status.REFUSED:
                 return
 

@@ -144,7 +144,7 @@ class ModelServices(NodePart):
         elif output.key:
             self._requests.respond(output)
         else:
-            self._node.get_logger().warning(f'no version is made: {output.reason}')
+            self._node.get_logger().warning(f'cannot create a model version: {output.reason}')
 
     def _report(self, report: ModelReport) -> None:
         array_ = DiagnosticArray()
@@ -411,7 +411,9 @@ def model_services(context: PartContext) -> ModelServices | None:
         raise StartError(str(error)) from None
     if models and context.config.guest:
         # The current version is recorded in the log, which a guest does not have.
-        context.node.get_logger().info('a guest of the swarm has no part in its models')
+        context.node.get_logger().info(
+            'a guest of the swarm does not take part in the model exchange'
+        )
         return None
     return ModelServices(context, models, trials) if models else None
 

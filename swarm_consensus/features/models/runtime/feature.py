@@ -351,9 +351,9 @@ class ModelFeature(Feature):
         if model.lacking_ns and now_ns >= model.lacking_ns:
             model.lacking_ns = 0
             text = (
-                f'model {model.setup.name}: revision {model.exchange.revision} was decided and has '
-                f'not come within {LACKING_NS // SECOND} s: start a robot that has it. Where all '
-                'lost it, give the model another name under exchange, and it begins with its file'
+                f'model {model.setup.name}: revision {model.exchange.revision} was decided but '
+                f'has not arrived within {LACKING_NS // SECOND} s: start a robot that has it. If '
+                'all robots lost it, rename the model under exchange to start again from its file'
             )
             outputs.append(Notice(text, warning=True))
 

@@ -60,7 +60,9 @@ class ObjectMemory:
             known = ()
             aside = path.with_suffix('.damaged')
             os.replace(path, aside)
-            self._warn(f'{path} is damaged, so objects get new ids; it is {aside} now: {error}')
+            self._warn(
+                f'{path} is damaged, so objects get new ids; it was moved to {aside}: {error}'
+            )
         self._saved = {each.id: each for each in known}
         self._path = path
         return known

@@ -29,4 +29,6 @@ def _validate_objects_subject(subject: str, config: RuntimeConfig) -> None:
     if policy is None or not policy.labels:
         known = [each.name for each in config.policies if each.labels]
         hint = did_you_mean(subject, known) or f'; there are {listed(known) or "none"}'
-        raise ValueError(f'objects_subject is "{subject}", which is no subject with labels{hint}')
+        raise ValueError(
+            f'objects_subject is "{subject}", which is not a subject with labels{hint}'
+        )

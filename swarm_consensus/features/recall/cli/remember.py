@@ -21,7 +21,7 @@ PIXELS_MAX = 50_000_000
 def _relation(text: str) -> tuple[str, str]:
     name, bracket, target = text.strip().partition('(')
     if not bracket or not target.endswith(')'):
-        raise argparse.ArgumentTypeError(f"'{text}' is no relation, write it as on(shelf_2)")
+        raise argparse.ArgumentTypeError(f"'{text}' is not a relation, write it as on(shelf_2)")
     return name, target[:-1].strip()
 
 

@@ -175,7 +175,7 @@ class MemoryWorker:
                 self._store = opened()
             except MemoryStoreDamaged as error:
                 aside = _set_aside(self._path)
-                self._warn(f'memories begin anew: {error}; the file is {aside} now')
+                self._warn(f'starting with no memories: {error}; the file was moved to {aside}')
                 self._store = opened()
         except (MemoryStoreError, OSError) as error:
             self._complain(f'nothing is remembered: {error}')
@@ -189,7 +189,7 @@ class MemoryWorker:
         try:
             return Embedder(model_folder(self._settings.model))
         except LanguageModelError as error:
-            self._warn(f'memories are found by their words alone: {error}')
+            self._warn(f'memories are searched by keyword only: {error}')
             return None
 
     def _write(self, added: list[tuple[Memory, Callable[[int | str], object] | None]]) -> None:

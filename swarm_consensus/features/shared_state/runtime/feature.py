@@ -347,7 +347,7 @@ class SharedFeature(Feature):
                 self._held = effects
                 return False
         if self._held is not None:
-            outputs.append(Notice('there is room on the disk; the shared state goes on'))
+            outputs.append(Notice('disk space is available again; the shared state resumes'))
             self._held = None
         return True
 
@@ -404,14 +404,14 @@ def _tell_lost(effects: ReplicaEffects, outputs: list[Output]) -> None:
     if effects.lost:
         text = (
             f'this robot was away for so long that {len(effects.lost)} of its last writes to the '
-            f'shared state cannot be told from removed ones and were given up: '
-            f'{_named(effects.lost)}. Write again what is still wanted'
+            'shared state cannot be distinguished from removed ones and were discarded: '
+            f'{_named(effects.lost)}. Repeat the writes that are still needed'
         )
         outputs.append(Notice(text, warning=True))
     if effects.void:
         text = (
-            f'{len(effects.void)} writes of robots that are gone had reached this one alone, and '
-            f'were given up: {_named(effects.void)}'
+            f'{len(effects.void)} writes of departed robots had reached only this robot and were '
+            f'discarded: {_named(effects.void)}'
         )
         outputs.append(Notice(text, warning=True))
 

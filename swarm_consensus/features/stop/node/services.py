@@ -154,7 +154,9 @@ class StopServices(NodePart):
             motion = Motion(message.motion)
         except ValueError:
             if not self._refused:
-                self._refused = f'motion {message.motion} on `gate_state` is none of RobotMotion'
+                self._refused = (
+                    f'motion {message.motion} on `gate_state` is not a RobotMotion value'
+                )
                 self._node.get_logger().warning(self._refused)
             motion = Motion.UNKNOWN
         silence_ns = duration_ns(message.silence)

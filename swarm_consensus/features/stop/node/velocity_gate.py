@@ -211,7 +211,7 @@ class VelocityGateNode(ManagedNode):
         self._velocities.follow()
         for mismatch in self._velocities.mismatches:
             if mismatch not in known:
-                self.get_logger().error(f'velocities are lost: {mismatch}')
+                self.get_logger().error(f'velocity commands are lost: {mismatch}')
 
 
 def _speeds(twist: Twist) -> tuple[float, float]:

@@ -152,7 +152,7 @@ class StopFeature(Feature):
         elif isinstance(request, StopRequest):
             if request.stop and not self._is_repeated(request.request_id):
                 stop = self.fleet.stop()
-                self._announce(f'all robots are to stop: {stop.name}', outputs)
+                self._announce(f'stopping all robots: {stop.name}', outputs)
             first = self.fleet.ask()
             since = first if request.stop else 0
             self._waiting[request.key] = now_ns + request.timeout_ns, since
@@ -183,7 +183,7 @@ class StopFeature(Feature):
                 return
             released = ReleaseOutcome(ReleaseStatus.DONE, stops)
             self.fleet.release_alone(stops)
-            outputs.append(Notice('somebody has released this robot alone', warning=True))
+            outputs.append(Notice('the stop was released for this robot only', warning=True))
             outputs.append(ReleaseResponse(key, Status.DECIDED, '', released))
             return
         if not stops:
@@ -362,7 +362,7 @@ class StopFeature(Feature):
             self._storage.write_records((stops_record(self.fleet.stops),))
         except StorageFull as error:
             if not self._disk_full:
-                text = f'the stop holds, but not through a reboot of this robot: {error}'
+                text = f'the stop is active but will not survive a reboot of this robot: {error}'
                 outputs.append(Notice(text, warning=True))
             self._disk_full = True
             return

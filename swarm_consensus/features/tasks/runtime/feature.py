@@ -121,7 +121,9 @@ class TaskFeature(Feature):
             if not self._guest_told:
                 self._guest_told = True
                 reason = self._log_members.guest_reason
-                outputs.append(Notice(f'it is given no tasks: {reason}', warning=True))
+                outputs.append(
+                    Notice(f'no tasks are assigned to this robot: {reason}', warning=True)
+                )
             return
         self.dormant = False
         if isinstance(request, TaskRequest):

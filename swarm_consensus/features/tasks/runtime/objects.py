@@ -80,7 +80,7 @@ class TaskObjectFeature(Feature):
         if size > size_max:
             refusal_reason = f'the data has {size} bytes, value_bytes_max allows {size_max}'
         if place is not None and place.id != asked:
-            text = f"'{asked}' is {place.id} now, and task '{add.task.task}' is at that"
+            text = f"'{asked}' is {place.id} now, and task '{add.task.task}' refers to that object"
             outputs.append(Notice(text))
         request = replace(request, operation=operation)
         self._proposals.request(TASKS_AT_OBJECTS, request, now_ns, outputs, refusal_reason)

@@ -47,7 +47,9 @@ class TaskReports:
             robot = about.removeprefix('settings ')
             if robot not in differences:
                 del self._standing[about]
-                outputs.append(Notice(f"'{robot}' bids for tasks by the settings of this robot"))
+                outputs.append(
+                    Notice(f"'{robot}' now bids for tasks with the same settings as this robot")
+                )
 
     def scoring_failed(self, problem: str, outputs: list[Output]) -> None:
         """Report that a user's scoring returned no number; '' clears the problem."""
@@ -87,10 +89,10 @@ def _bent(scoring: str, bend: Bend) -> str:
     needed = ', '.join(bend.task.capabilities)
     kind = f'tasks that need {needed}' if needed else 'tasks that need nothing special'
     return (
-        f"gains do not diminish by the scoring '{scoring}': task '{bend.task.task}' gains "
-        f'{bend.gain:g} once others were taken, and one that was taken before gains {bend.bid:g}. '
-        f'Its bid is bent back to {bend.bid:g}; who does what is then no longer sure to be worth '
-        f'half of the best. Told once of {kind}; /diagnostics counts on'
+        f"gains do not diminish with the scoring '{scoring}': task '{bend.task.task}' gains "
+        f'{bend.gain:g} after other tasks were added, but an earlier task gains {bend.bid:g}. Its '
+        f'bid is capped at {bend.bid:g}; the allocation is no longer guaranteed to reach half of '
+        f'the optimum. Logged once for {kind}; /diagnostics keeps counting'
     )
 
 

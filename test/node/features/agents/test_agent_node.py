@@ -194,7 +194,7 @@ def test_a_model_that_sees_is_calibrated_by_examples(
         asks=1,
         period=0.1,
     )
-    node.wait_for_output('has judged 20 of 20 examples right')
+    node.wait_for_output('it got 20 of 20 examples right')
     camera = probe.publisher(Image, 'image')
 
     def seen() -> bool:

@@ -205,8 +205,8 @@ def test_a_stream_is_played_to_who_subscribes_later_and_then_what_is_new(swarm, 
             assert [each.data for each in heard] == ['do', 're', 'mi']
 
     asyncio.run(play())
-    swarm['robot_2'].wait_for_output('records that are no ROS messages are left out')
-    swarm['robot_2'].wait_for_output('the topic is of std_msgs/msg/String')
+    swarm['robot_2'].wait_for_output('skipping records that are not ROS messages')
+    swarm['robot_2'].wait_for_output('the topic has type std_msgs/msg/String')
 
 
 @pytest.mark.parametrize(('topic', 'text'), [('sung', 'another topic'), ('a b', 'Invalid topic')])

@@ -80,7 +80,7 @@ def test_the_streams_say_who_decided_what_from_which_evidence(processes, tmp_pat
     assert out.count('a new run with') == 3 and lines[-1] == 'the end with null'
 
     assert replay('x') == (2, '', "the streams have no mission 'x'; their newest ones: m\n")
-    assert 'no folder' in replay(folder=kept / 'nothing')[2]
+    assert 'not a directory' in replay(folder=kept / 'nothing')[2]
     # What one disk has lost is said, and another one has it.
     (file,) = (kept / 'robot_1' / 'evidence').glob('*.mcap')
     file.write_bytes(file.read_bytes().replace(b'sound', b'SOUND'))

@@ -122,7 +122,7 @@ def test_services_action_client_and_command_line(swarm, tmp_path, capfd):
     out = capfd.readouterr().out
     assert '[1]' in out and 'COMPLETED' in out and "signal 'go' with [1]" in out
     assert main(['missions', 'begin', 'cli', 'again', '{', *robot]) == 1
-    assert 'no JSON' in capfd.readouterr().err
+    assert 'not valid JSON' in capfd.readouterr().err
     assert main(['missions', 'query', 'm', 'done', *robot]) == 0
     assert json.loads(capfd.readouterr().out) == list(range(STEPS))
     assert main(['missions', 'query', 'm', 'nothing', *robot]) == 1

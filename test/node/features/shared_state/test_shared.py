@@ -179,7 +179,7 @@ def test_six_robots_cut_in_halves_write_on_and_agree_two_seconds_after_the_heal(
              for one, other in itertools.permutations(half, 2)]  # fmt: skip
 
     def found() -> int:
-        return sum(fleet.printed(one).count(f'{other} is there') for one, other in sides)
+        return sum(fleet.printed(one).count(f'{other} is reachable') for one, other in sides)
 
     before = found()
     fleet.hosts.cut_off([0, 1, 2])

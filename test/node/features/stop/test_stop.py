@@ -29,7 +29,7 @@ def swarm(processes):
     robots = RobotProcesses(processes, 3)
     robots.start_all()
     for robot in robots.names:
-        robots[robot].wait_for_output(f'all robots know format {NEWEST_FORMAT}')
+        robots[robot].wait_for_output(f'all robots support format {NEWEST_FORMAT}')
     return robots
 
 
@@ -161,7 +161,7 @@ def test_the_gate_holds_the_base(processes):
 
         base.run_until(lambda: base.speed == 0.0)
         base.run_until(lambda: base.speed == 0.5)
-        robots['robot_1'].wait_for_output(f'all robots know format {NEWEST_FORMAT}')
+        robots['robot_1'].wait_for_output(f'all robots support format {NEWEST_FORMAT}')
         stopped = asked(stop=True)
         assert stopped is not None and stopped.at_rest and base.speed == 0.0
         asked(stop=False)

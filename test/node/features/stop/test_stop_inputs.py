@@ -99,7 +99,7 @@ def test_a_latched_button_holds_from_the_start_until_it_is_let_go(processes, rob
     other = robot.publisher(Bool, 'stop_button', BEST_EFFORT)
     states = robot.collect(StopState, 'stop_state', LATCHED)
     node = RobotProcesses(processes, 1).start('robot_1')
-    node.wait_for_output(f'all robots know format {NEWEST_FORMAT}')
+    node.wait_for_output(f'all robots support format {NEWEST_FORMAT}')
     first = robot.wait_for(lambda: states and states[-1].stops and states[-1])
     states.clear()
     release(robot, first)

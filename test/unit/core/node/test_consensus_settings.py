@@ -112,13 +112,13 @@ def test_as_many_faults_as_the_swarm_bears(
         (3, 'auto', 1, True, r'^agreed_faults_max is 1, but 1 liar among 3 robots .* takes 4'),
         (6, 'byzantine', 2, False, r'bear 2, and 6 bear 1: add robots, or lower agreed_faults_max'),
         (2, 'crash', 1, False, r'^agreed_faults_max is 1, but of 2 robots 1 are no majority'),
-        (3, 'byzantine', -1, False, r'^agreed_faults is byzantine, but 3 robots bear none'),
+        (3, 'byzantine', -1, False, r'^agreed_faults is byzantine, but 3 robots cannot tolerate'),
         (
             3,
             'auto',
             -1,
             True,
-            r'^agreed_faults is auto, which is byzantine where there are keys, but 3 robots bear',
+            r'^agreed_faults is auto, which is byzantine where there are keys, but 3 robots cannot',
         ),
         (257, 'auto', -1, False, r'^the level agreed serves 256 robots, and these are 257'),
     ],
@@ -216,7 +216,9 @@ def test_keys_fit_what_the_swarm_bears(robots: int, dealt: int, most: int, fits:
     if fits:
         settings.of(AgreedSettings).check_keys(settings, keys)
     else:
-        with pytest.raises(ValueError, match=f'were dealt for {dealt} robots that lie, but these'):
+        with pytest.raises(
+            ValueError, match=f'were generated for {dealt} robots that lie, but these'
+        ):
             settings.of(AgreedSettings).check_keys(settings, keys)
 
 

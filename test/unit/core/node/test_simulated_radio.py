@@ -64,7 +64,9 @@ def test_a_robot_that_the_simulation_does_not_know_hears_all_and_says_so_once() 
     for _ in range(2):
         node.topics['/links'](links(a=['b'], b=[]))
         assert heard(radio) == {'a', 'b', 'c', 'guest'}
-    assert node.warnings == ['the simulated radio knows no robot guest: all frames arrive here']
+    assert node.warnings == [
+        'the simulated radio does not know robot guest: it receives all frames'
+    ]
 
 
 def test_frames_out_of_reach_are_counted_and_have_not_arrived() -> None:

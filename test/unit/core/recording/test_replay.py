@@ -41,7 +41,7 @@ from swarm_consensus.core.recording.recorder import (
 from swarm_consensus.core.recording.replay import Begun, Replayed, _compare_outputs, replay
 from swarm_consensus.core.recording.values import ValueFormError, Values
 from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
-from swarm_consensus.core.runtime.events import Input, Notice, Output
+from swarm_consensus.core.runtime.events import Input, NameTaken, Notice, Output
 from swarm_consensus.core.runtime.robot import RobotRuntime
 from swarm_consensus.core.storage.memory import DurabilityPoint
 from swarm_consensus.core.storage.recovery import Opened
@@ -533,7 +533,7 @@ def test_a_full_disk_ends_the_recording_and_not_the_robot(
     swarm.propose(leader, 'dock')
     swarm.run(2.0)
     assert [each.choice for each in swarm.decisions(leader)] == ['dock']
-    notices = [each for _, _, each in swarm.told if 'the recording has ended' in repr(each)]
+    notices = [each for _, _, each in swarm.told if 'recording stopped' in repr(each)]
     assert len(notices) == 3 and 'No space left' in repr(notices[0])
 
 
@@ -585,8 +585,19 @@ def test_what_is_said_while_the_disk_is_slow_is_said_again(
     assert replayed.whole and replayed.divergence is None
 
 
-def test_a_reworded_message_is_no_divergence() -> None:
-    recorded = [repr(Notice('its node told how it fares, and does no longer'))]
-    _compare_outputs(recorded, [Notice('its node no longer publishes on inference_status')])
+def test_other_outputs_than_notices_may_differ_only_by_a_known_rewording() -> None:
+    recorded = [repr(NameTaken('its node told how it fares, and does no longer'))]
+    _compare_outputs(recorded, [NameTaken('its node no longer publishes on inference_status')])
     with pytest.raises(Exception, match='tells'):
-        _compare_outputs(recorded, [Notice('its node has ended')])
+        _compare_outputs(recorded, [NameTaken('its node has ended')])
+
+
+@pytest.mark.parametrize('text', ['', 'r2 is there', "'r2' lies", '"a\', warning=False)\\\n'])
+def test_the_text_of_a_notice_is_ignored_but_its_presence_and_level_count(text: str) -> None:
+    recorded = [repr(Notice(text, warning=True))]
+    same = Notice('reworded', warning=True)
+    _compare_outputs(recorded, [same])
+    other_levels = [Notice(text)], [Notice(text, warning=True, error=True)]
+    for outputs in (*other_levels, [], [same, same], [NameTaken(text)]):
+        with pytest.raises(Exception, match='tells'):
+            _compare_outputs(recorded, outputs)

@@ -164,7 +164,7 @@ def test_a_robot_that_the_files_of_others_do_not_name_is_told_so_by_all() -> Non
     swarm.run(13.0)
     for robot in names(2):
         (said,) = warnings(swarm, robot)
-        assert said.startswith("'r3' speaks in this swarm") and said.endswith('(here: r1, r2)')
+        assert said.startswith("'r3' is sending to this swarm") and said.endswith('(here: r1, r2)')
         assert not swarm.status(robot).status.admission
     said = (
         'r3 is not in the swarm.yaml of r1, r2, so they do not hear it: '

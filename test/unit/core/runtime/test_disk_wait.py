@@ -175,7 +175,7 @@ def test_a_thread_stands_in_for_a_robot_whose_real_disk_stalls(robots: list[Robo
     until(lambda: leader.last(KeyValueResponse) is not None)
     answer = leader.last(KeyValueResponse)
     assert isinstance(answer, KeyValueResponse) and answer.status is Status.DECIDED
-    until(lambda: any('the disk took' in str(follower.told) for follower in followers))
+    until(lambda: any('a disk write took' in str(follower.told) for follower in followers))
     assert leader.leader == before
 
 

@@ -129,7 +129,7 @@ def test_a_guest_adds_no_tasks_and_is_given_none(swarm: MissionSwarm) -> None:
         swarm.world.put(GUEST, WorkerUpdate(Worker(GUEST, 0.0, 0.0)))
         swarm.run(0.1)
     notices = [each.text for each in swarm.outputs(GUEST, Notice) if 'tasks' in each.text]
-    assert notices == [f'it is given no tasks: {WORDS}']
+    assert notices == [f'no tasks are assigned to this robot: {WORDS}']
     key = next(_keys)
     swarm.world.put('r1', TaskRequest(key, AddTask(Task('t', 0.0, 0.0)), '', 2 * SECOND))
     swarm.run(3.0)

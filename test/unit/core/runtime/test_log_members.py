@@ -136,7 +136,7 @@ def test_a_voter_that_no_file_names_is_told_what_its_disk_has_lost(older: bool) 
     swarm.world.start('g1')
     swarm.run(4.0)
     told = [each.text for each in swarm.outputs(swarm.leader, Notice) if each.error]
-    assert len(told) == 1 and told[0].startswith('g1 has come back without'), told
+    assert len(told) == 1 and told[0].startswith('g1 restarted without data'), told
     swarm.run(5.0)
     assert not swarm.status('g1').status.lost
     assert write(swarm, 'g1', 'b') is Status.DECIDED

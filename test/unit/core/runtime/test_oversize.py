@@ -69,7 +69,7 @@ def test_beliefs_that_are_dropped_for_their_size_or_number_are_told_of() -> None
     swarm.run(2)
     told = warnings(swarm, 'r1')
     assert '3 beliefs were dropped: their subjects have more than 256 characters' in told
-    assert any(text.startswith('17 beliefs were dropped: they came faster') for text in told)
+    assert any(text.startswith('17 beliefs were dropped: they arrived faster') for text in told)
     # Each once, and no more of it while nothing more is dropped.
     swarm.run(5)
     assert warnings(swarm, 'r1') == told

@@ -50,7 +50,7 @@ def test_a_robot_with_an_older_copy_of_its_disk_comes_back_as_one_that_lost_its_
     swarm.world.start(victim)
     swarm.run(2.5)
     assert swarm.world.disk(victim).replaced == replaced + 1
-    assert [f'{victim} has come back without' in text for text in errors(swarm, swarm.leader)] == [
+    assert [f'{victim} restarted without data' in text for text in errors(swarm, swarm.leader)] == [
         True
     ]
     swarm.run(5.0)
@@ -113,7 +113,7 @@ def test_a_snapshot_that_begins_behind_the_other_continuation_overwrites_nothing
     kept = world.disk('r2').stored
     world.start('r2')
     swarm.run(8.0)
-    assert any('its snapshot differs' in text for text in errors(swarm, 'r2'))
+    assert any('its snapshot of the state at entry' in text for text in errors(swarm, 'r2'))
     swarm.run(10.0)
     assert decided(swarm, 'r3', 'four') and not decided(swarm, 'r2', 'five')
     assert world.disk('r2').stored == kept

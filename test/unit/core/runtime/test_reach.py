@@ -25,7 +25,7 @@ def cut(swarm: Swarm, one: str, other: str, ways: str = 'both') -> None:
 def moves(swarm: Swarm) -> list[str]:
     """What leaders said of handing over for the reach of others."""
     said = [notice.text for robot in swarm.robots for notice in swarm.outputs(robot, Notice)]
-    return [text for text in said if 'is to lead: ' in text]
+    return [text for text in said if 'transferring leadership to ' in text]
 
 
 def write(swarm: Swarm, robot: str, seconds: float) -> float:

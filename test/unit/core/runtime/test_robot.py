@@ -317,7 +317,7 @@ def test_full_disk_stops_the_log_and_loses_nothing() -> None:
     assert sum('the log has stopped' in n.text for n in swarm.outputs(victim, Notice)) == 1
     swarm.world.disk(victim).full = False
     swarm.run(2.0)
-    assert any('room on the disk' in n.text for n in swarm.outputs(victim, Notice))
+    assert any('disk space is available' in n.text for n in swarm.outputs(victim, Notice))
     assert len(set(swarm.digests().values())) == 1
 
 

@@ -51,7 +51,7 @@ def test_a_clock_that_is_behind_is_said_with_the_age_and_the_limit(level: Level)
     assert status.sees == "stamps of 'animal' are 10 s old" and status.sight_problems == (said,)
     assert not warnings(swarm, 'r1') and swarm.status('r1').status.sees == 'yes'
     believe(swarm, swarm.robots, 7.0)
-    assert swarm.outputs('r3', Notice)[-1].text == "beliefs about 'animal': that is over"
+    assert swarm.outputs('r3', Notice)[-1].text == "beliefs about 'animal': problem resolved"
     assert swarm.status('r3').status.sees == 'yes' and len(warnings(swarm, 'r3')) == 1
 
 

@@ -235,7 +235,7 @@ def test_wrong_configuration_is_not_restarted_and_its_reason_is_said(watch: Watc
     supervisor.start()
     assert until(lambda: supervisor.states()['a/node'].phase is Phase.FAILED)
     assert watch.said(ProcessEventKind.FAILED) == [
-        'not restarted, it must be set right: cannot start: model m.onnx is missing; give its path'
+        'not restarted, fix its configuration: cannot start: model m.onnx is missing; give its path'
     ]
     assert supervisor.states()['a/node'].starts == 1
 

@@ -581,9 +581,9 @@ CASES = {
     ),
     'liars among three': (
         with_section('consensus:\n  agreed_faults: byzantine\n'),
-        'swarm.yaml:6: consensus.agreed_faults is byzantine, but 3 robots bear none that lies: '
-        'with n = 3f robots or fewer, f liars can tell each half of the others what suits it. '
-        'Make it 4 robots, or write `agreed_faults: crash` if no robot can lie',
+        'swarm.yaml:6: consensus.agreed_faults is byzantine, but 3 robots cannot tolerate one that '
+        'lies: with n = 3f robots or fewer, f liars can send conflicting values to the two halves '
+        'of the others. Use at least 4 robots, or write `agreed_faults: crash` if no robot can lie',
     ),
     'n = 2f': (
         'swarm: team\nrobots: 4\nsubjects: {sign: {}}\n'
@@ -726,7 +726,10 @@ def test_a_comma_in_a_fraction_is_named(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ('folder', 'said'),
     [
-        ('~nobody_here/x', 'there is no user "nobody_here"; a folder of that name is `./~nobody'),
+        (
+            '~nobody_here/x',
+            'there is no user "nobody_here"; for a directory of that name, write `./~nobody',
+        ),
         ('$NOT_SET/x', 'the environment has no $NOT_SET'),
         ('${NOT_SET}/x', 'the environment has no ${NOT_SET}'),
         ('$(env HOME)/x', '`$(...)` is for launch files'),

@@ -106,7 +106,7 @@ def test_a_disk_that_is_read_only_is_no_missing_right(
     with pytest.raises(StorageError, match='this user may not write here'):
         make_folder(tmp_path)
     monkeypatch.setattr(os, 'statvfs', lambda _: SimpleNamespace(f_flag=os.ST_RDONLY))
-    with pytest.raises(StorageError, match='this file system is read-only; name a folder on'):
+    with pytest.raises(StorageError, match='this file system is read-only; specify a directory on'):
         make_folder(tmp_path)
 
 

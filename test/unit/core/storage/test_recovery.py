@@ -53,7 +53,7 @@ def test_a_damaged_memory_disk_is_recovered_once_and_stays_lost() -> None:
     disk.crash()
     again = start(disk)
     assert again.restored.hard_state == HardState(5, lost=opened.restored.hard_state.lost)
-    assert 'still waits' in again.notice and again.incarnation > opened.incarnation
+    assert 'still waiting' in again.notice and again.incarnation > opened.incarnation
     again.storage.write(Persist(HardState(5)))
     again.storage.close()
     disk.damaged = 'table state'
@@ -134,7 +134,7 @@ def test_a_damaged_folder_is_set_aside_and_the_robot_comes_back_lost(tmp_path: P
     opened.storage.close()
     again = start(place)
     assert again.restored.hard_state.lost == 'r1:103' and again.incarnation == 104
-    assert 'still waits' in again.notice
+    assert 'still waiting' in again.notice
     again.storage.write(Persist(HardState(9)))
     again.storage.close()
     whole = start(place)

@@ -106,17 +106,17 @@ def test_names_that_yaml_takes_for_something_else_are_names(
 def test_no_folder_and_no_file(tmp_path: Path, folder: Path) -> None:
     nowhere = tmp_path / 'nowhere'
     assert failure(nowhere) == (
-        ': there is no such folder; make the keys of the swarm with `swarm keys FILE`, and copy '
-        'public.yaml and the key file of each robot to it'
+        ': there is no such directory; make the keys of the swarm with `swarm keys FILE`, and '
+        'copy public.yaml and the key file of each robot to it'
     )
     assert failure(folder, 'r9') == (
-        'r9.key: is not there; copy it from the folder that `swarm keys` wrote, or make keys with '
+        'r9.key: is missing; copy it from the directory that `swarm keys` wrote, or make keys with '
         '`swarm keys FILE`'
     )
     (folder / PUBLIC_FILE).unlink()
-    assert failure(folder).startswith('public.yaml: is not there; ')
+    assert failure(folder).startswith('public.yaml: is missing; ')
     (folder / PUBLIC_FILE).mkdir()
-    assert failure(folder) == 'public.yaml: is a folder, where `swarm keys` writes a file'
+    assert failure(folder) == 'public.yaml: is a directory, where `swarm keys` writes a file'
 
 
 @pytest.mark.parametrize('mode', [0o640, 0o604, 0o660, 0o644, 0o610])
@@ -124,7 +124,7 @@ def test_a_key_that_others_can_read_is_refused(folder: Path, mode: int) -> None:
     (folder / 'r1.key').chmod(mode)
     assert failure(folder) == (
         f'r1.key: is open to others (mode {mode:04o}), who may have read the secrets in it; close '
-        f'it with: chmod 600 {folder / "r1.key"} (and deal new keys where somebody has read it)'
+        f'it with: chmod 600 {folder / "r1.key"} (and generate new keys if it may have been read)'
     )
     (folder / 'r1.key').chmod(0o400)
     assert load(folder) == DEALT['r1']
@@ -133,7 +133,7 @@ def test_a_key_that_others_can_read_is_refused(folder: Path, mode: int) -> None:
 def test_another_swarm(folder: Path) -> None:
     change(folder / PUBLIC_FILE, 'swarm: "team"', 'swarm: "other"')
     assert failure(folder).startswith(
-        "public.yaml:4: holds the keys of swarm 'other', not of 'team'; name the folder of this "
+        "public.yaml:4: holds the keys of swarm 'other', not of 'team'; specify the directory "
     )
 
 
@@ -160,8 +160,9 @@ def test_files_of_two_dealings(tmp_path: Path, folder: Path) -> None:
     write_keys(tmp_path / 'other', other)
     (tmp_path / 'other' / 'r1.key').replace(folder / 'r1.key')
     assert failure(folder) == (
-        f'r1.key:6: is not of the dealing of {folder}/public.yaml, or one of the two was changed; '
-        'copy both from the folder that `swarm keys` wrote, to all robots from the same one'
+        f'r1.key:6: was not generated together with {folder}/public.yaml, or one of the two was '
+        'changed; copy both from the directory that `swarm keys` wrote, using the same one for '
+        'all robots'
     )
 
 
@@ -172,8 +173,8 @@ def test_files_of_two_dealings(tmp_path: Path, folder: Path) -> None:
         ('version: 1\n', '', 'public.yaml:3: version is missing'),
         ('version: 1', 'version: [1]', 'public.yaml:3: version must be a single value'),
         ('version: 1', 'version: 1\nfoo: 1', 'public.yaml:4: foo is not known'),
-        ('version: 1', 'version: 1\nversion: 1', 'public.yaml:4: version stands twice'),
-        ('"r2": ', '"r1": ', 'public.yaml:7: robots.r1 stands twice'),
+        ('version: 1', 'version: 1\nversion: 1', 'public.yaml:4: version appears twice'),
+        ('"r2": ', '"r1": ', 'public.yaml:7: robots.r1 appears twice'),
         ("  - '", "  - 'x", 'public.yaml:13: coin.commitments has 65 characters, and must have 64'),
         ("  - '", '  - [1]\n  - ', None),
         ('faults_max: 1', 'faults_max: 2', 'public.yaml: there are 2 commitments; faults_max 2'),
@@ -200,7 +201,7 @@ def test_public_keys_that_are_none(folder: Path) -> None:
     whole = path.read_text()
     keys = DEALT['r1'].public.robots
     for bad, said in (
-        ('00' * 32, "public.yaml: the key of robot 'r2' is no public key of Ed25519"),
+        ('00' * 32, "public.yaml: the key of robot 'r2' is not an Ed25519 public key"),
         ('zz' * 32, 'public.yaml:7: robots.r2 must be 64 hex digits (0-9, a-f)'),
         ('٣' * 64, 'public.yaml:7: robots.r2 must be 64 hex digits (0-9, a-f)'),
         ('ab' * 31, 'public.yaml:7: robots.r2 has 62 characters, and must have 64 hex digits'),
@@ -210,7 +211,7 @@ def test_public_keys_that_are_none(folder: Path) -> None:
         assert failure(folder).startswith(said)
     other = deal('team', ROBOTS, 1, Random(2).randbytes)['r2'].public.robots['r2']
     path.write_text(whole.replace(keys['r2'].hex(), other.hex()))
-    assert 'is not of the dealing of' in failure(folder)
+    assert 'was not generated together with' in failure(folder)
 
 
 @pytest.mark.parametrize(
@@ -222,7 +223,7 @@ def test_public_keys_that_are_none(folder: Path) -> None:
         ('coin_share', 'ff' * 32, 'r1.key:8: coin_share is too large'),
         ('coin_share', 'ff' * 31, 'r1.key:8: coin_share has 62 characters'),
         ('signing_key', '', 'r1.key:7: signing_key has 0 characters'),
-        ('public', 'ab' * 32, 'r1.key:6: is not of the dealing of'),
+        ('public', 'ab' * 32, 'r1.key:6: was not generated together with'),
     ],
 )
 def test_a_secret_file_that_was_changed(folder: Path, field: str, text: str, said: str) -> None:

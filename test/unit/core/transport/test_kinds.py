@@ -66,7 +66,7 @@ class Twice:
 
 
 @pytest.mark.parametrize(
-    ('cls', 'reason'), [(Lacks, 'are not the dataclasses'), (Twice, 'stands twice')]
+    ('cls', 'reason'), [(Lacks, 'are not the dataclasses'), (Twice, 'appears twice')]
 )
 def test_a_table_that_is_not_its_type_is_refused(cls: type, reason: str) -> None:
     with pytest.raises(TypeError, match=reason):

@@ -253,9 +253,9 @@ def test_keys_that_do_not_go_together_are_refused() -> None:
     robots, points = r1.public.robots, r1.public.commitments
     with pytest.raises(ValueError, match='the same key'):
         PublicKeys('team', {**robots, 'r2': robots['r1']}, 1, points)
-    with pytest.raises(ValueError, match="'r2' is no public key"):
+    with pytest.raises(ValueError, match="'r2' is not an Ed25519 public key"):
         PublicKeys('team', {**robots, 'r2': bytes.fromhex(SMALL[0])}, 1, points)
-    with pytest.raises(ValueError, match='commitment 1 is no point'):
+    with pytest.raises(ValueError, match='commitment 1 is not a point'):
         PublicKeys('team', robots, 1, (points[0], bytes(32)))
     with pytest.raises(ValueError, match='needs 3'):
         PublicKeys('team', robots, 2, points)

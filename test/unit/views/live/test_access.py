@@ -56,7 +56,7 @@ def test_a_file_that_others_read_is_refused(tmp_path: Path) -> None:
         token_from(path)
 
 
-@pytest.mark.parametrize(('content', 'why'), [(b' \n', 'no token in it'), (b'\xff', 'no text')])
+@pytest.mark.parametrize(('content', 'why'), [(b' \n', 'contains no token'), (b'\xff', 'no text')])
 def test_a_file_without_a_token_is_refused(tmp_path: Path, content: bytes, why: str) -> None:
     path = tmp_path / 'token'
     path.write_bytes(content)

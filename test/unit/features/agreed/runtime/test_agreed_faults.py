@@ -187,7 +187,7 @@ def test_a_full_disk_holds_the_level_and_it_goes_on_when_there_is_room() -> None
     swarm.world.disk('r4').full = False
     swarm.run(3)
     assert converged(swarm)
-    assert any('the level agreed goes on' in each.text for each in swarm.outputs('r4', Notice))
+    assert any('the level agreed resumes' in each.text for each in swarm.outputs('r4', Notice))
     key = swarm.propose('r4', 'home', 'goal')
     swarm.run(0.5)
     decision = swarm.proposed(key)

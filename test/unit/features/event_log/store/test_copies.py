@@ -111,4 +111,4 @@ def test_a_copy_that_the_writer_contradicts_is_put_aside() -> None:
     run(logs, 10)
     assert copy(logs, OTHER) == {0: b'a', 1: b'other'}
     assert len(logs.shelves[OTHER].aside) == 1
-    assert any('has written other records' in warning for warning in logs.warnings)
+    assert any('differ from the local copy' in warning for warning in logs.warnings)

@@ -212,8 +212,8 @@ def test_parameters_that_nobody_has_any_more_are_said_to_lack(monkeypatch):
         swarm.world.chunks(robot).collect(FIRST_CHUNKS)
         swarm.world.start(robot)
     swarm.run(6)
-    (lack,) = [each.text for each in swarm.outputs('r1', Notice) if 'not come' in each.text]
-    assert lack.startswith('model net: revision 1 was decided and has not come within 2 s')
+    (lack,) = [each.text for each in swarm.outputs('r1', Notice) if 'not arrived' in each.text]
+    assert lack.startswith('model net: revision 1 was decided but has not arrived within 2 s')
 
 
 def test_a_contribution_of_nan_is_left_out_and_said():

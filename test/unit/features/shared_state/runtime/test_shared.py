@@ -215,7 +215,7 @@ def test_a_robot_whose_store_is_gone_comes_back_under_another_name(way: str) -> 
     # The leader, who has proposed it, has a name by that.
     assert name not in replica.state.context.rows and len(replica.state.context.rows) <= 2
     assert len(swarm.values('r1')) == 5
-    assert not [o for _, _, o in swarm.told if isinstance(o, Notice) and 'given up' in o.text]
+    assert not [o for _, _, o in swarm.told if isinstance(o, Notice) and 'discarded' in o.text]
 
 
 def self_level(swarm: SharedSwarm, robot: str) -> int:

@@ -596,9 +596,9 @@ def test_a_scoring_whose_gains_rise_is_told_once_with_the_numbers(monkeypatch) -
     warned = [o for o in swarm.outputs(leader, Notice) if 'diminish' in o.text]
     (notice,) = warned
     assert notice.warning and notice.text.startswith(
-        "gains do not diminish by the scoring 'mine:score': task 't"
+        "gains do not diminish with the scoring 'mine:score': task 't"
     )
-    assert 'gains 3 once others were taken, and one that was taken before gains 1. ' in notice.text
+    assert 'gains 3 after other tasks were added, but an earlier task gains 1. ' in notice.text
     assert swarm.outputs(leader, StatusReport)[-1].status.bids_bent >= 3
 
 
@@ -651,7 +651,7 @@ def test_a_robot_that_comes_back_with_the_settings_of_the_others_is_told_of_no_m
     swarm.run(8.0)
     assert swarm.outputs('r1', StatusReport)[-1].status.task_problems == ()
     texts = [notice.text for notice in swarm.outputs('r1', Notice)]
-    assert texts[-1] == "'r3' bids for tasks by the settings of this robot"
+    assert texts[-1] == "'r3' now bids for tasks with the same settings as this robot"
 
 
 def test_without_tasks_and_robots_on_duty_nobody_stays_awake() -> None:
