@@ -1,8 +1,8 @@
 """
-What the package costs and how fast it is: `make bench`, `make bench ONLY=name`.
+Performance and resource benchmarks: `make bench`, `make bench ONLY=name`.
 
-Each module here has `rows()`, which measures and returns its rows (docs/development.md).
-Everything runs on loopback. Ratios are between figures of the same run: machines are noisy.
+Each module has `rows()`, which measures and returns its rows (docs/development.md). Everything runs
+on loopback. Ratios compare figures of the same run, because machines are noisy.
 """
 
 from pathlib import Path

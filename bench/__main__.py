@@ -1,8 +1,8 @@
 """
-Run the bench: a readable table on the terminal and build/bench.json.
+Run the benchmarks, print a table and write build/bench.json.
 
-The file keeps what other runs have measured: the whole takes hours, and a part of it may be
-measured again. So each part says when, on which commit and on which machine.
+The file keeps the results of earlier runs, because a full run takes hours and benchmarks can be
+rerun individually. Each result records its time, commit and machine.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ import sys
 import time
 from typing import Any
 
-# In the order of running; each has rows().
+# Benchmark modules in execution order; each defines rows().
 MODULES = {
     'inference': 'bench.inference',
     'detection': 'bench.detection',
@@ -58,7 +58,7 @@ BUSY_SHARE = 0.5
 
 
 def machine() -> dict[str, Any]:
-    """Return what the figures were measured on."""
+    """Return a description of this machine."""
     model = ''
     cpuinfo = Path('/proc/cpuinfo')
     if cpuinfo.exists():
@@ -78,7 +78,7 @@ def machine() -> dict[str, Any]:
 
 
 def commit() -> str:
-    """Return the commit that is measured, with `+` where files differ from it, or nothing."""
+    """Return the current commit, with `+` if files are modified, or '' if unknown."""
 
     def git(*arguments: str) -> str:
         command = ['git', *arguments]
@@ -88,15 +88,15 @@ def commit() -> str:
         head = git('rev-parse', '--short=12', 'HEAD').strip()
         changed = git('status', '--porcelain', '--untracked-files=no')
     except (OSError, subprocess.CalledProcessError):
-        return ''  # An archive, or no git.
+        return ''  # Not a git checkout, or git is missing.
     return head + ('+' if changed else '')
 
 
 def earlier(file: Path) -> dict[str, Any]:
     """
-    Return the parts that earlier runs have measured, by name.
+    Return the results of earlier runs, by benchmark name.
 
-    A file that is none of ours is put aside, with a word about it.
+    A file in an unknown format is renamed, with a warning.
     """
     if not file.exists():
         return {}
@@ -113,12 +113,12 @@ def earlier(file: Path) -> dict[str, Any]:
 
 
 def keep(file: Path, name: str, part: dict[str, Any]) -> None:
-    """Write one part beside those of earlier runs, in the order of running."""
+    """Save one result along with those of earlier runs, in execution order."""
     parts = earlier(file)
     parts[name] = part
     ordered = {known: parts[known] for known in MODULES if known in parts}
     file.parent.mkdir(parents=True, exist_ok=True)
-    # Whole or not at all: hours of measuring are in it.
+    # Write atomically: the file holds hours of measurements.
     whole = file.with_suffix('.json.new')
     whole.write_text(json.dumps({'benches': ordered}, indent=2) + '\n')
     whole.replace(file)
@@ -145,7 +145,7 @@ def table(rows: list[dict[str, Any]]) -> str:
 
 
 def main() -> int:
-    """Run what the environment variable ONLY names (comma separated), or everything."""
+    """Run the benchmarks listed in the ONLY variable (comma-separated), or all."""
     wanted = [name for name in os.environ.get('ONLY', '').split(',') if name] or list(MODULES)
     unknown = [name for name in wanted if name not in MODULES]
     if unknown:

@@ -1,4 +1,4 @@
-"""What the bench shares with the tests: processes killed and started anew, a bad radio."""
+"""Helpers shared with the tests: killing and restarting processes, a lossy radio."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 @contextmanager
 def process_group() -> Iterator[ProcessGroup]:
-    """Start processes in a domain of their own on loopback, which this process is on too."""
+    """Yield a process group in a private loopback domain that this process joins too."""
     from swarm_testing.environment import process_environment
     from swarm_testing.processes import ProcessGroup
 

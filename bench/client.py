@@ -1,10 +1,9 @@
 """
-What a program waits for through `SwarmClient`, in an event loop, with the log on the disk.
+Request latency through `SwarmClient` in an event loop, with the log on disk.
 
-All robots, and the program, are on one machine. The program asks the robot that leads, and for one
-figure another one. Beside it, in the same run and on the same disk, three members of etcd are asked
-at their leader by the Python client of etcd_client.py. Where there is no etcd, its figures are left
-out and a line says so.
+The robots and the client run on one machine. The client calls the leader, and a follower for one
+figure. For comparison, etcd_client.py calls the leader of a three-member etcd cluster in the same
+run and on the same disk. If etcd is missing, its figures are skipped with a message.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ BURSTS = 8
 ETCD_S = 1.0
 READY_S = 120.0
 PEER = 'etcd (gRPC)'
-# Robots on one machine, and the goal for the p50 of a put there, ms.
+# Goal for the p50 put latency in ms, by number of robots on one machine.
 LARGER = {10: 6.0, 20: 15.0}
 
 Figures = dict[str, list[float]]
@@ -77,7 +76,7 @@ def _rows(figures: Figures) -> list[dict[str, Any]]:
 def _with_robots(
     count: int, figures: Figures, measure: Callable[[str, list[str], Figures], Awaitable[None]]
 ) -> None:
-    """Start robots and measure them, given who leads and all their names."""
+    """Start robots and call `measure` with the leader and all robot names."""
 
     async def run(names: list[str]) -> None:
         await measure(await _leader(names), names, figures)
@@ -87,7 +86,7 @@ def _with_robots(
 
 
 async def _leader(names: list[str]) -> str:
-    """Return who leads, once every robot is there and follows."""
+    """Wait until all robots are alive and have a leader, and return the leader."""
     from swarm_consensus.client.swarm_client import SwarmClient
 
     async with SwarmClient.connect(names[0], timeout=READY_S) as swarm:
@@ -125,7 +124,7 @@ async def _larger(leader: str, names: list[str], figures: Figures) -> None:
 
 
 async def _sequential(ask: Callable[[int], Awaitable[None]]) -> float:
-    """Ask one after the other, and return the p50 of how long each took, ms."""
+    """Send requests sequentially and return the p50 latency in ms."""
     times = []
     for number in range(WARM_UP + SEQUENTIAL):
         began = time.perf_counter()

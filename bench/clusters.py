@@ -1,4 +1,4 @@
-"""Three processes that replicate a log, started and asked alike whoever made them."""
+"""Common interface to three-process clusters of different Raft implementations."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ ROBOTS = ('robot_1', 'robot_2', 'robot_3')
 
 class Cluster:
     """
-    Processes that take the commands of bench.load.
+    Processes that accept the commands of bench.load.
 
-    :param commands: one a process, behind the Python interpreter.
-    :param quiet: keep what they complain of from the terminal.
+    :param commands: arguments to the Python interpreter for each process.
+    :param quiet: whether to discard the standard error of the processes.
     """
 
     def __init__(self, commands: Sequence[Sequence[str]], quiet: bool = False) -> None:
@@ -40,19 +40,19 @@ class Cluster:
 
     @property
     def pids(self) -> list[int]:
-        """Return the ids of the processes."""
+        """Return the process IDs."""
         return [process.pid for process in self._processes]
 
     def measure(self, outstanding: int, span_s: float) -> dict[str, Any]:
         """
-        Load the leader and return what bench.load.Load.measure gives.
+        Put the leader under load and return the result of bench.load.Load.measure.
 
         :raises RuntimeError: no leader was found, or a proposal was not committed.
         """
         return self._load({'do': 'measure', 'outstanding': outstanding, 'span_s': span_s})
 
     def commit(self, outstanding: int, count: int) -> dict[str, Any]:
-        """Have the leader commit so many proposals; raises what `measure` raises."""
+        """Commit `count` proposals at the leader; raise the same errors as `measure`."""
         return self._load({'do': 'count', 'outstanding': outstanding, 'count': count})
 
     def _load(self, command: dict[str, Any]) -> dict[str, Any]:
@@ -127,14 +127,14 @@ def pysyncobj(mode: str) -> Cluster:
             + [other for other in addresses if other != own]
             for own in addresses
         ],
-        # Under load it writes thousands of lines on entries that it truncates.
+        # Under load, PySyncObj logs thousands of lines about truncated entries.
         quiet=True,
     )
 
 
 @contextmanager
 def free_ports(count: int) -> Iterator[list[int]]:
-    """Find ports of TCP on loopback that nobody uses; held until the block ends."""
+    """Yield free TCP ports on loopback, reserved until the block exits."""
     with ExitStack() as stack:
         sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
         for each in sockets:

@@ -1,8 +1,8 @@
 """
-From beliefs at all robots to the committed decision at all robots, over DDS between processes.
+Latency from beliefs to the committed decision on all robots, over DDS between processes.
 
-Beside it, in the same run, the floor: a bare ping-pong of a message of the same size between two
-processes, publisher and subscription only.
+The baseline, measured in the same run, is a plain publish/subscribe ping-pong between two processes
+with a message of the same size.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ def rows() -> list[dict[str, Any]]:
 
 
 def decisions(robots: int, floor_p50: float, floor_p99: float) -> list[dict[str, Any]]:
-    """Measure one size of swarm; floors in ms."""
+    """Measure one swarm size; the baselines are in ms."""
     import rclpy
 
     parameters = {
@@ -116,7 +116,7 @@ class Probe:
             self._changed.notify()
 
     def wait_until_ready(self) -> None:
-        """Wait for a leader, and for every robot to know every other one."""
+        """Wait until there is a leader and all robots have discovered each other."""
         with self._changed:
             if not self._changed.wait_for(lambda: len(self._ready) == len(self._names), 30):
                 raise RuntimeError(f'only {sorted(self._ready)} became ready within 30 s')
@@ -150,7 +150,7 @@ class Probe:
         return elapsed
 
     def believe(self, subject: str, number: int) -> float:
-        """Give all robots a belief about a subject; returns when the first one left."""
+        """Publish a belief about a subject to all robots, and return the start time."""
         messages = []
         for name in self._names:
             message = self._belief()
@@ -168,7 +168,7 @@ class Probe:
         return began
 
     def wait_for_any(self, subjects: Sequence[str]) -> list[str]:
-        """Wait until one of these subjects, at least, is decided at all robots; return which."""
+        """Wait until all robots have decided any of the subjects; return the decided ones."""
 
         def done() -> list[str]:
             everybody = len(self._names)
@@ -180,7 +180,7 @@ class Probe:
             return done()
 
     def close(self) -> None:
-        """Stop listening."""
+        """Stop the executor and destroy the node."""
         self._stop.set()
         self._thread.join()
         self._executor.shutdown()

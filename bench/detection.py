@@ -1,9 +1,8 @@
 """
-What inference_node adds to a detector: boxes out of its answer, and the messages.
+Overhead of inference_node for a detector: decoding boxes and building messages.
 
-The detector takes 640 x 640 pixels and answers with 8,400 candidates for 80 labels (image_model).
-Beside the whole way of a frame through the node stands the same resizing with a bare `session.run`,
-in the same run and in turn with it.
+The detector takes 640 x 640 pixels and outputs 8,400 candidates for 80 labels (image_model). Each
+frame through the node alternates with the baseline: the same resizing plus a plain `session.run`.
 """
 
 from __future__ import annotations
@@ -61,10 +60,10 @@ def measure(model: Path) -> list[dict[str, Any]]:
             loaded.sensor.write(message)
             session.run(['output0'], feed)
             ended, busy_ended = time.perf_counter(), time.thread_time()
-            if number >= 3:  # both warm
+            if number >= 3:  # skip the warm-up runs
                 whole.append((middle - begun) * 1e3)
                 bare.append((ended - middle) * 1e3)
-                # Of the processor: what else the machine does meanwhile is nobody's cost.
+                # Use CPU time, so that other load on the machine does not count.
                 shares.append((busy_middle - busy_begun) / (busy_ended - busy_middle))
         answer = loaded.model.run()
         for _ in range(ANSWERS):

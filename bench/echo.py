@@ -1,4 +1,4 @@
-"""The other end of the ping-pong: sends back what it gets, until its standard input closes."""
+"""Echo process for the ping-pong benchmark; runs until its standard input closes."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from swarm_consensus.msg import Frame
 
 
 def main() -> None:
-    """Echo until told to stop."""
+    """Echo messages until standard input closes."""
     rclpy.init()
     node = Node('echo', start_parameter_services=False, enable_rosout=False)
     publisher = node.create_publisher(Frame, '/pong', 10)

@@ -1,9 +1,9 @@
 """
-Puts to etcd over gRPC with next to no cost at the client: HTTP/2 frames made by hand.
+Minimal gRPC client for etcd puts, using hand-built HTTP/2 frames.
 
-One connection, one stream a put. All requests are the same bytes but for the number of the stream
-and the key, and of an answer only what tells success is read, so that the client, which shares the
-machine with the servers, takes as little of it as a client can.
+It uses one connection and one stream per put. Requests differ only in stream ID and key, and
+responses are parsed only to detect success. This minimizes the CPU time of the client, which shares
+the machine with the servers.
 """
 
 from __future__ import annotations
@@ -23,19 +23,19 @@ _ANSWER_DEADLINE_S = 30.0
 
 
 def _literal(name: bytes, value: bytes) -> bytes:
-    """Return a header field that is not indexed (RFC 7541, 6.2.2); both shorter than 127 bytes."""
+    """Encode a non-indexed header field (RFC 7541, 6.2.2); name and value < 127 bytes."""
     return b'\0' + bytes((len(name),)) + name + bytes((len(value),)) + value
 
 
 class EtcdError(RuntimeError):
-    """Etcd refused a put, or ended the connection."""
+    """Etcd rejected a put or closed the connection."""
 
 
 class EtcdClient:
     """
     A connection to one member.
 
-    :param port: of the member's clients, on loopback.
+    :param port: client port of the member, on loopback.
     """
 
     def __init__(self, port: int) -> None:
@@ -55,7 +55,7 @@ class EtcdClient:
                 _literal(b'te', b'trailers'),
             )
         )
-        # Setting 4: what a stream may send us before we say that there is room again.
+        # Setting 4 is the initial flow-control window of a stream.
         settings = struct.pack('>HI', 4, _WINDOW_BYTES)
         self._socket.sendall(
             _PREFACE
@@ -64,11 +64,11 @@ class EtcdClient:
         )
 
     def close(self) -> None:
-        """End the connection."""
+        """Close the connection."""
         self._socket.close()
 
     def request(self, key: bytes) -> tuple[int, bytes]:
-        """Return the stream of a new put and the bytes to send for it."""
+        """Return the stream ID and the serialized request of a new put."""
         stream, self._stream = self._stream, self._stream + 2
         # PutRequest: key = 1, value = 2, both of wire type 2.
         put = b'\x0a' + bytes((len(key),)) + key + b'\x12' + bytes((len(VALUE),)) + VALUE
@@ -84,7 +84,7 @@ class EtcdClient:
 
     def receive(self) -> list[int]:
         """
-        Wait for something from etcd, and return the streams of the puts that are done.
+        Wait for data from etcd, and return the stream IDs of the completed puts.
 
         :raises EtcdError: a put failed.
         """
@@ -98,7 +98,7 @@ class EtcdClient:
                 self._answered.add(stream)
                 self._make_room(len(payload))
             elif kind == _HEADERS and flags & _END_STREAM:
-                # Trailers. What failed has these only, and no message before them.
+                # Trailers. A failed call has only trailers, with no message before them.
                 if stream not in self._answered:
                     raise EtcdError(f'a put failed: {payload!r}')
                 self._answered.remove(stream)

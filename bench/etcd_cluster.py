@@ -1,4 +1,4 @@
-"""Three members of etcd on loopback, as Debian has it, their data in a folder of the bench."""
+"""Three-member cluster of Debian's etcd on loopback, with data in a benchmark directory."""
 
 from __future__ import annotations
 
@@ -23,15 +23,15 @@ MEMBERS = 3
 
 
 def missing() -> str:
-    """Return why there is no etcd to measure; '' where there is one."""
+    """Return why etcd is unavailable, or '' if it is installed."""
     return '' if shutil.which('etcd') else 'no etcd on this machine (Debian: etcd-server)'
 
 
 class EtcdCluster:
     """
-    Members with default settings.
+    An etcd cluster with default settings.
 
-    :param folder: an empty one, on the disk that is measured.
+    :param folder: empty directory on the disk to measure.
     """
 
     def __init__(self, folder: Path) -> None:
@@ -55,7 +55,7 @@ class EtcdCluster:
         self._client: EtcdClient | None = None
 
     def measure(self, outstanding: int, span_s: float) -> dict[str, Any]:
-        """Put at the leader, as bench.load.Load.measure does, and return the same."""
+        """Measure puts at the leader, with the same result as bench.load.Load.measure."""
         client = self._client
         if client is None:
             client = self._client = EtcdClient(self._find_leader())
@@ -88,7 +88,7 @@ class EtcdCluster:
         }
 
     def _find_leader(self) -> int:
-        """Return the port of the member that leads."""
+        """Return the client port of the leader."""
         deadline = time.monotonic() + LEADER_DEADLINE_S
         while time.monotonic() < deadline:
             for port in self._ports:
@@ -97,7 +97,7 @@ class EtcdCluster:
                     with request.urlopen(request.Request(url, b'{}'), timeout=2) as answer:
                         status = json.load(answer)
                 except (URLError, OSError):
-                    continue  # it has not come up yet
+                    continue  # the member has not started yet
                 if status['header']['member_id'] == status.get('leader'):
                     return port
             time.sleep(0.2)

@@ -1,8 +1,8 @@
 """
-How long a swarm of five is without a leader: each is killed with -9 under a load of proposals.
+Failover time of five robots whose leader is repeatedly killed with -9 under load.
 
-The election timeout is that of the defaults: 0.6 s of silence at least, 1.2 s at most. Whatever
-was acknowledged is looked for in every log at the end.
+The election timeout is the default, 0.6 s to 1.2 s. At the end, every log is checked for all
+acknowledged proposals.
 """
 
 from __future__ import annotations

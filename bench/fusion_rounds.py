@@ -1,15 +1,15 @@
 """
-Belief fusion in the simulation: rounds until every robot has what a centre makes of the evidence.
+Rounds until simulated belief fusion converges to the centralized result on every robot.
 
-Rings, grids, robots at random in radio range, and all in reach of all; with 0, 10 and 30 % of the
-messages lost, and cut in two half of the time, each time elsewhere. Until every robot's probability
-of every label is within 0.001 of the centre's. The protocols are the real ones, and bytes are those
-of the real codec, without the headers of frames. It takes the better part of an hour of two cores.
+The graphs are rings, grids, random geometric and fully connected, with 0, 10 and 30 % message loss,
+or with a moving partition half of the time. A run ends when every robot's label probabilities are
+within 0.001 of the centralized ones. It uses the real protocols and codec; byte counts exclude
+frame headers. The benchmark takes most of an hour on two cores.
 
-The averaging mode counts rounds of `belief_resend`, the exact mode ticks, in each of which a
-message gets one hop further; the exact mode is for some hundreds of robots. On a ring or grid of a
-thousand averaging takes up to a million rounds: the protocol itself begins, until links stand and
-evidence flows, and numpy goes on with the same sums, to the last bit
+The averaging mode counts rounds of `belief_resend`. The exact mode, meant for up to a few hundred
+robots, counts ticks, with one hop per tick. Averaging on a ring or grid of a thousand robots takes
+up to a million rounds, so the protocol runs only until links are established and evidence flows;
+numpy then continues with bit-identical sums
 (test/support/swarm_testing/simulations/fusion/flows.py). The plot is build/fusion_rounds.png.
 """
 
@@ -33,13 +33,13 @@ from swarm_consensus.core.decisions.fusion import fuse
 
 PLOT = Path('build/fusion_rounds.png')
 AVERAGED, RELAYED = (10, 100, 1000), (10, 100, 300)
-# Loss, and whether the swarm is cut in two now and then.
+# Loss rate, and whether the swarm is partitioned periodically.
 TROUBLES = {'no loss': (0.0, False), '10 % loss': (0.1, False), '30 % loss': (0.3, False),
             'a moving partition': (0.0, True)}  # fmt: skip
 LARGE, MEDIUM = 1000, 100
 ROUNDS_MAX = 10_000_000
-# After how many rounds of the protocol itself numpy goes on: by then word of the root has come
-# around half a ring, whatever the weather. Robots at random have too many partners for that.
+# Rounds of the real protocol before numpy takes over. By then the root's announcement has covered
+# half a ring under any faults. Random graphs have too many partners per robot for this shortcut.
 REAL_MAX, LARGE_REAL_MAX = 20_000, {'ring': 1500, 'grid': 1500}
 GROWTH_MAX, BYTES_MAX = 2.0, 1.25
 CROWD, CPU_MS_MAX = 100, 2.0
@@ -75,10 +75,10 @@ def rows() -> list[dict[str, Any]]:
 
 def cpu_ms() -> float:
     """
-    Return the CPU that a robot of a crowd takes for 0.2 s of the exact mode.
+    Return the CPU time in ms per robot for 0.2 s of the exact mode in a large swarm.
 
-    Each robot says something new once a second, and hears all others; without codec and radio, but
-    with what it takes to fuse what it holds.
+    Each robot sends new evidence once per second and receives from all others. The time includes
+    fusion, but not the codec or the radio.
     """
     random = Random(1)
     swarm = Relays(full(CROWD, random), 1, RadioFaults(), hello_ticks=ROUND_TICKS)
@@ -131,7 +131,7 @@ def run(key: Key) -> tuple[Key, Found]:
 
 
 def draw(found: dict[Key, Found]) -> None:
-    """Draw rounds and bytes by the size of the swarm."""
+    """Plot rounds and bytes against the swarm size."""
     import matplotlib
 
     matplotlib.use('Agg')

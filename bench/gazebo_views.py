@@ -145,8 +145,8 @@ def _photograph(world: str, arena: Arena, things: list[Thing], count: int) -> Vi
         x_m, y_m, yaw = _pose(arena, things, random)
         turn = {'z': math.sin(yaw / 2), 'w': math.cos(yaw / 2)}
         pose = kinds[0](name='rig', position={'x': x_m, 'y': y_m}, orientation=turn)
-        # `request` holds the GIL, which blocks the thread that would receive the response. So a
-        # changed image is the acknowledgement.
+        # `request` holds the GIL, which blocks the thread that would receive the response. A
+        # changed image therefore serves as the acknowledgement.
         before = image
         for _ in range(ATTEMPTS):
             gazebo.node.request(f'/world/{world}/set_pose', pose, *kinds, 1)

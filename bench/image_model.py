@@ -1,9 +1,9 @@
 """
-Networks for pictures of realistic cost, with random weights: the layers of MobileNet (Howard et
-al., 2017, table 1) at full width.
+Image networks with realistic cost and random weights, using the layers of full-width MobileNet
+(Howard et al., 2017, table 1).
 
-The classifier needs 569 million multiplications a picture of 224 x 224, the detector 4.7 billion a
-picture of 640 x 640, as a small YOLO does.
+The classifier needs 569 million multiplications per 224 x 224 image, and the detector 4.7 billion
+per 640 x 640 image, like a small YOLO.
 """
 
 from __future__ import annotations
@@ -24,12 +24,12 @@ BLOCKS = (
 )
 
 DETECTOR_SIDE = 640
-CANDIDATES = 8400  # one a cell of 8, 16 and 32 pixels
+CANDIDATES = 8400  # one per cell of 8, 16 and 32 pixels
 DETECTOR_LABELS = 80
 
 
 class _Network:
-    """Nodes and weights, layer by layer."""
+    """Builder that collects ONNX nodes and weights layer by layer."""
 
     def __init__(self) -> None:
         self.rng = np.random.default_rng(0)
@@ -54,7 +54,7 @@ class _Network:
     def convolve(
         self, source: str, inputs: int, outputs: int, side: int, stride: int, groups: int
     ) -> str:
-        """Add a convolution with what makes it a layer."""
+        """Add a convolution layer with bias and ReLU."""
         number = len(self.nodes)
         shape = (outputs, inputs // groups, side, side)
         spread = np.sqrt(2 / (inputs // groups * side * side))
@@ -130,7 +130,7 @@ def save_detector(path: Path) -> Path:
         shape = network.weight(np.array([1, columns, -1], np.int64), f'shape_{len(levels)}')
         levels.append(network.node('Reshape', [level, shape]))
     answer = network.node('Concat', levels, axis=2)
-    # Random weights find nothing that looks like a street, so the answer is that of one.
+    # Random weights detect nothing realistic, so replace the output with a street scene.
     none = network.node('Mul', [answer, network.weight(np.zeros(1, np.float32), 'none')])
     parameters = [none, network.weight(street(), 'street')]
     network.nodes.append(helper.make_node('Add', parameters, ['output0']))
@@ -138,7 +138,7 @@ def save_detector(path: Path) -> Path:
 
 
 def street() -> NDArray[np.float32]:
-    """Return what a detector answers to a picture with 50 things, each seen by 15 cells."""
+    """Return the detector output for an image with 50 objects, each found by 15 cells."""
     rng = np.random.default_rng(0)
     answer = (rng.random((1, 4 + DETECTOR_LABELS, CANDIDATES)) * 0.1).astype(np.float32)
     answer[0, :2] = rng.random((2, CANDIDATES)) * DETECTOR_SIDE

@@ -1,8 +1,9 @@
 """
-Whole swarms in one process: how many times faster than real time 10, 30 and 100 robots run.
+Real-time factor of in-process swarms of 10, 30 and 100 robots.
 
-All of a robot but ROS, DDS and the disk (simulation/in_process.py), with the settings of an
-ordinary swarm.yaml. Each second all robots see an object and decide on it at the level `committed`.
+Each robot runs everything except ROS, DDS and the disk (simulation/in_process.py), with the
+settings of a typical swarm.yaml. Every second, all robots see an object and decide on it at the
+level `committed`.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.robot_settings import resized, settings_of
 from swarm_consensus.simulation.synthetic_beliefs import SyntheticBeliefs
 
-# Robots, and virtual seconds that are measured.
+# Virtual seconds to measure, by number of robots.
 SWARMS = {10: 60.0, 30: 30.0, 100: 10.0}
 GOAL = 1.0
 FILE = """
@@ -30,7 +31,7 @@ subjects:
 
 
 def rows() -> list[dict[str, Any]]:
-    """Return a row for each size; the goal is for the largest, and holds for the others too."""
+    """Return a row per size; the goal is set for the largest and applies to all."""
     return [_measured(robots, seconds) for robots, seconds in SWARMS.items()]
 
 

@@ -1,9 +1,8 @@
 """
-What inference_node adds to the model that it runs, and how old a belief is when it arrives.
+Overhead of inference_node over its model, and the latency from sensor to belief.
 
-The model is MobileNet at 224 x 224 (image_model). Beside each figure, in the same run and in turn
-with it: the bare `session.run` on a tensor that is ready, or the same messages over DDS without a
-model.
+The model is MobileNet at 224 x 224 (image_model). Each measurement alternates with its baseline: a
+plain `session.run` on a prepared tensor, or the same messages over DDS without a model.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ FRAMES = 150
 PERIOD_S = 0.05
 READY_TIMEOUT_S = 30.0
 ADDED_GOAL = 0.15
-# Means and deviations of ImageNet, so that nothing of the normalisation can be left away.
+# Use the ImageNet mean and standard deviation, so that no normalisation step can be skipped.
 NORMALISATION = {'mean': '[0.485, 0.456, 0.406]', 'std': '[0.229, 0.224, 0.225]'}
 
 
@@ -48,7 +47,7 @@ def rows() -> list[dict[str, Any]]:
 
 
 def picture(width: int, height: int) -> Any:
-    """Make a sensor_msgs/Image of random pixels, rgb8."""
+    """Create an rgb8 sensor_msgs/Image with random pixels."""
     from sensor_msgs.msg import Image
 
     pixels = np.random.default_rng(0).integers(0, 256, height * width * 3, np.uint8)
@@ -59,7 +58,7 @@ def picture(width: int, height: int) -> Any:
 
 
 def arguments(model: Path, namespace: str) -> list[str]:
-    """Command line of an inference_node for this model."""
+    """Return the command-line arguments of an inference_node for this model."""
     parameters = {
         'subject': 'sign',
         'model': str(model),
@@ -73,11 +72,11 @@ def arguments(model: Path, namespace: str) -> list[str]:
     return command
 
 
-# -- in one process: what is added to the run of the model ----------------------------------------
+# -- in-process: overhead over the model -----------------------------------------------------------
 
 
 def added_to_the_model(model: Path, width: int, height: int) -> list[dict[str, Any]]:
-    """Compare a frame's whole way through the node, message to publication, with the bare run."""
+    """Compare the node's time per frame, from message to publication, with a plain run."""
     import onnxruntime
     import rclpy
 
@@ -101,7 +100,7 @@ def added_to_the_model(model: Path, width: int, height: int) -> list[dict[str, A
             middle, busy_middle = time.perf_counter(), time.thread_time()
             session.run(['logits'], feed)
             ended, busy_ended = time.perf_counter(), time.thread_time()
-            if number >= 10:  # both warm
+            if number >= 10:  # skip the warm-up runs
                 ours.append((middle - begun) * 1e3)
                 bare.append((ended - middle) * 1e3)
                 ours_busy.append(busy_middle - busy_begun)
@@ -112,20 +111,20 @@ def added_to_the_model(model: Path, width: int, height: int) -> list[dict[str, A
         node.destroy_node()
         rclpy.try_shutdown()
     name = f'inference, {width}x{height} into {SIDE}x{SIDE}'
-    # Of the processor: what else the machine does meanwhile is nobody's cost. Each frame beside
-    # the bare run right after it, as clock and caches change with time.
+    # Use CPU time, so that other load on the machine does not count. Compare each frame with the
+    # plain run right after it, because clock speed and caches vary over time.
     added = [a / b - 1 for a, b in zip(ours_busy, bare_busy, strict=True)]
     return [
         row(f'{name}: time a frame', percentile(ours, 50), 'ms', floor=percentile(bare, 50)),
         row(f'{name}: added to session.run', percentile(added, 50), 'share', goal=ADDED_GOAL),
-        # One input of the model's, of 0.6 MB, is the unit; the one write into it is not counted.
-        # What is left are the 8192 items that numpy converts at a time.
+        # The unit is one model input (0.6 MB), not counting the single write into it. The remainder
+        # is the buffer of 8192 items that numpy converts at a time.
         row(f'{name}: copies allocated a frame', copies, 'inputs', goal=0.1),
     ]
 
 
 def copied(node: Any, arrival: Any) -> int:
-    """Most bytes that were allocated at once while a frame was worked on."""
+    """Return the peak number of bytes allocated while one frame is processed."""
     tracemalloc.start()
     try:
         node.process(arrival)
@@ -141,11 +140,11 @@ def copied(node: Any, arrival: Any) -> int:
 
 
 def sensor_to_belief(model: Path, width: int, height: int) -> list[dict[str, Any]]:
-    """Send pictures to a node in another process, and to one that answers without a model."""
+    """Send images to a node in another process, and to an echo node without a model."""
     import rclpy
 
     message = picture(width, height)
-    # Of a message that does not fit into the buffers of a socket, best effort loses nearly all.
+    # Best effort loses almost all messages that exceed the socket buffers.
     reliability = 'best_effort' if len(message.data) < BEST_EFFORT_BYTES_MAX else 'reliable'
     command = ['swarm_consensus.inference.node.inference_node', *arguments(model, '/node')]
     command += ['-p', f'reliability:={reliability}']
@@ -178,7 +177,7 @@ def sensor_to_belief(model: Path, width: int, height: int) -> list[dict[str, Any
 
 @contextmanager
 def running(command: Sequence[str]) -> Iterator[subprocess.Popen[bytes]]:
-    """Run a Python module as a process; both kinds here end by a signal or a closed input."""
+    """Run a Python module as a process, and stop it by signal or by closing its input."""
     process = subprocess.Popen([sys.executable, '-m', *command], stdin=subprocess.PIPE)
     try:
         yield process
@@ -195,7 +194,7 @@ def running(command: Sequence[str]) -> Iterator[subprocess.Popen[bytes]]:
 
 
 def resident_mb(pid: int) -> float:
-    """Resident memory of a process."""
+    """Return the resident memory of a process in MB."""
     for line in Path(f'/proc/{pid}/status').read_text().splitlines():
         if line.startswith('VmRSS:'):
             return int(line.split()[1]) / 1024
@@ -203,7 +202,7 @@ def resident_mb(pid: int) -> float:
 
 
 class _Probe:
-    """Sends pictures and waits for the belief with the same stamp."""
+    """Sends images and waits for the belief with the same stamp."""
 
     def __init__(self, message: Any, reliability: str) -> None:
         from rclpy.node import Node
@@ -242,7 +241,7 @@ class _Probe:
             self._changed.notify()
 
     def wait_until_ready(self) -> None:
-        """Send pictures until each answers."""
+        """Send images until both nodes respond."""
         for number, namespace in enumerate(self._publishers):
             deadline = time.monotonic() + READY_TIMEOUT_S
             while self.measure(namespace, 1_000_000 + number) is None:
@@ -250,8 +249,8 @@ class _Probe:
                     raise RuntimeError(f'no belief from {namespace} in {READY_TIMEOUT_S:g} s')
 
     def measure(self, namespace: str, number: int) -> float | None:
-        """Return the seconds from publishing a picture to its belief; None: it was lost."""
-        # The number stands in the stamp, unlike for the two namespaces.
+        """Return the seconds from publishing an image to its belief, or None if it is lost."""
+        # Encode the frame number in the stamp, with distinct values for the two namespaces.
         key = 2 * number + (namespace == '/echo')
         self._message.header.stamp.sec = key
         begun = time.perf_counter()
@@ -259,12 +258,12 @@ class _Probe:
         with self._changed:
             self._changed.wait_for(lambda: key in self._arrived, 1.0)
             arrived = self._arrived.pop(key, None)
-        # At the pace of a camera, not as fast as possible: caches and clocks cool down between.
+        # Publish at a camera's rate, so that caches and CPU clocks cool down between frames.
         time.sleep(PERIOD_S)
         return None if arrived is None else arrived - begun
 
     def close(self) -> None:
-        """Stop listening."""
+        """Stop the executor and destroy the node."""
         self._stop.set()
         self._thread.join()
         self._executor.shutdown()

@@ -1,7 +1,8 @@
 """
-The floor of sensor-to-belief: answers each picture with a belief at once, without looking at it.
+Baseline for sensor-to-belief latency: replies to each image without processing it.
 
-Its argument is the reliability of its subscription. Ends when its standard input closes.
+The argument is the reliability of the subscription. The program exits when its standard input
+closes.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from swarm_consensus.msg import Belief
 
 
 def main() -> None:
-    """Answer until told to stop."""
+    """Reply to images until standard input closes."""
     rclpy.init()
     node = Node('echo', start_parameter_services=False, enable_rosout=False)
     publisher = node.create_publisher(Belief, '/echo/belief', 10)

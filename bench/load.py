@@ -1,9 +1,9 @@
 """
-A load of proposals made in the process of the leader itself, and the commands that steer it.
+Load generator that runs in the leader's process, and its control commands.
 
-So many proposals are kept outstanding: each one that ends makes the next. Ours and the peer that
-runs in Python have this same load in their processes; a process takes one command a line on its
-standard input and answers each with one line of JSON.
+A fixed number of proposals is kept in flight: each completion starts the next. Our node and the
+Python peer use the same generator. A process reads one command per line from standard input and
+replies with one line of JSON.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ WARM_UP_S = 0.5
 PATIENCE_S = 30.0
 COUNT_DEADLINE_S = 300.0
 VALUE = bytes(range(100))
-KEYS = 1_000  # names that the proposals go round
+KEYS = 1_000  # number of keys that the proposals cycle through
 
 
 class Load:
     """
-    Keeps proposals outstanding and notes how long each took.
+    Keeps proposals in flight and records their latencies.
 
-    :param propose: begins the proposal of a number; whoever carries it out calls `ended` with it.
+    :param propose: starts the proposal with the given number; `ended` must be called on completion.
     """
 
     def __init__(self, propose: Callable[[int], None]) -> None:
@@ -46,9 +46,9 @@ class Load:
 
     def measure(self, outstanding: int, span_s: float) -> dict[str, Any]:
         """
-        Run for a span, after a warm-up, and return what was measured.
+        Run for `span_s` after a warm-up, and return the latencies and the rate.
 
-        :raises RuntimeError: a proposal was not committed, or they did not end in time.
+        :raises RuntimeError: a proposal was not committed or timed out.
         """
         self._from = time.perf_counter() + WARM_UP_S
         self._to = self._from + span_s
@@ -61,9 +61,9 @@ class Load:
 
     def run(self, outstanding: int, count: int) -> dict[str, Any]:
         """
-        Run until so many proposals have been committed; returns how long it took.
+        Run until `count` proposals are committed, and return the duration.
 
-        :raises RuntimeError: a proposal was not committed, or they did not end in time.
+        :raises RuntimeError: a proposal was not committed or timed out.
         """
         began = self._from = time.perf_counter()
         self._to, self._last = math.inf, self._count + count
@@ -82,7 +82,7 @@ class Load:
             raise RuntimeError(f'a proposal was not committed: {self._refused}')
 
     def ended(self, number: int, refused: str = '') -> None:
-        """Take note of an outcome, from whatever thread; `refused` where it is not committed."""
+        """Record an outcome from any thread; `refused` is the reason if it was not committed."""
         now = time.perf_counter()
         with self._lock:
             asked = self._asked.pop(number)
@@ -108,7 +108,7 @@ def serve(load: Load, leads: Callable[[], bool]) -> None:
     """
     Answer commands until the standard input closes.
 
-    :param leads: whether this process leads with all the others there, so that it can be measured.
+    :param leads: returns whether this process is the leader and all its peers are connected.
     """
     for line in sys.stdin:
         command = json.loads(line)

@@ -1,7 +1,7 @@
 """
-Proposals of users at five robots that lose 20 % of the frames and hear the rest 50 ms late.
+Proposal latency on five robots with 20 % frame loss and 50 ms delay.
 
-The least that is possible: a round trip of 0.1 s at the leader, two of them elsewhere.
+The lower bound is one round trip of 0.1 s at the leader, and two at a follower.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ P99_GOAL_S = 1.0
 
 
 def rows() -> list[dict[str, Any]]:
-    """Measure and return the rows; none where this machine allows no network namespaces."""
+    """Measure and return the rows, or no rows if network namespaces are unavailable."""
     with process_group() as processes:
         from swarm_testing.lossy import DELAY_S, LOSS, lossy_fleet, measure
         from swarm_testing.namespaces import NamespacesUnavailable

@@ -1,14 +1,14 @@
 """
-How soon 100 robots know that one of them died, and how seldom they take one for dead that lives.
+Failure detection time and false positive rate with 100 robots.
 
-The real membership of each robot (core/membership/protocol) on virtual time, as it is published:
-every robot is asked, also where it was just heard. Bytes are those of the codec, of whole batches
-without the headers of frames, of what a robot sends; on DDS every other robot hears it.
+Each robot runs the real membership protocol (core/membership/protocol) on virtual time, as
+published: a robot is probed even if it was just heard. Byte counts are the encoded batches that a
+robot sends, without frame headers; on DDS, every other robot receives them.
 
-Without Lifeguard there is no local health, a suspect has the shortest time from the beginning, and
-it is not told by who asks it. Robots that stall do nothing for 1 to 8 s, then wake for up to 0.1 s,
-as when the processor is taken from them; they do not notice it, so what came meanwhile is read
-after the time has passed. The plot is build/membership.png.
+Without Lifeguard, there is no local health, suspicion starts at the minimum timeout, and a prober
+does not notify the suspect. Stalling robots pause for 1 to 8 s and then run for up to 0.1 s, as
+under CPU starvation. They do not notice the pause, so they read queued messages only after time has
+advanced. The plot is build/membership.png.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ ROBOTS = 100
 SECOND = 100  # ticks
 NAMES = tuple(f'robot_{number}' for number in range(1, ROBOTS + 1))
 PROBE = SECOND // 2
-# Das, Gupta, Motivala 2002, section 3: periods until somebody asks the one that died.
+# Expected periods until a dead robot is first probed (Das, Gupta, Motivala 2002, section 3).
 THEORY = math.e / (math.e - 1)
 DEATHS = 20
 FALSE_SPAN_S = 60
@@ -58,11 +58,11 @@ TROUBLES = {'10 % loss': (0.1, 0), f'{STALLING} robots stalling': (0.0, STALLING
 @dataclass(frozen=True, slots=True)
 class Deaths:
     """
-    Times from the death of a robot, in probe periods, one for each death.
+    Detection times in probe periods, one per crash.
 
-    :param first: until some robot suspects it.
-    :param suspected: until all do.
-    :param dead: until it is dead to all.
+    :param first: time until the first robot suspects the crashed one.
+    :param suspected: time until all robots suspect it.
+    :param dead: time until all robots consider it dead.
     """
 
     first: tuple[float, ...]
@@ -73,11 +73,11 @@ class Deaths:
 @dataclass(frozen=True, slots=True)
 class Mistakes:
     """
-    What went wrong in a span without deaths.
+    False positives during a period without crashes.
 
-    :param deaths: declared of robots that were there and did not stall, an hour.
-    :param suspicions: of such robots by one that did not reach them, an hour.
-    :param bytes_per_s: that a robot sends.
+    :param deaths: healthy, non-stalling robots declared dead, per hour.
+    :param suspicions: suspicions of such robots after a failed probe, per hour.
+    :param bytes_per_s: bytes sent per robot and second.
     """
 
     deaths: float
@@ -124,7 +124,7 @@ def mean(values: Sequence[float]) -> float:
 
 
 def deaths(seed: int) -> Deaths:
-    """Let robots die at any moment, one after another, and come back."""
+    """Crash and restart robots one after another, at random times."""
     events: list[tuple[int, MemberEvent]] = []
     air = Air(seed, LIFEGUARD, Radio(), lambda now, _robot, event: events.append((now, event)))
     for robot in NAMES:
@@ -156,9 +156,9 @@ def deaths(seed: int) -> Deaths:
 
 def mistakes(config: str, trouble: str) -> Mistakes:
     """
-    Let nobody die for a while, and count who is taken for dead.
+    Run without crashes, and count the robots that are falsely declared dead.
 
-    :param trouble: '': none.
+    :param trouble: key of `TROUBLES`, or '' for no faults.
     """
     loss, stalling = TROUBLES.get(trouble, (0.0, 0))
     counted = {News.DIED: 0, News.SUSPECTED: 0}
@@ -166,7 +166,7 @@ def mistakes(config: str, trouble: str) -> Mistakes:
     ill = set(random.sample(NAMES, stalling))
 
     def listen(_now: int, robot: str, event: MemberEvent) -> None:
-        # Each one once, where it begins: at the robot that says so first.
+        # Count each event once, at the robot that first reports it.
         if event.news in counted and event.accuser == robot and event.robot not in ill:
             counted[event.news] += 1
 
@@ -196,7 +196,7 @@ def mistakes(config: str, trouble: str) -> Mistakes:
 
 
 def draw(found: Deaths, wrong: dict[tuple[str, str], Mistakes]) -> None:
-    """Draw all of it beside the theory."""
+    """Plot the measured results against the theory."""
     import matplotlib
 
     matplotlib.use('Agg')

@@ -1,8 +1,8 @@
 """
-Robots with a budget of 20 kB/s, and ten times that offered: what elections and the log notice.
+Election and commit latency at ten times a bandwidth budget of 20 kB/s.
 
-The load is beliefs at each of three robots and a snapshot for a fourth, all the time.
-Idle and loaded are measured in the same run, with the same robots and the same budget.
+The load is continuous: beliefs at each of three robots and a snapshot for a fourth. The idle and
+loaded cases use the same run, robots and budget.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """
-One node of PySyncObj as a process of its own that takes commands of the bench.
+A PySyncObj node in its own process, controlled by benchmark commands.
 
-Its state is a dictionary, its proposals are calls of a replicated method from inside the process,
-and its settings are the defaults but for `appendEntriesUseBatch`.
+The state is a dictionary, and proposals are in-process calls of a replicated method. All settings
+are the defaults except `appendEntriesUseBatch`.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from bench.load import KEYS, VALUE, Load, serve
 
 class Store(SyncObj):
     """
-    Values by name.
+    Replicated key-value store.
 
     :param own: address of this node.
     :param others: addresses of the others.

@@ -1,5 +1,5 @@
 """
-Traffic against fleet size, and progress on bad links. `format_max: 13` is the comparison.
+Traffic by fleet size, and progress on bad links. `format_max: 13` is the baseline.
 
     python -m bench.radio [PART ...] [--small] [--plot docs/traffic.png]
 
@@ -30,7 +30,7 @@ PARTS = (*REAL, 'channel', 'curve', 'plot')
 
 
 class Sizes(NamedTuple):
-    """Numbers of robots, and the file that keeps the points of the plot between runs."""
+    """Swarm sizes, and the file that stores the plot data between runs."""
 
     real: tuple[int, int, int, int]
     simulated: tuple[int, ...]
@@ -42,7 +42,7 @@ SMALL = Sizes((2, 3, 4, 6), (3, 6, 10), Path('build/traffic_small.json'))
 
 
 def rows(parts: Sequence[str] = PARTS, sizes: Sizes = FULL, plot: Path = PLOT) -> Rows:
-    """Measure the parts. Rows are printed at once, so that a later failure does not lose them."""
+    """Measure the parts, printing each row immediately in case a later part fails."""
     if set(parts) & set(REAL):
         _require_namespaces()
     result = []
@@ -169,7 +169,7 @@ def _curve(sizes: Sizes) -> Iterator[dict[str, Any]]:
 
 
 def _save(file: Path, source: str, idle: dict[tuple[int, int], Any]) -> None:
-    """Keep (format_max, robots, packets/s, kB/s) of one source beside those of the other."""
+    """Save (format_max, robots, packets/s, kB/s) of one source, keeping the other's."""
     points = json.loads(file.read_text()) if file.exists() else {}
     points[source] = [(*key, traffic[0], traffic[1] / 1e3) for key, traffic in idle.items()]
     file.parent.mkdir(parents=True, exist_ok=True)
@@ -203,7 +203,7 @@ def _draw(file: Path, plot: Path) -> None:
 
 
 def main() -> None:
-    """Run the parts that the command line names."""
+    """Run the parts given on the command line."""
     from bench.__main__ import table
 
     parser = argparse.ArgumentParser(description='Run parts of the radio bench.')

@@ -30,7 +30,7 @@ BELIEF_HZ = 5
 
 
 class Traffic(NamedTuple):
-    """Per second and for the whole swarm: all traffic, and the announcements of DDS within it."""
+    """Swarm-wide traffic per second: the total, and the part due to DDS announcements."""
 
     packets: float
     size: float
@@ -39,7 +39,7 @@ class Traffic(NamedTuple):
 
 
 class Put(NamedTuple):
-    """Packets and bytes of one write at the leader beyond idle traffic, and its median latency."""
+    """Packets and bytes above idle for one write at the leader, and its median latency."""
 
     packets: float
     size: float

@@ -29,7 +29,8 @@ class Loaded(NamedTuple):
     """
     Packets and bytes per second, and the ms from each proposal to its decision at each robot.
 
-    :param missing: decisions that did not reach a robot; their latency is the time to the end.
+    :param missing: number of decisions that did not reach a robot; their latency runs to the end of
+        the test.
     """
 
     packets: float
@@ -61,7 +62,7 @@ def loaded(robots: int, seconds: int, seed: int = 1) -> Loaded:
             decided.setdefault((robot, output.decision.choice), now_ns)
 
     configs = [each.config for each in _settings(robots, 0)]
-    # No slots: they would add up to 10 ms to each hop.
+    # Do not use time slots, which would add up to 10 ms to each hop.
     world = World(seed, configs, Faults(loss=LOSS), listen, codec=CachingCodec())
     network = world.network
     network.bits_per_second = BITS_PER_SECOND

@@ -1,8 +1,8 @@
 """
-What a commit costs Raft alone: three machines in one process, no I/O, no codec, no clock.
+CPU cost of a Raft commit: three nodes in one process, without I/O, codec or clock.
 
-The leader keeps so many proposals outstanding; messages are handed over as values, in rounds, and
-every write is durable at once. CPU is that of all three machines together.
+The leader keeps a fixed number of proposals in flight. Messages are passed as objects, in rounds,
+and every write is durable immediately. CPU time is the total of all three nodes.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from swarm_consensus.core.raft.status import Role
 
 ROBOTS = ('robot_1', 'robot_2', 'robot_3')
 ENTRY = bytes(100)
-# Outstanding, goal in us of CPU a commit, commits of one round.
+# Proposals in flight, goal in us of CPU per commit, and commits per round.
 CASES = ((1, 60.0, 4_000), (64, 15.0, 50_000), (1024, 6.0, 100_000))
 ROUNDS = 5
 
@@ -46,7 +46,7 @@ def rows() -> list[dict[str, Any]]:
 
 
 def measure(random: Random, outstanding: int, commits: int) -> float:
-    """Return the CPU of a commit in us, once everything is warm."""
+    """Return the CPU time per commit in us, after a warm-up."""
     swarm = _Swarm(random)
     swarm.propose(outstanding)
     swarm.run(max(outstanding, commits // 10))
@@ -57,7 +57,7 @@ def measure(random: Random, outstanding: int, commits: int) -> float:
 
 
 class _Swarm:
-    """Three machines and what is on its way between them."""
+    """Three Raft nodes and the messages in flight between them."""
 
     def __init__(self, random: Random) -> None:
         self.ended = 0
@@ -90,13 +90,13 @@ class _Swarm:
             self._carry_out()
 
     def propose(self, count: int) -> None:
-        """Make proposals at the leader."""
+        """Submit `count` proposals at the leader."""
         for _ in range(count):
             self._made += 1
             self._leader.propose(f'robot_1:1:{self._made}', ENTRY)
 
     def run(self, commits: int) -> None:
-        """Go on until so many more proposals have ended, one made anew for each of them."""
+        """Run until `commits` more proposals complete, replacing each with a new one."""
         goal = self.ended + commits
         while self.ended < goal:
             before = self.ended
@@ -105,7 +105,7 @@ class _Swarm:
             self.propose(self.ended - before)
 
     def _deliver(self) -> None:
-        """Hand over what is on its way, but not the answers to it."""
+        """Deliver the messages in flight, but not the replies to them."""
         machines, mail = self._machines, self._mail
         for _ in range(len(mail)):
             robot, message = mail.popleft()

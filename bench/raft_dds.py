@@ -1,13 +1,12 @@
 """
-Commits over DDS between three processes, beside PySyncObj and beside a bare ping-pong.
+Commits over DDS between three processes, compared with PySyncObj and a ping-pong.
 
-All three keep their log in memory and make their proposals of 100 bytes in the leader's process.
-Every round starts each swarm anew and measures it, one after another; a figure is the median of
-the rounds.
+All logs are in memory, and the 100-byte proposals originate in the leader's process. Each round
+restarts and measures each cluster in turn; a figure is the median over the rounds.
 
-PySyncObj is measured with `appendEntriesUseBatch` both ways, and the better one of each figure is
-the peer. It does not answer for less: under load it logs that it truncates entries which it has
-applied already.
+PySyncObj is measured with and without `appendEntriesUseBatch`, and the better result is used for
+each figure. Its guarantees are not equivalent: under load it logs that it truncates entries it has
+already applied.
 """
 
 from __future__ import annotations
@@ -26,7 +25,7 @@ ROUNDS = 3
 SEQUENTIAL_S = 1.0
 LOADED_S = 1.5
 OUTSTANDING = (64, 4_000)
-# Times the throughput of PySyncObj, and of the time of a ping-pong.
+# Goals as multiples of PySyncObj's throughput and of the ping-pong time.
 GOALS = {64: 3.0, 4_000: 1.5}
 FLOOR_RATIO = 2.5
 PEERS = {'no_batch': 'PySyncObj', 'batch': 'PySyncObj (batch)'}
@@ -48,7 +47,7 @@ def rows() -> list[dict[str, Any]]:
 
 
 def measure(name: str, start: Callable[[], Any], figures: Figures) -> None:
-    """Start a swarm, measure it, and add what was found to the figures."""
+    """Start a cluster, measure it, and add the results to `figures`."""
     with start() as cluster:
         for outstanding in (1, *OUTSTANDING):
             found = cluster.measure(outstanding, SEQUENTIAL_S if outstanding == 1 else LOADED_S)

@@ -1,9 +1,9 @@
 """
-Commits with the log on the disk, beside etcd on the same disk.
+Commits with the log on disk, compared with etcd on the same disk.
 
-Three processes each, on loopback. Ours makes its proposals in the leader's process; etcd is asked
-at its leader over one connection by a client that is cheaper than any library (etcd_client.py).
-Where there is no etcd, its rows are left out and a line says so.
+Each cluster has three processes on loopback. Our proposals originate in the leader's process;
+etcd's leader is called over one connection by a minimal client (etcd_client.py). If etcd is
+missing, its rows are skipped with a message.
 """
 
 from __future__ import annotations

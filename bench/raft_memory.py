@@ -1,9 +1,9 @@
 """
-How large a robot grows while a long log passes through it: the curve of its resident size.
+Resident memory of a robot while it commits a long log.
 
-Three consensus_nodes as processes, the log in memory behind its snapshots, a million proposals of
-100 bytes (SWARM_BENCH_PROPOSALS for another number). The sizes of leader and followers are read
-when no proposal is under way; they go to build/raft_memory.csv, and as a picture beside it.
+Three consensus_node processes, with in-memory logs compacted by snapshots, commit a million
+proposals of 100 bytes (override with SWARM_BENCH_PROPOSALS). Memory is sampled while no proposal is
+in flight, written to build/raft_memory.csv and plotted next to it.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ from bench.swarm_processes import loopback
 PROPOSALS = 1_000_000
 SAMPLES = 100
 OUTSTANDING = 2_000
-# By then the bounded tables are full and the allocator has met its largest snapshots: what still
-# grows, grows with the log.
+# By this point the bounded tables are full and the largest snapshots have been allocated, so any
+# further growth is due to the log.
 SETTLED_SHARE = 0.5
-# What a size may move by without anything having grown: pages that the allocator gives back or not.
+# Tolerance for freed pages that the allocator may or may not return to the system.
 SLACK_MB = 8.0
 CURVE = Path('build/raft_memory.csv')
 BARS = '▁▂▃▄▅▆▇█'
@@ -84,6 +84,6 @@ def _draw(curve: list[list[float]], path: Path) -> None:
 
 
 def sparkline(values: list[float]) -> str:
-    """Return a curve as a line of text, from nothing to the largest value."""
+    """Return the values as a text sparkline, scaled from zero to the maximum."""
     top = max(values)
     return ''.join(BARS[min(len(BARS) - 1, int(value / top * len(BARS)))] for value in values)

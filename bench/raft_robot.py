@@ -1,9 +1,9 @@
 """
-One consensus_node as a process of its own that takes commands of the bench.
+A consensus_node in its own process, controlled by benchmark commands.
 
-The node is the real one, with its executor, its topics and its runtime's thread. What differs: it
-keeps its log where the first argument says, in `memory` or on `disk`, and the proposals, puts to
-its key-value store, come from a load inside the process and not from a service.
+This is the real node, with its executor, topics and runtime thread, but with two differences. The
+first argument puts the log in `memory` or on `disk`, and the proposals (key-value puts) come from
+an in-process load generator instead of a service.
 """
 
 from __future__ import annotations
@@ -27,14 +27,14 @@ from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValue
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 TIMEOUT_NS = 10 * SECOND
-# The keys of the load's requests are below this: those of services count up from 1, and the runtime
-# has some of its own just below 0.
+# Load requests use keys below this value: service keys count up from 1, and the runtime uses a few
+# just below 0.
 KEYS_BELOW = -1_000
 
 
 class LoadedNode(ConsensusNode):
     """
-    A consensus_node with a load inside.
+    A consensus_node with a built-in load generator.
 
     :param in_memory: whether the log is kept in memory only.
     """
@@ -47,7 +47,7 @@ class LoadedNode(ConsensusNode):
         threading.Thread(target=self._serve, daemon=True).start()
 
     def storage_place(self, folder: Path) -> StorageLocation:
-        """Keep the log where the bench wants it."""
+        """Return the in-memory or on-disk location of the log."""
         return MemoryDisk() if self._in_memory else super().storage_place(folder)
 
     def _serve(self) -> None:
@@ -82,7 +82,7 @@ class LoadedNode(ConsensusNode):
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Run the node: `memory` or `disk`, then arguments of ROS."""
+    """Run the node; the arguments are `memory` or `disk`, then ROS arguments."""
     in_memory = {'memory': True, 'disk': False}[arguments[0]]
     return run(lambda: LoadedNode(in_memory), arguments[1:])
 

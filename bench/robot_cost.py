@@ -1,9 +1,9 @@
 """
-What a robot costs while nothing happens: CPU and memory of both its nodes, in a swarm of five.
+Idle CPU and memory use of both nodes of a robot, in a swarm of five.
 
-Every robot of the swarm runs consensus_node and inference_node, all follow one leader, no sensor
-sends anything. CPU is the system's own account of the processes over a fixed time; memory is
-resident size, and of that the part which no other process shares.
+Every robot runs consensus_node and inference_node, with a stable leader and no sensor input. CPU
+time is read from the kernel over a fixed period. Memory is reported as resident size and its
+private part.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ def rows() -> list[dict[str, Any]]:
                 probe = Probe(swarm.names)
                 try:
                     probe.wait_until_ready()
-                    # Else the end of their start would count as idling.
+                    # Otherwise the end of their startup would count as idle load.
                     probe.wait_for_believers()
                 finally:
                     probe.close()
@@ -84,7 +84,7 @@ def _start_inference(swarm: Robots, robot: str, model: Path) -> int:
 
 
 def _save_model(path: Path) -> Path:
-    """Write a model of one layer: what idles must not depend on what it would run."""
+    """Write a one-layer model, since idle cost should not depend on the model."""
     import numpy as np
     from onnx import TensorProto, helper, numpy_helper, save
 
@@ -104,13 +104,13 @@ def _save_model(path: Path) -> Path:
 
 
 def cpu_seconds(pid: int) -> float:
-    """Return the CPU time of a process so far, user and system, of all its threads."""
+    """Return the user and system CPU time of all threads of a process."""
     fields = Path(f'/proc/{pid}/stat').read_text().rpartition(')')[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf('SC_CLK_TCK')
 
 
 def memory_mb(pid: int) -> tuple[float, float]:
-    """Return (resident size, of that not shared with other processes), MB."""
+    """Return the resident and private memory of a process in MB."""
     sizes: dict[str, int] = {}
     for line in Path(f'/proc/{pid}/smaps_rollup').read_text().splitlines()[1:]:
         name, _, value = line.partition(':')

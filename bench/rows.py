@@ -1,4 +1,4 @@
-"""One figure of the bench, and the arithmetic that every module needs."""
+"""Benchmark result rows and shared statistics helpers."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ def row(
     peer_value: float | None = None,
 ) -> dict[str, Any]:
     """
-    Make one row of build/bench.json.
+    Create one row of build/bench.json.
 
     :param better: 'lower' or 'higher'.
-    :param goal: what was asked; the row holds if the value is no worse.
-    :param floor: the least that is possible here, measured in the same run and unit.
-    :param peer: another program that does the same, with its value in `peer_value`.
+    :param goal: target value; the row passes if the value is no worse.
+    :param floor: lower bound, measured in the same run and unit.
+    :param peer: name of a comparable program, whose result is `peer_value`.
     """
     if better not in ('lower', 'higher'):
         raise ValueError(f"better is '{better}', must be 'lower' or 'higher'")
@@ -45,10 +45,10 @@ def row(
 
 def percentile(values: Sequence[float], share: float) -> float:
     """
-    Return the value below which a share of the values lies.
+    Return the given percentile of the values.
 
-    :param share: in percent.
-    :raises ValueError: no values.
+    :param share: percentile, from 0 to 100.
+    :raises ValueError: `values` is empty.
     """
     if not len(values):
         raise ValueError('nothing was measured')

@@ -1,8 +1,8 @@
 """
-The search of four rooms (`swarm sim`) while things are taken elsewhere, under several radios.
+The four-room search (`swarm sim`) with objects being moved, under several radio models.
 
-The swarm stands beside a centre that has all that all robots saw, and beside single robots. Each
-figure is the mean over some seeds: other rooms, things and ways.
+The swarm is compared with a central node that has all observations, and with single robots. Each
+figure is the mean over several seeds, which vary the rooms, objects and paths.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ PROCESSES = 2
 
 @dataclass(frozen=True, slots=True)
 class _Result:
-    """What is kept of a search."""
+    """Result of one search."""
 
     swarm: SearchScore
     central: SearchScore
@@ -43,7 +43,7 @@ class _Result:
 
 
 def rows() -> list[dict[str, Any]]:
-    """Return how the searches went."""
+    """Run the searches and return the rows."""
     runs = list(itertools.product(RADIOS, SEEDS))
     results: dict[str, list[_Result]] = {name: [] for name in RADIOS}
     with ProcessPoolExecutor(PROCESSES) as pool:

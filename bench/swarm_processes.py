@@ -1,4 +1,4 @@
-"""Robots of a bench as real processes on loopback, in a domain of the bench's own."""
+"""Benchmark robots as real processes on loopback, in a private ROS domain."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ from swarm_consensus.core.settings.network_parameters import NetworkSettings
 @contextmanager
 def loopback(hears_itself: bool = False, robots: int = 3) -> Iterator[Path]:
     """
-    Put this process and its children into a domain of their own on loopback.
+    Put this process and its children into a private domain on loopback.
 
-    :param hears_itself: as `swarm up` sets it: False for consensus_nodes without missions.
-    :param robots: as many as there will be.
-    :returns: a temporary folder for state and logs, removed at the end.
+    :param hears_itself: same setting as in `swarm up`; False for consensus_nodes without missions.
+    :param robots: number of robots that will run.
+    :returns: a temporary directory for state and logs, removed on exit.
     """
     with reserve_domain_id() as domain, tempfile.TemporaryDirectory(prefix='swarm_bench_') as name:
         folder = Path(name)
@@ -47,8 +47,8 @@ class Robots:
     """
     Consensus nodes as processes.
 
-    :param count: how many robots, named robot_1 ...
-    :param parameters: further parameters of every consensus_node.
+    :param count: number of robots, named robot_1, robot_2 and so on.
+    :param parameters: additional parameters for every consensus_node.
     """
 
     def __init__(self, count: int, parameters: Mapping[str, str]) -> None:
@@ -76,7 +76,7 @@ class Robots:
 
     @property
     def pids(self) -> list[int]:
-        """Process ids, in the order of starting."""
+        """Process IDs in start order."""
         return [process.pid for process in self._processes]
 
     def __enter__(self) -> Robots:

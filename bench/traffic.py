@@ -1,9 +1,8 @@
 """
-What compressing and batching save, and what they cost; and what the outbox itself costs.
+Savings and cost of compression and batching, and the overhead of the outbox.
 
-Batches are those of a swarm: entries of the log as they are when users propose without a value and
-with 100 bytes of noise, evidence on 20 objects, a state of 1,000 small values. Times are the median
-of many, on this machine.
+The batches are typical of a swarm: log entries with no value or 100 random bytes, evidence on 20
+objects, and a state of 1,000 small values. Times are medians of many runs on this machine.
 """
 
 from __future__ import annotations
@@ -67,10 +66,10 @@ def _compression() -> list[dict[str, Any]]:
 
 
 def _batching() -> list[dict[str, Any]]:
-    """Evidence on 20 objects of one picture, one after another as a model gives it."""
+    """Measure batching of beliefs on 20 objects of one image, produced in sequence."""
     random = Random(1)
     beliefs = _contributions(random)
-    # What linger, gap between two beliefs: bytes on the network, mean wait of a belief.
+    # For each gap between beliefs, measure the bytes sent and the mean delay due to lingering.
     result = []
     for gap_ns in (50_000, 500_000):
         alone, _ = _sent(beliefs, gap_ns, 0)
@@ -85,7 +84,7 @@ def _batching() -> list[dict[str, Any]]:
 
 
 def _sent(beliefs: list[RobotEvidence], gap_ns: int, linger_ns: int) -> tuple[int, list[int]]:
-    """Return the bytes on the network, and how long each belief waited, in virtual time."""
+    """Return the bytes sent and the delay of each belief, in virtual time."""
     box = _box(linger_ns={TrafficClass.BELIEF: linger_ns})
     offered: list[int] = []
     waits: list[int] = []
@@ -141,7 +140,7 @@ def _box(**changes: Any) -> Outbox[object]:
 
 
 def _timed(work: Callable[[], object]) -> float:
-    """Return what a piece of work takes, us: the median."""
+    """Return the median duration of `work` in us."""
     took = []
     for _ in range(REPEAT):
         began = time.perf_counter()
@@ -151,7 +150,7 @@ def _timed(work: Callable[[], object]) -> float:
 
 
 def _mean(work: Callable[[], object]) -> float:
-    """Return the CPU that a piece of work takes on average, us; it may differ much."""
+    """Return the mean CPU time of `work` in us, for calls whose cost varies widely."""
     began = time.thread_time()
     for _ in range(REPEAT):
         work()

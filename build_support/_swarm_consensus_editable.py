@@ -1,11 +1,11 @@
 """
 Completes an editable installation (`pip install -e .`) of swarm_consensus.
 
-The modules come live from the source tree, which holds no generated interfaces; `msg`, `srv`,
-`action` and their extension modules lie in the site-packages folder beside this file. The finder
-knows both places. The root of the repository is not put on sys.path: its folders (`launch/`,
-`test/`) would pass for packages of those names. A .pth file calls install() at every start of
-Python, so this module must stay small and must not fail.
+Modules load directly from the source tree, which has no generated interfaces; `msg`, `srv`,
+`action` and their extension modules are in site-packages next to this file. The finder searches
+both. The repository root is not added to sys.path, because `launch/` and `test/` would be imported
+as packages. A .pth file calls install() at every Python startup, so this module must stay small and
+must not fail.
 """
 
 import os
@@ -17,19 +17,19 @@ GENERATED = os.path.join(os.path.dirname(os.path.abspath(__file__)), PACKAGE)
 
 class EditableFinder:
     """
-    Find the package in the source tree, and what is missing there in site-packages.
+    Import finder that searches the source tree first, then site-packages.
 
-    A complete package that comes earlier on the path (a sourced colcon workspace) goes first.
+    A complete package earlier on the path (a sourced colcon workspace) takes precedence.
 
     :param source: the root of the repository.
     """
 
     def __init__(self, source):
-        """Remember where the source tree is."""
+        """Store the location of the source tree."""
         self.source = source
 
     def find_spec(self, fullname, path=None, target=None):
-        """Answer for the package and its direct children only; None for all else."""
+        """Return the spec of the package or a direct child, or None for other modules."""
         package, _, name = fullname.partition('.')
         if package != PACKAGE or '.' in name:
             return None
@@ -45,7 +45,7 @@ class EditableFinder:
 
 def install(source):
     """
-    Let the finder be asked first: before the generated folder passes for the whole package.
+    Install the finder first, so that the generated directory does not shadow the package.
 
     :param source: the root of the repository.
     """

@@ -1,9 +1,9 @@
 """
-The build backend of pyproject.toml: setuptools, plus two things that it has no setting for.
+Build backend for pyproject.toml: setuptools, with two additions it cannot configure.
 
-What must be there to build depends on the ROS 2 distribution (requirements.py). And an editable
-installation (`pip install -e .`) still needs the compiled interfaces; it is an ordinary wheel
-that holds them, and a finder for the source tree instead of our modules (setup.py).
+The build requirements depend on the ROS 2 distribution (requirements.py). An editable installation
+(`pip install -e .`) also needs the compiled interfaces, so it is a regular wheel that contains
+them, plus a finder for the source tree instead of our modules (setup.py).
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ __all__ = [
     'prepare_metadata_for_build_wheel',
 ]
 
-# How build_editable() tells setup.py, which runs in this process.
+# build_editable() sets this variable for setup.py, which runs in this process.
 EDITABLE_VARIABLE = 'SWARM_CONSENSUS_EDITABLE'
 
 build_wheel = build_meta.build_wheel
@@ -36,7 +36,7 @@ prepare_metadata_for_build_editable = build_meta.prepare_metadata_for_build_whee
 
 
 def get_requires_for_build_wheel(config_settings=None):
-    """Give what setuptools needs, and what generates and compiles the interfaces."""
+    """Return the requirements of setuptools and of the interface build."""
     needed = build_meta.get_requires_for_build_wheel(config_settings)
     return [*needed, *requirements.build(requirements.distribution())]
 

@@ -17,7 +17,7 @@ PACKAGES = (
 
 
 def install(tool: str, directory: Path) -> Path:
-    """Create the environment in a directory, with the tool's own progress; returns its prefix."""
+    """Create the environment in `directory`, showing progress, and return its prefix."""
     if tool == 'pixi':
         subprocess.run([tool, 'init', '--channel', 'conda-forge', directory], check=True)
         manifest = '--manifest-path', directory / 'pixi.toml'

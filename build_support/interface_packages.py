@@ -1,12 +1,11 @@
 """
-The interface packages of ROS 2 that do not come as wheels: setup.py generates them with ours.
+ROS 2 interface packages that have no wheels; setup.py generates them along with ours.
 
-`interfaces/PACKAGE.txt` lists the public fields and types of each: a line `msg/Name` (or `srv/`,
-`action/`), and below it, indented, what stands in that file. They have the names, the order and so
-the type hashes of the official package, and robots with a ROS 2 installation, which has that
-package, understand them.
+`interfaces/PACKAGE.txt` lists each package's public fields and types: a line `msg/Name` (or `srv/`,
+`action/`), followed by that file's content, indented. Names, order and therefore type hashes match
+the official package, so they interoperate with robots that have it installed.
 
-Standard library only: it runs before anything is installed.
+This module uses only the standard library, because it runs before anything is installed.
 """
 
 from __future__ import annotations
@@ -45,13 +44,13 @@ ament_package()
 
 
 def names() -> list[str]:
-    """Give the packages that there is a list of."""
+    """Return the names of the packages that have an interface list."""
     return sorted(path.stem for path in LISTS.glob('*.txt'))
 
 
 def read(name: str) -> tuple[str, dict[str, str]]:
     """
-    Read the list of a package.
+    Read the interface list of a package.
 
     :returns: its version, and the text of each interface file by its path, e.g. msg/Point2D.msg.
     """
@@ -69,7 +68,7 @@ def read(name: str) -> tuple[str, dict[str, str]]:
 
 
 def write(name: str, folder: Path) -> None:
-    """Write the package as CMake builds it. What is there and the same is left alone."""
+    """Write the package sources for CMake, skipping unchanged files."""
     version, files = read(name)
     used = set(re.findall(r'^(\w+)/', '\n'.join(files.values()), re.MULTILINE))
     written = {

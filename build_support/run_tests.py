@@ -1,11 +1,11 @@
 """
-Run pytest several times, one run after another, and one beside them that gives way.
+Run pytest several times in sequence, with a low-priority run in the background.
 
-Robots mostly wait, so tests that only compute fill the time between, at a low priority. What they
-print follows at the end.
+Robot tests mostly wait, so CPU-bound tests use the idle time at a low priority. Their output is
+printed at the end.
 
 `python build_support/run_tests.py [--beside=ARGUMENTS] ARGUMENTS... [-- MORE...]`: each ARGUMENTS
-is one run, in one word; MORE goes to all of them.
+is one shell word that defines a run; MORE is passed to all runs.
 """
 
 from __future__ import annotations
@@ -21,18 +21,18 @@ import sys
 import tempfile
 import time
 
-# Not `python -m pytest`: that would find our folders launch/ and test/ as packages.
+# Avoid `python -m pytest`, which would import our launch/ and test/ directories as packages.
 PYTEST = str(Path(sys.executable).with_name('pytest'))
 BESIDE = '--beside='
-# A third of what any robot gets. With 19 a test would stand still for minutes among many robots.
+# This gives a third of a robot's CPU share. At 19, tests would stall for minutes among many robots.
 NICENESS = 5
-# The exit code of a run in which the arguments choose no test.
+# Exit code of pytest when no test is selected.
 NO_TESTS = 5
 LOOK_S = 0.2
 
 
 class Beside:
-    """A run that gives way to all others, and whose output is kept until it is asked for."""
+    """A low-priority background run whose output is buffered until `finish`."""
 
     def __init__(self, command: Sequence[str]) -> None:
         self._output = tempfile.TemporaryFile()  # noqa: SIM115 -- read by finish()
@@ -42,24 +42,24 @@ class Beside:
             stderr=subprocess.STDOUT,
             start_new_session=True,
         )
-        # Linux shares the cores out among sessions first, and robots have sessions of their own:
-        # there the niceness of a session counts (sched(7), autogroups), and not that of a process.
-        # A kernel that does not do so has no such file, or does not take it.
+        # Linux divides CPU time among sessions first (sched(7), autogroups), and robots have their
+        # own sessions, so the session's niceness counts, not the process's. Without autogroups, the
+        # file is missing or rejects the write.
         with suppress(OSError):
             Path(f'/proc/{self._process.pid}/autogroup').write_text(str(NICENESS))
 
     def interrupt(self) -> None:
-        """Pass Ctrl-C on, which does not reach another session."""
+        """Forward Ctrl-C, which does not reach other sessions."""
         if self._process.poll() is None:
             os.killpg(self._process.pid, signal.SIGINT)
 
     def finish(self) -> int:
-        """Print what it printed, and go on until it ends; returns its exit code."""
+        """Print the output until the process exits, and return its exit code."""
         sys.stdout.flush()
         at = 0
         while True:
             ended = self._process.poll() is not None
-            # The place in the file is that of the process too, and must not move.
+            # Use pread, because the file offset is shared with the process and must not move.
             while text := os.pread(self._output.fileno(), 65_536, at):
                 at += len(text)
                 sys.stdout.buffer.write(text)
@@ -70,8 +70,8 @@ class Beside:
 
 
 def run(command: Sequence[str]) -> int:
-    """Run a command to its end, also where Ctrl-C reaches both; returns its exit code."""
-    # Not subprocess.call: it kills what does not end at once, and then robots stay behind.
+    """Run a command, waiting for it even after Ctrl-C, and return its exit code."""
+    # Avoid subprocess.call: it kills a child that does not exit immediately, orphaning its robots.
     process = subprocess.Popen(command)
     try:
         return process.wait()
@@ -82,7 +82,7 @@ def run(command: Sequence[str]) -> int:
 
 def main(arguments: Sequence[str]) -> int:
     """Run from the command line; the exit code is 1 when a run failed."""
-    # Whoever closes the terminal, or ends all of this, ends the run in the other session as well.
+    # Treat SIGTERM and SIGHUP like Ctrl-C, so that the background run is stopped too.
     for number in (signal.SIGTERM, signal.SIGHUP):
         if signal.getsignal(number) is signal.SIG_DFL:
             signal.signal(number, signal.default_int_handler)
@@ -101,7 +101,7 @@ def main(arguments: Sequence[str]) -> int:
         ]
         codes += [beside.finish() for beside in besides]
     except KeyboardInterrupt:
-        # Each run ends what it has started.
+        # Each run stops the processes that it started.
         for beside in besides:
             beside.interrupt()
         for beside in besides:

@@ -1,12 +1,12 @@
 """
-Set up the virtual environment that `make` runs in, once, and again only as far as needed.
+Create the virtual environment for `make`, and update it when needed.
 
-Standard library only: it runs on the Python of the system, before anything is installed. What
-pip and CMake print goes into a log; the terminal gets one line that moves. When a step fails,
-the end of the log is shown, and what to do about it where the log tells.
+This script uses only the standard library, because it runs on the system Python before anything is
+installed. Output of pip and CMake goes to a log, and the terminal shows one progress line. If a
+step fails, the end of the log is shown, with advice for known errors.
 
-`python build_support/set_up.py FOLDER PURPOSE...` makes FOLDER good for the purposes: names of
-the optional parts in requirements.py.
+`python build_support/set_up.py FOLDER PURPOSE...` sets up FOLDER with the given extras from
+requirements.py.
 """
 
 from __future__ import annotations
@@ -30,22 +30,22 @@ import requirements
 
 ROOT = Path(__file__).resolve().parents[1]
 
-# What the compiled part of an editable installation is made of.
+# Sources of the compiled part of an editable installation.
 COMPILED = (
     *('CMakeLists.txt', 'cmake', 'package.xml', 'setup.py', 'msg', 'srv', 'action'),
     *('build_support/interfaces', 'build_support/interface_packages.py'),
     *('build_support/backend.py', 'build_support/_swarm_consensus_editable.py'),
 )
-# The folders that are copied beside it.
+# Directories that are copied into the installation.
 COPIED = ('launch', 'config', 'models', 'worlds')
-# How many builds are kept for other checkouts and branches.
+# Number of builds cached for other checkouts and branches.
 KEPT = 8
-# Tells setup.py where its staging folder is kept, and taken from.
+# Variable that tells setup.py where to cache its staging directory.
 KEPT_VARIABLE = 'SWARM_CONSENSUS_KEPT_BUILD'
-# The pip that comes with Python 3.11 takes twice as long over our 200 packages.
+# The pip bundled with Python 3.11 takes twice as long to install our 200 packages.
 PIP = 'pip >= 25.1'
 
-# What to do, by what the log of a failed step says. The first that matches is shown.
+# Advice for patterns in the log of a failed step. The first match is shown.
 REMEDIES: tuple[tuple[str, str], ...] = (
     (
         r'No space left on device|Errno 28',
@@ -80,14 +80,14 @@ REMEDIES: tuple[tuple[str, str], ...] = (
 
 
 class StepFailed(Exception):
-    """A step of the set-up failed. Its text is for people: what failed and what to do."""
+    """A setup step failed. The message tells the user what failed and how to fix it."""
 
 
 def check_machine() -> None:
     """
-    Look for what pip cannot install.
+    Check the prerequisites that pip cannot install.
 
-    :raises StepFailed: when something is missing, with how to get it.
+    :raises StepFailed: a prerequisite is missing; the message says how to install it.
     """
     compiler = os.environ.get('CXX', '').split(' ')[0]
     candidates = [compiler] if compiler else ['c++', 'g++', 'clang++']
@@ -115,12 +115,12 @@ def check_machine() -> None:
 
 class Progress:
     """
-    One line on the terminal that says what is going on; where there is no terminal, a few lines.
+    Progress display: one updating line on a terminal, or occasional lines otherwise.
 
-    :param total: how many steps there are.
+    :param total: number of steps.
     """
 
-    # Without a terminal (CI), a sign of life this often, s.
+    # Seconds between progress lines when there is no terminal (CI).
     QUIET = 15.0
 
     def __init__(self, total: int) -> None:
@@ -135,7 +135,7 @@ class Progress:
         self._painter: threading.Thread | None = None
 
     def begin(self, title: str) -> None:
-        """Begin the next step."""
+        """Start the next step."""
         self._step += 1
         self._title, self._detail = title, ''
         self._started = self._shown = time.monotonic()
@@ -146,11 +146,11 @@ class Progress:
         self._painter.start()
 
     def detail(self, text: str) -> None:
-        """Say what the step is at."""
+        """Set the detail text of the current step."""
         self._detail = text
 
     def end(self, how: str = 'done') -> None:
-        """End the step."""
+        """Finish the current step."""
         assert self._painter is not None, 'no step has begun'
         self._over.set()
         self._painter.join()
@@ -174,10 +174,10 @@ class Progress:
 
 class Log:
     """
-    Runs commands with their output in a file.
+    Runs commands and writes their output to a log file.
 
-    :param path: the file; begun anew.
-    :param progress: told what pip is at.
+    :param path: log file, which is overwritten.
+    :param progress: display that receives pip's progress.
     """
 
     def __init__(self, path: Path, progress: Progress) -> None:
@@ -190,10 +190,10 @@ class Log:
         """
         Run one step.
 
-        :param title: for people.
+        :param title: title shown to the user.
         :param command: program and arguments.
-        :param site_packages: where pip installs; what lies there shows how far it is.
-        :raises StepFailed: when it does not end with 0.
+        :param site_packages: directory that pip installs into; its content indicates progress.
+        :raises StepFailed: the command exited with a non-zero code.
         """
         self._progress.begin(title)
         tail: list[str] = []
@@ -236,7 +236,7 @@ class Log:
 
 
 class _Installing:
-    """Shows how many packages pip has unpacked; pip itself is silent meanwhile."""
+    """Shows how many packages pip has unpacked, since pip prints nothing meanwhile."""
 
     def __init__(self, total: int, site_packages: Path, progress: Progress) -> None:
         self._total = total
@@ -261,7 +261,7 @@ class _Installing:
 
 
 def digest(names: Sequence[str]) -> str:
-    """Give a hash over files and the folders' files, by name and content."""
+    """Return a hash of the names and contents of the given files and directories."""
     total = hashlib.sha256()
     for name in names:
         place = ROOT / name
@@ -275,10 +275,10 @@ def digest(names: Sequence[str]) -> str:
 
 def kept_build(compiled: str, site_packages: Path) -> Path:
     """
-    Give the folder that keeps a build for every checkout and branch of the same interfaces.
+    Return the build cache directory, shared by all checkouts with the same interfaces.
 
-    :param compiled: the digest of what it is made of.
-    :param site_packages: has the ROS 2 wheels that it is compiled against.
+    :param compiled: digest of the sources.
+    :param site_packages: directory with the ROS 2 wheels that the build is compiled against.
     """
     cache = Path(os.environ.get('XDG_CACHE_HOME') or Path.home() / '.cache')
     against = [path.name for path in site_packages.glob('*.dist-info')]
@@ -288,13 +288,13 @@ def kept_build(compiled: str, site_packages: Path) -> Path:
 
 
 def drop_old_builds(folder: Path) -> None:
-    """Leave only the builds that were used last."""
+    """Delete all but the most recently used builds."""
     for path in sorted(folder.iterdir(), key=lambda path: path.stat().st_mtime)[:-KEPT]:
         shutil.rmtree(path, ignore_errors=True)
 
 
 def copy_folders(share: Path) -> None:
-    """Have the folders that are copied stand in the environment as they are in the source."""
+    """Replace the `COPIED` directories in the environment with fresh copies."""
     for name in COPIED:
         shutil.rmtree(share / name, ignore_errors=True)
         if (ROOT / name).is_dir():
@@ -304,11 +304,11 @@ def copy_folders(share: Path) -> None:
 
 def set_up(folder: Path, purposes: Sequence[str]) -> None:
     """
-    Make the virtual environment good for these purposes.
+    Create or update the virtual environment for the given purposes.
 
-    :param folder: of the environment.
-    :param purposes: names of optional parts; what was set up before stays.
-    :raises StepFailed: when it cannot be.
+    :param folder: directory of the environment.
+    :param purposes: names of extras; previously installed ones are kept.
+    :raises StepFailed: a setup step failed.
     """
     ros = requirements.distribution()
     python = folder / 'bin' / 'python'
@@ -316,7 +316,7 @@ def set_up(folder: Path, purposes: Sequence[str]) -> None:
     record_file = folder / 'swarm_consensus_set_up.json'
 
     record = {}
-    # An environment whose Python is gone (an upgrade, a moved folder) is of no more use.
+    # Recreate the environment if its Python no longer runs (after an upgrade or a move).
     if record_file.exists() and subprocess.call([python, '-c', '']) == 0:
         record = json.loads(record_file.read_text())
 
@@ -356,7 +356,8 @@ def set_up(folder: Path, purposes: Sequence[str]) -> None:
         log.run('fetching pip', [*pip, PIP], site_packages)
         record = {'ros': ros, 'python': sys.version, 'installed': [], 'compiled': ''}
     if missing:
-        # Python compiles a module at its first import, and most are never imported.
+        # Skip bytecode compilation: Python does it on first import, and most modules are never
+        # imported.
         fetch = [*pip, '--no-compile', '--progress-bar', 'off', *needed]
         log.run('fetching packages', fetch, site_packages)
         record['installed'] = sorted({*record['installed'], *needed})
@@ -385,11 +386,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
     folder = options.folder.absolute()
 
     for name in ('PYTHONPATH', 'AMENT_PREFIX_PATH', 'CMAKE_PREFIX_PATH', 'LD_LIBRARY_PATH'):
-        # What a sourced ROS 2 leaves there would pass for installed packages.
+        # Paths from a sourced ROS 2 would make its packages appear to be installed.
         os.environ.pop(name, None)
     (ROOT / 'build').mkdir(exist_ok=True)
     with open(ROOT / 'build' / f'set-up{folder.name}.lock', 'w') as lock:
-        # Two makes at once: the second waits and then finds everything done.
+        # If two makes run concurrently, the second waits and then has nothing to do.
         fcntl.flock(lock, fcntl.LOCK_EX)
         try:
             set_up(folder, options.purposes)

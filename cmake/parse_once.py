@@ -1,10 +1,9 @@
 """
-Runs a generator of interfaces that takes over what another one has parsed.
+Wrapper that lets interface generators share their parse results.
 
-Six generators parse each interface anew, with a parser that needs most of a second for it: that is
-half of the time of a build. CMake puts this file before the program of each (parse_once.cmake), so
-that the first one keeps what it has parsed: in the folder of the build, or for several builds in
-the one that SWARM_CONSENSUS_PARSED names.
+Six generators each parse every interface, at almost a second per parse, which is half of the build
+time. CMake runs each generator through this file (parse_once.cmake), so that the first one caches
+its result in the build directory, or in SWARM_CONSENSUS_PARSED to share it between builds.
 """
 
 import gc
@@ -22,7 +21,7 @@ KEPT = Path(os.environ.get('SWARM_CONSENSUS_PARSED', 'parsed_interfaces'))
 
 
 def parse_once(parse):
-    """Return a function like `parse` that does the same text only once in a build."""
+    """Wrap `parse` with a cache, so that each text is parsed only once per build."""
 
     def parsed(text):
         kept = KEPT / hashlib.sha256(f'{lark.__version__} {text}'.encode()).hexdigest()
@@ -30,7 +29,7 @@ def parse_once(parse):
             return pickle.loads(kept.read_bytes())  # noqa: S301 -- written below
         tree = parse(text)
         KEPT.mkdir(parents=True, exist_ok=True)
-        # Generators run side by side, and none may read half a file.
+        # Write atomically, because generators run concurrently.
         own = kept.with_suffix(f'.{os.getpid()}')
         own.write_bytes(pickle.dumps(tree))
         own.replace(kept)
@@ -40,7 +39,7 @@ def parse_once(parse):
 
 
 if __name__ == '__main__':
-    # The parser makes many objects, and Python would search them for garbage all the time.
+    # The parser creates many objects, which would trigger garbage collection constantly.
     gc.set_threshold(100_000)
     parser.get_ast_from_idl_string = parse_once(parser.get_ast_from_idl_string)
     del sys.argv[0]

@@ -96,7 +96,7 @@ def _actions(context: LaunchContext) -> list[Action]:
     gui, notes = argument(context, 'headless') == 'false', []
     if gui and not installation.has_display():
         gui, notes = False, ['there is no display, so Gazebo runs without its window']
-    # Not at the shutdown event: the robots of the search write here until they have exited.
+    # Clean up at exit, not at the shutdown event: the robots write here until they have exited.
     directory = tempfile.TemporaryDirectory(prefix='swarm_gazebo_')
     atexit.register(directory.cleanup)
     options = GazeboOptions(*own, gui=gui, ros_gz=True)

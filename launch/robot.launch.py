@@ -1,9 +1,9 @@
 """
-Start one robot of a swarm.yaml: what runs on the computer of a real robot.
+Start one robot of a swarm.yaml, as on a real robot's computer.
 
     ros2 launch swarm_consensus robot.launch.py swarm_file:=/path/to/swarm.yaml robot:=scout
 
-The same file serves all robots; only the model files of this one must be on this machine.
+All robots use the same file; only this robot's model files must be on this machine.
 """
 
 from __future__ import annotations
@@ -23,8 +23,8 @@ def generate_launch_description() -> LaunchDescription:
             DeclareLaunchArgument('robot', description='Name of the robot in the swarm.yaml.'),
             IncludeLaunchDescription(
                 PythonLaunchDescriptionSource(str(Path(__file__).with_name('swarm.launch.py'))),
-                # The other arguments of swarm.launch.py (swarm_file, use_sim_time, log_level,
-                # respawn) are those of this file too: launch passes them on.
+                # launch forwards the other arguments (swarm_file, use_sim_time, log_level, respawn)
+                # to swarm.launch.py.
                 launch_arguments={'robots': LaunchConfiguration('robot')}.items(),
             ),
         ]

@@ -1,10 +1,10 @@
 """
-Start the robots of a swarm.yaml in the embedded world, on its time and its radio.
+Start the robots of a swarm.yaml in the embedded world, with its clock and radio.
 
     ros2 launch swarm_consensus sim.launch.py swarm_file:=/path/to/swarm.yaml
 
-It needs MuJoCo (`pip install mujoco`), and no Gazebo. Section `simulation` of the file says what
-the world is like; swarm_consensus.simulation.node.simulated decides what is started.
+This needs MuJoCo (`pip install mujoco`), but not Gazebo. The `simulation` section of the file
+describes the world; swarm_consensus.simulation.node.simulated decides what to start.
 """
 
 from __future__ import annotations
@@ -22,8 +22,8 @@ def generate_launch_description() -> LaunchDescription:
         [
             IncludeLaunchDescription(
                 PythonLaunchDescriptionSource(str(Path(__file__).with_name('swarm.launch.py'))),
-                # The other arguments of swarm.launch.py (swarm_file, log_level, respawn) are those
-                # of this file too: launch passes them on.
+                # launch forwards the other arguments (swarm_file, log_level, respawn) to
+                # swarm.launch.py.
                 launch_arguments={'simulation': 'true'}.items(),
             )
         ]

@@ -1,9 +1,9 @@
 """
-Start the robots of a swarm.yaml, all of them or those named.
+Start all robots of a swarm.yaml, or only the named ones.
 
     ros2 launch swarm_consensus swarm.launch.py swarm_file:=/path/to/swarm.yaml
 
-What is started is decided by `compose`, which is tested without ROS; here its list only becomes
+`compose`, which is tested without ROS, decides what to start; this file only converts its list to
 launch actions. The nodes configure and activate themselves (parameter `autostart`), so no lifecycle
 events are needed.
 """

@@ -1,7 +1,7 @@
 """
-Fixtures for every test: a domain of its own, an environment on loopback, processes that end.
+Fixtures for all tests: a private domain, a loopback environment and process cleanup.
 
-What they are made of is in test/support/swarm_testing.
+Their helpers are in test/support/swarm_testing.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from swarm_consensus.core.processes.domains import reserve_domain_id
 
 FIGURE = 'figure'
 
-# Hypothesis times its examples by the wall clock, and tests stand still for seconds among robots.
+# Hypothesis deadlines use the wall clock, and tests can stall for seconds while robots run.
 settings.register_profile(
     'untimed', settings.default, deadline=None, suppress_health_check=[HealthCheck.too_slow]
 )
@@ -30,13 +30,13 @@ settings.load_profile('untimed')
 
 
 def pytest_configure() -> None:
-    """Make a run in the background the same as one in a terminal."""
+    """Handle interrupts in a background run as in a terminal."""
     heed_interrupts()
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Mark the long tests, before `-m` chooses."""
+    """Mark the long tests before `-m` selects tests."""
     listed = long_tests.pattern(long_tests.entries())
     for item in items:
         if listed.match(item.nodeid):
@@ -60,7 +60,7 @@ def pytest_make_collect_report() -> Generator[None, pytest.CollectReport, pytest
 
 
 def pytest_collection_finish() -> None:
-    """Look for garbage as robots do: what thousands of tests are made of stays."""
+    """Use the robots' garbage collector settings, and freeze the collected test objects."""
     gc.collect()
     gc.freeze()
     gc.set_threshold(*GARBAGE_THRESHOLDS)
@@ -68,7 +68,7 @@ def pytest_collection_finish() -> None:
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> object:
-    """Keep together what takes long to prepare."""
+    """Schedule tests that share an expensive setup on the same worker."""
     from swarm_testing.scheduling import scheduling
 
     return scheduling(config, log)
@@ -76,16 +76,16 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> object:
 
 @pytest.fixture(scope='module', autouse=True)
 def collected_garbage() -> Iterator[None]:
-    """What the finalizers of one file of tests print does not reach the output of the next."""
+    """Collect garbage after each module, so finalizer output does not leak into the next."""
     yield
     gc.collect()
-    # What outlives a file of tests stays, and is not searched again after each of the others.
+    # Freeze the surviving objects, so that later collections do not scan them again.
     gc.freeze()
 
 
 @pytest.fixture
 def domain_id() -> Iterator[int]:
-    """A ROS domain id that only this test has."""
+    """A ROS domain ID reserved for this test."""
     with reserve_domain_id() as reserved:
         yield reserved
 
@@ -97,7 +97,7 @@ def ros_environment(
     """
     The environment for child processes: own domain, loopback, state below tmp_path.
 
-    It also holds inside the test's process, for nodes and participants that the test makes itself.
+    It also applies to the test process, for nodes and participants that the test creates.
     """
     for name in UNWANTED:
         monkeypatch.delenv(name, raising=False)
@@ -108,11 +108,11 @@ def ros_environment(
 
 @pytest.fixture
 def processes(ros_environment: dict[str, str]) -> Iterator[ProcessGroup]:
-    """Start processes in the test's environment; they are gone when the test is over."""
+    """A process group in the test's environment, stopped when the test ends."""
     with ProcessGroup(ros_environment) as group:
         yield group
-    # After the end of the processes, so that their last words are in it too. pytest shows what
-    # a fixture prints only with a failed test.
+    # Report after the processes have exited, to include their final output. pytest shows fixture
+    # output only for failed tests.
     if group.processes:
         print(group.report())
 
@@ -125,12 +125,12 @@ def repository() -> Path:
 
 @pytest.fixture
 def figure(record_property: Callable[[str, object], None]) -> Callable[[str], None]:
-    """Have a line shown at the end of the run, also where the test passes."""
+    """Return a function that adds a line to the final summary, even if the test passes."""
     return lambda line: record_property(FIGURE, line)
 
 
 def pytest_terminal_summary(terminalreporter: Any) -> None:
-    """Show what tests have measured."""
+    """Print the figures that the tests have recorded."""
     lines = [
         str(value)
         for report in terminalreporter.stats.get('passed', [])

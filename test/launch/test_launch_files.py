@@ -1,4 +1,4 @@
-"""The launch files with real `launch` and `launch_ros`: arguments, actions, respawn, refusal."""
+"""Launch file tests with real `launch` and `launch_ros`: arguments, actions, respawn, errors."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ import pytest
 from swarm_testing.patience import WAIT_S
 
 REASON = 'comes only with a ROS 2 installation, which is not here'
-# Not just `launch`: that is also the name of a folder of ours.
+# Import a submodule, because `launch` is also the name of one of our directories.
 pytest.importorskip('launch.actions', reason=f'launch {REASON}')
 pytest.importorskip('launch_ros', reason=f'launch_ros {REASON}')
 
@@ -35,7 +35,7 @@ subjects:
 
 
 class Recorder:
-    """Runs a launch file for real and keeps what happened, until a test has seen enough."""
+    """Runs a launch file and records its process events until the test's conditions hold."""
 
     def __init__(self, path: Path, **arguments: str) -> None:
         self.started: list[tuple[str, int]] = []
@@ -77,14 +77,14 @@ class Recorder:
 
     def until(self, *steps: Callable[[], bool]) -> int:
         """
-        Run until every step has held, one after the other; return the exit code of launch.
+        Run until each step has held, in order, and return the exit code of launch.
 
-        :param steps: looked at again and again; they may act on the processes.
+        :param steps: conditions that are polled; they may act on the processes.
         """
         try:
             return asyncio.run(self._until(steps))
         finally:
-            # launch_testing, later in the same process, wants the thread to have a loop.
+            # launch_testing runs later in this process and needs an event loop in this thread.
             asyncio.set_event_loop(asyncio.new_event_loop())
 
     async def _until(self, steps: tuple[Callable[[], bool], ...]) -> int:
@@ -136,7 +136,7 @@ def test_gazebo_keeps_its_arguments_and_takes_those_of_the_swarm(repository: Pat
 def test_nodes_start_named_and_namespaced_and_end_cleanly(
     repository: Path, swarm_file: Path
 ) -> None:
-    """All robots of the file start, find a quorum, and leave with code 0."""
+    """All robots in the file start, reach a quorum, and exit with code 0."""
     names = [f'/{robot}/consensus_node' for robot in ('alpha', 'beta', 'gamma')]
     recorder = Recorder(
         repository / 'launch' / 'swarm.launch.py',
@@ -210,7 +210,7 @@ def test_without_respawn_what_dies_stays_dead(repository: Path, swarm_file: Path
         os.kill(recorder.started[0][1], signal.SIGKILL)
         return True
 
-    # With nothing left to run, launch ends by itself.
+    # With nothing left to run, launch exits by itself.
     recorder.until(killed, lambda: bool(recorder.exited))
     assert len(recorder.started) == 1
 
@@ -218,7 +218,7 @@ def test_without_respawn_what_dies_stays_dead(repository: Path, swarm_file: Path
 def test_wrong_configuration_is_said_and_not_respawned(
     repository: Path, swarm_file: Path, tmp_path: Path
 ) -> None:
-    """A model that is none: its node refuses to configure, and launch lets it be."""
+    """A node with an invalid model fails to configure, and launch does not respawn it."""
     (tmp_path / 'model.onnx').write_text('no model')
     swarm_file.write_text(FILE + 'inference: [{subject: sign, model: model.onnx}]\n')
     recorder = Recorder(
@@ -227,7 +227,7 @@ def test_wrong_configuration_is_said_and_not_respawned(
     seen: list[float] = []
 
     def left_alone() -> bool:
-        """Whether longer has passed since than a restart would have taken."""
+        """Return whether the node exited longer ago than a respawn would take."""
         if recorder.exited and not seen:
             seen.append(time.monotonic())
         return bool(seen) and time.monotonic() - seen[0] > 3.0

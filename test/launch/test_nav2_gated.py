@@ -1,4 +1,4 @@
-"""nav2_gated.launch.py moves Nav2's publishers to the gate, and leaves its inner chain alone."""
+"""nav2_gated.launch.py remaps Nav2's outputs to the gate, but not its internal topics."""
 
 from __future__ import annotations
 

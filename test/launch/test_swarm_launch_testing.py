@@ -1,4 +1,4 @@
-"""`swarm.launch.py` under launch_testing: the swarm of the package's own config stands and ends."""
+"""launch_testing of `swarm.launch.py`: the default swarm starts and shuts down cleanly."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import unittest
 import pytest
 
 REASON = 'comes only with a ROS 2 installation, which is not here'
-# Not just `launch`: that is also the name of a folder of ours.
+# Import a submodule, because `launch` is also the name of one of our directories.
 for name in ('launch.actions', 'launch_ros', 'launch_testing', 'launch_testing_ros'):
     pytest.importorskip(name, reason=f'{name} {REASON}')
 
@@ -34,7 +34,7 @@ ROBOTS = ('robot_1', 'robot_2', 'robot_3')
 
 @pytest.mark.launch_test
 def generate_test_description() -> tuple[LaunchDescription, dict[str, Any]]:
-    """Launch config/swarm.yaml in a domain of its own, which lasts as long as this module."""
+    """Launch config/swarm.yaml in a domain reserved for the lifetime of this module."""
     reservation = reserve_domain_id()
     domain_id = reservation.__enter__()
     folder = tempfile.TemporaryDirectory()
@@ -53,7 +53,7 @@ def generate_test_description() -> tuple[LaunchDescription, dict[str, Any]]:
 
 
 class WhileRunning(unittest.TestCase):
-    """What holds while the launch file runs."""
+    """Tests that run while the launch file is active."""
 
     def test_every_robot_reports_a_quorum_and_the_same_leader(self) -> None:
         rclpy.init()
@@ -81,7 +81,7 @@ class WhileRunning(unittest.TestCase):
 
 @launch_testing.post_shutdown_test()
 class AfterShutdown(unittest.TestCase):
-    """What holds when the launch file has been shut down."""
+    """Tests that run after the launch file has shut down."""
 
     def test_every_node_left_with_code_0(self, proc_info: Any) -> None:
         self.assertEqual(len(proc_info.process_names()), len(ROBOTS))

@@ -1,4 +1,4 @@
-"""A swarm for tests that need no more than three robots."""
+"""Fixtures that provide a swarm of three robots."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from swarm_testing.swarm_processes import SHARED
 
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
 
-# To find a robot, and for its answer.
+# Client timeout parameters for discovery and for responses.
 LIMITS = ('timeout', 'begin_timeout', 'discovery_timeout')
 
 
 @pytest.fixture(scope='module', autouse=True)
 def patient_clients() -> Iterator[None]:
-    """Calls of the Python client that name no timeout wait as long as tests do for all else."""
+    """Raise the default timeouts of the Python client to the tests' `WAIT_S`."""
     features = [methods for methods, _ in attribute_classes().values()]
     with pytest.MonkeyPatch.context() as patch:
         for kind in (SwarmClient, AsyncioSwarmClient, *features):
@@ -36,7 +36,7 @@ def patient_clients() -> Iterator[None]:
 
 @pytest.fixture(autouse=True)
 def shared_output() -> Iterator[None]:
-    """A test that fails shows what the robots of its module have printed."""
+    """Print the output of the module's shared robots when a test fails."""
     yield
     for group in SHARED:
         print(group.report())
@@ -52,7 +52,7 @@ def swarm(processes: ProcessGroup) -> RobotProcesses:
 
 @pytest.fixture
 def probe(swarm: RobotProcesses) -> Iterator[SwarmProbe]:
-    """Who listens to the robots of `swarm`, which are ready."""
+    """A probe connected to the robots of `swarm`, once they are ready."""
     with SwarmProbe(swarm.names) as it:
         it.wait_until_ready()
         yield it

@@ -1,4 +1,4 @@
-"""Who leads and who votes, changed by the command line and the client, with real robots."""
+"""Leadership and membership changes through the command line and client, on real robots."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from swarm_consensus.client import Status, SwarmClient
 @pytest.fixture
 def swarm(processes, request):
     """Four robots, of which three vote."""
-    # A voter that is held up for so long, as at its start, would not vote any more.
+    # A voter that stalls for this long, for example at startup, would be replaced.
     replace_after = getattr(request, 'param', 2 * WAIT_S)
     robots = RobotProcesses(processes, 4, {'voters_max': 3, 'replace_after': replace_after})
     robots.start_all()
@@ -36,7 +36,7 @@ def swarm_command(*words: str) -> tuple[int, str, str]:
 
 
 def voters(probe: SwarmProbe, robot: str) -> list[str]:
-    """Voters as a robot reports them."""
+    """Return the voters that a robot reports."""
     return sorted(probe.statuses[robot].voters)
 
 
@@ -76,7 +76,7 @@ def test_a_voter_killed_for_good_is_replaced_by_the_learner(swarm, probe):
     assert all(victim not in voters(probe, robot) for robot in rest)
     swarm.start(victim)
     probe.wait_for(lambda: victim in probe.statuses[victim].learners)
-    # It may not know yet who asks; where it answers once, it does.
+    # The restarted robot may not have discovered this client yet; one response proves that it has.
     probe.insist_on_reading(victim, linearizable=False)
     probe.proposed(probe.propose(victim, 'goal', 'go'))
     probe.wait_for_equal_logs()
@@ -90,7 +90,7 @@ def test_the_client_changes_both(swarm, probe):
             done = await client.change_membership(
                 [*status.voters[:2], 'robot_4'], [status.voters[2]]
             )
-            # Where the leader was the one that votes no more, another one is elected first.
+            # If the leader was the demoted voter, a new one is elected first.
             handed = await client.transfer_leadership(timeout=WAIT_S)
             return refused, done, handed, status.leader
 

@@ -1,6 +1,6 @@
 """
-Scripted models bring a robot to each red box of a simulated world, each once, though the process of
-the leading agent is killed meanwhile.
+Scripted models send a robot to each red box in a simulated world exactly once, even though the
+leading agent's process is killed.
 """
 
 from __future__ import annotations
@@ -37,14 +37,14 @@ from swarm_consensus.simulation.embedded.physics import missing
 pytestmark = pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')
 
 ROBOTS = ('robot_1', 'robot_2', 'base')
-# Robots see the three boxes, of which two are red, from where they begin.
+# From their start poses the robots see all three boxes, two of which are red.
 SEED, OBJECTS, STARTS = 2665, 9, [(3.0, 1.0, 1.4), (6.5, 6.5, -1.6), (9.3, 7.3, -2.3)]
 History = tuple[MissionEntry, ...]
 GOAL = 'Find the red boxes and bring a robot to each.'
 
 
 def swarm_file(repository: Path, folder: Path) -> Path:
-    """Write the file of the manual, with the scripted models, and a base station to save time."""
+    """Write the manual's swarm file, with scripted models and a base station to save time."""
     [text] = examples(repository / 'docs' / 'agent-team.md', 'yaml')
     given: dict[str, Any] = yaml.safe_load(text)
     given['robots'] = [*ROBOTS[:2], {'name': ROBOTS[2], 'worker': 'none', 'inference': []}]
@@ -61,7 +61,7 @@ def swarm_file(repository: Path, folder: Path) -> Path:
         'image_width': 160,
         'image_height': 120,
         'camera_rate': 2,
-        # All nodes hear of each tick.
+        # Every node receives each clock tick, so keep the rate low.
         'clock_rate': 20,
         'odom_rate': 10,
     }
@@ -71,14 +71,14 @@ def swarm_file(repository: Path, folder: Path) -> Path:
 
 
 def kill(simulation: Process, robot: str) -> None:
-    """Kill the consensus_node of a robot, in which its agents are."""
+    """Kill a robot's consensus_node, which hosts its agents."""
     found = re.search(rf'{robot}/consensus_node.*started, process (\d+)', simulation.output)
     assert found is not None
     os.kill(int(found[1]), signal.SIGKILL)
 
 
 async def at_work(swarm: AsyncioSwarmClient) -> MissionReport:
-    """Wait until the second drive begins; the first is over by then if boxes are found in turn."""
+    """Wait for the second drive to start; if boxes are found in turn, the first is over."""
     begun = driving = 0
     async for team in swarm.mission_changes('boxes', past=True):
         assert not team.status.closed, team
@@ -90,7 +90,7 @@ async def at_work(swarm: AsyncioSwarmClient) -> MissionReport:
 
 
 async def transcript() -> list[Any]:
-    """Return what models were told and have said, at all robots."""
+    """Return the model prompts and replies recorded at all robots."""
     records = []
     for robot in ROBOTS:
         async with SwarmClient.connect(robot) as swarm:
@@ -100,7 +100,7 @@ async def transcript() -> list[Any]:
 
 
 async def pursued(simulation: Process) -> tuple[MissionReport, History, ObjectList, list[Any]]:
-    """Give the team its goal and kill who leads it; returns how it ended, and what was done."""
+    """Give the team its goal and kill its leader; return the outcome and the records."""
     async with SwarmClient.connect(ROBOTS) as swarm:
         run = asyncio.create_task(swarm.run_mission('boxes', 'team', {'goal': GOAL}))
         team = await asyncio.wait_for(at_work(swarm), WAIT_S)
@@ -112,12 +112,12 @@ async def pursued(simulation: Process) -> tuple[MissionReport, History, ObjectLi
 
 
 def count(history: History, kind: str, text: str = '') -> int:
-    """Return how many events of a kind have a text."""
+    """Count the events of a kind that contain `text`."""
     return len([event for event in history if event.kind == kind and text in event.text])
 
 
 def red_boxes(found: ObjectList) -> list[str]:
-    """Return the names that the red boxes of the world have on the map of the robots."""
+    """Return the IDs that the world's red boxes have in the robots' map."""
     names = []
     for thing in draw(SEED, ROBOTS, OBJECTS, STARTS).things:
         if thing.label == 'crate' and named(*thing.color) == 'red':
@@ -142,12 +142,12 @@ def test_a_robot_is_brought_to_each_red_box_once_though_the_leader_dies(
     assert team.result['report'] == f'red: {", ".join(red)}'
     assert len(team.result['tasks']) == BOXES
     assert set(team.result['tasks'].values()) <= set(ROBOTS[:2])
-    # Another robot led from then on, and there was one way to each box, unless the killed process
-    # was that of a robot under way, which another one may have replaced.
+    # Another robot took over, and each box got one drive, unless the killed robot was driving and
+    # was replaced by another.
     lost = count(history, 'ActivityLost')
     assert count(history, 'WorkerChanged') > 1
     assert BOXES <= count(history, 'ActivityScheduled', "'drive'") <= BOXES + lost
-    # All that models have said is in the transcript, once.
+    # Each model reply is in the transcript exactly once.
     answers = len([each for each in records if 'said' in each])
     asked = count(history, 'ActivityScheduled', "'think'")
     assert asked - lost <= answers <= asked

@@ -1,4 +1,4 @@
-"""What applications are built from, against three robots that all tests share."""
+"""Building blocks for applications, tested against three shared robots."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def swarm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SwarmProcesses]:
 
 
 def with_client(work: Callable[[AsyncioSwarmClient], Awaitable[Any]], robot: Any) -> Any:
-    """Run a coroutine function with a connected client in a loop of its own."""
+    """Run a coroutine function with a connected client in a new event loop."""
 
     async def main() -> Any:
         async with SwarmClient.connect(robot) as client:
@@ -54,7 +54,7 @@ def with_client(work: Callable[[AsyncioSwarmClient], Awaitable[Any]], robot: Any
 
 
 async def stands(client: AsyncioSwarmClient, task: str, status: TaskStatus) -> Any:
-    """Wait until a task stands so; returns how it does."""
+    """Wait until a task has this status, and return its state."""
     while True:
         found = (await client.tasks.list(task)).tasks
         if found and found[0].status is status:
@@ -63,7 +63,7 @@ async def stands(client: AsyncioSwarmClient, task: str, status: TaskStatus) -> A
 
 
 def test_tasks_are_served_by_a_program(swarm: SwarmProcesses) -> None:
-    """One is done, one fails, and one is cancelled while the robot is at it."""
+    """One task is done, one fails, and one is cancelled while the robot works on it."""
     seen: list[str] = []
 
     async def work(task: AssignedTask) -> None:
@@ -102,7 +102,7 @@ def test_a_task_brings_its_data_to_the_program_of_the_robot(swarm: SwarmProcesse
         seen.append(task.data)
 
     async def play(client: AsyncioSwarmClient) -> None:
-        # All robots are of one release, and say so to each other first.
+        # Retry until the robots have exchanged their supported formats.
         while not (added := await client.tasks.add('cup', 1, 2, data='order 7')).done:
             assert 'do not know' in added.reason
             await asyncio.sleep(0.5)
@@ -117,7 +117,7 @@ def test_a_task_brings_its_data_to_the_program_of_the_robot(swarm: SwarmProcesse
 
 
 def test_tasks_are_served_by_a_node(swarm: SwarmProcesses) -> None:
-    """Its handler awaits what rclpy has, and is cancelled as one of asyncio."""
+    """A handler in a node can await rclpy futures, and is cancelled as in asyncio."""
     begun: list[str] = []
     ends: list[str] = []
     context = make_context()
@@ -157,7 +157,8 @@ def test_tasks_are_served_by_a_node(swarm: SwarmProcesses) -> None:
         assert until('short', TaskStatus.DONE).robots == ('robot_2',)
         turn(client.tasks.add('endless', 0, 0, timeout=WAIT_S).done)
         until('endless', TaskStatus.STARTED)
-        # A task is started before its handler is, which never runs if the task ends first.
+        # A task is marked as started before its handler runs; if it ends first, the handler never
+        # runs.
         turn(lambda: 'endless' in begun)
         turn(client.tasks.cancel('endless', 'enough', timeout=WAIT_S).done)
         assert until('endless', TaskStatus.CANCELLED).reason == 'enough'
@@ -178,7 +179,7 @@ async def until(condition: Callable[[], Any]) -> None:
 
 
 def test_all_is_followed_while_the_robot_that_is_asked_is_killed(swarm: SwarmProcesses) -> None:
-    """The client goes on at the next one, and hears of all that has happened in between."""
+    """The client fails over to the next robot and receives all events that it missed."""
     tasks: dict[str, list[TaskStatus]] = {}
     missions: dict[str, list[MissionStatus]] = {}
     keys: list[str] = []
@@ -215,7 +216,7 @@ def test_all_is_followed_while_the_robot_that_is_asked_is_killed(swarm: SwarmPro
             assert again.result is MissionResultStatus.EXISTS
             await until(lambda: 'f0' in tasks and 'm0' in missions and keys and len(members) >= 3)
             swarm.kill('robot_1')
-            # Each is answered, by the next robot.
+            # The next robot answers each request.
             for number in range(1, 4):
                 name = f'f{number}'
                 assert (await client.tasks.add(name, 0, 0, timeout=WAIT_S)).done
@@ -238,7 +239,7 @@ def test_all_is_followed_while_the_robot_that_is_asked_is_killed(swarm: SwarmPro
 
 
 def test_several_keys_change_at_once_and_one_client_holds_a_lock(swarm: SwarmProcesses) -> None:
-    """A sale that somebody else was quicker with changes nothing, at whichever robot."""
+    """Of two conflicting transactions at different robots, the later one changes nothing."""
     inside: list[str] = []
 
     async def sell(client: AsyncioSwarmClient, order: str) -> ResultStatus | None:
@@ -254,7 +255,7 @@ def test_several_keys_change_at_once_and_one_client_holds_a_lock(swarm: SwarmPro
     async def play(one: AsyncioSwarmClient) -> None:
         async with SwarmClient.connect('robot_3') as other:
             assert (await one.put('stock', '5', timeout=WAIT_S)).done
-            # All robots are of one release, and say so to each other first.
+            # Retry until the robots have exchanged their supported formats.
             while (await one.transaction({'probe': ''})).result is None:
                 await asyncio.sleep(0.5)
             results = await asyncio.gather(sell(one, 'order/1'), sell(other, 'order/2'))

@@ -1,4 +1,4 @@
-"""How a robot is asked: services, action, latched topics and parameters, over real DDS."""
+"""A robot's services, action, latched topics and parameters, over real DDS."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.msg import Decision
 
-# One swarm for all tests here, which leave it as they found it: each has subjects of its own.
+# All tests share one swarm, and each uses its own subjects.
 ROBOTS = 3
 
 
@@ -45,7 +45,7 @@ def test_every_robot_takes_proposals_and_every_robot_reads_them_at_once(swarm, p
         assert decision.status == DECIDED, decision.reason
         assert (decision.choice, bytes(decision.value)) == ('north', value)
         assert (decision.proposer, decision.revision, decision.confidence) == (robot, 1, 1.0)
-        # A linearizable read sees what was acknowledged before it began, wherever it is asked.
+        # A linearizable read at any robot sees everything acknowledged before it started.
         for reader in swarm.names:
             answer = probe.read_result(probe.read(reader, f'target/{robot}'))
             assert answer.status == DECIDED, (reader, answer.reason)
@@ -107,7 +107,7 @@ def test_the_action_tells_what_the_evidence_says_and_ends_with_the_decision(swar
     probe.wait_for(lambda: goal.done)
     assert goal.succeeded
     assert (goal.decision.choice, goal.decision.status) == ('fox', DECIDED)
-    # Asked again, the answer is there already; a newer revision is waited for until its deadline.
+    # A repeated request returns immediately; one for a newer revision waits until its deadline.
     again = probe.decide('robot_3', 'animal', timeout=WAIT_S)
     probe.wait_for(lambda: again.done)
     assert again.succeeded and again.decision.index == goal.decision.index
@@ -130,7 +130,7 @@ def test_the_action_can_be_cancelled_and_has_a_deadline(swarm, probe):
     assert late.aborted
     assert late.decision.status == Decision.STATUS_UNDECIDED
     assert 'deadline passed' in late.decision.reason
-    # The one beside it that was not cancelled still gets its answer.
+    # The other goal, which was not cancelled, still gets its result.
     assert not other.done
     for robot in swarm.names:
         probe.believe(robot, 'dog', 'animal/1')

@@ -1,4 +1,4 @@
-"""`swarm record` beside a real swarm, read by the library that Foxglove's own tools use."""
+"""`swarm record` on a real swarm, read back with the library that Foxglove's tools use."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ def read(path: Any) -> dict[str, list[Any]]:
 
 
 def topics_in(path: Any) -> set[str]:
-    """Return the topics that a file has messages of, which may still grow."""
+    """Return the topics with messages in a file that may still be growing."""
     with open(path, 'rb') as file:
         return {channel.topic for _, channel, _ in make_reader(file).iter_messages()}
 
 
 def robots_in(array: Any) -> int:
-    """Return how many robots a picture has."""
+    """Return the number of robots in a marker array."""
     return sum(marker.ns == 'robots' for marker in array.markers)
 
 
@@ -50,23 +50,24 @@ def test_decisions_beliefs_statuses_and_frames_are_in_the_file(processes, tmp_pa
         recorder.wait_for_output('recording into')
 
         def decided() -> bool:
-            # The robot itself listens, who draws and who records; but the first may be lost.
+            # The subscribers are the robot, view_node and the recorder; the first belief may be
+            # lost.
             for robot in swarm.names:
                 probe.keep_believing(robot, 'dog', listeners=3, repeats=1, probability=0.8)
             return all(probe.published(robot, 'animal') for robot in swarm.names)
 
         probe.wait_for(decided)
-        # Who records may have known later than the robots whom to hear.
+        # The recorder may have discovered the publishers later than the robots did.
         for robot in swarm.names:
             probe.keep_believing(robot, 'dog', listeners=3, repeats=5, probability=0.8)
         probe.proposed(probe.propose('robot_2', 'goal', 'dock'))
         probe.wait_for_decision('goal')
         leader = probe.leader()
-        # The last of it is heard, and then some.
+        # Wait for the last marker update, and then for one more round of statuses.
         probe.wait_for(lambda: drawn and robots_in(drawn[-1]) == 3)
         probe.forget(swarm.names)
         probe.wait_for(lambda: len(probe.statuses) == 3)
-        # What a kill or a power cut would leave.
+        # The unfinished file is readable, as it must be after a kill or power loss.
         probe.wait_for(lambda: '/robot_1/decision' in topics_in(path))
     assert recorder.interrupt() == 0
     assert 'messages on' in recorder.output
@@ -75,7 +76,7 @@ def test_decisions_beliefs_statuses_and_frames_are_in_the_file(processes, tmp_pa
         notes = {x.topic: x.metadata for x in make_reader(file).get_summary().channels.values()}
     assert 'transient_local' in notes['/robot_1/decision']['offered_qos_profiles']
     for robot in swarm.names:
-        # Where beliefs of the others came late, the first of them says that nothing is decided yet.
+        # If the peers' beliefs arrive late, the first message reports that nothing is decided yet.
         decisions = [
             (each.subject, each.choice) for each in found[f'/{robot}/decision'] if each.choice
         ]

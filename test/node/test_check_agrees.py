@@ -43,7 +43,7 @@ NODES = {
     'velocity_gate': VelocityGateNode,
 }
 TOPICS = ['camera', '~/camera', '/robot_1/decision', 'a b', '2d']
-# Values for texts and lists. All others are drawn from the declaration of the parameter.
+# Sample values for strings and lists. Other values are drawn from the parameter's declaration.
 SAMPLES: dict[str, list[Any]] = {
     **dict.fromkeys(('topic', 'play', 'radio', 'memory_camera', 'tracks_pose'), TOPICS),
     **dict.fromkeys(('places_topic', 'places_camera_info'), TOPICS),

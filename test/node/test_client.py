@@ -42,14 +42,14 @@ subjects:
 
 @pytest.fixture(scope='module')
 def swarm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SwarmProcesses]:
-    """Three robots for all tests of this module that leave them alone."""
+    """Three robots shared by the tests of this module that do not kill them."""
     with shared_swarm(tmp_path_factory.mktemp('swarm'), YAML) as robots:
         yield robots
 
 
 @pytest.fixture
 def own_swarm(processes: ProcessGroup, tmp_path: Path) -> SwarmProcesses:
-    """Three robots of this test alone, which may kill them."""
+    """Three robots for a single test, which may kill them."""
     robots = SwarmProcesses(processes, tmp_path / 'swarm', YAML)
     robots.start()
     robots.wait_for_quorum()
@@ -59,7 +59,7 @@ def own_swarm(processes: ProcessGroup, tmp_path: Path) -> SwarmProcesses:
 def with_client(
     work: Callable[[AsyncioSwarmClient], Awaitable[Any]], robot: str = 'robot_1'
 ) -> Any:
-    """Run a coroutine function with a connected client in a loop of its own."""
+    """Run a coroutine function with a connected client in a new event loop."""
 
     async def main() -> Any:
         async with SwarmClient.connect(robot=robot) as client:
@@ -69,7 +69,7 @@ def with_client(
 
 
 async def answered(ask: Callable[[], Awaitable[Any]]) -> Any:
-    """Ask again where the answer was too late for the client, as it may be on a full machine."""
+    """Retry a request that times out in the client, as can happen on a loaded machine."""
     end = time.monotonic() + WAIT_S
     while (answer := await ask()).status is Status.UNKNOWN and time.monotonic() < end:
         pass
@@ -205,7 +205,7 @@ def test_the_iterator_gives_each_decision_on_its_subject_once(swarm: SwarmProces
         watch = client.decisions('zone')
         late = client.decisions('zone', past=False)
         assert (await anext(watch)).choice == 'past'
-        # The volatile one has to be matched, which is not to be seen but by what it hears.
+        # The volatile watch must be matched first, which shows only when it receives a decision.
         heard = asyncio.ensure_future(anext(late))
         count = 0
         while not heard.done():
@@ -225,7 +225,7 @@ def test_the_iterator_gives_each_decision_on_its_subject_once(swarm: SwarmProces
 
 
 def test_who_begins_late_gets_the_decision_in_force_and_what_follows(swarm: SwarmProcesses) -> None:
-    """What was in force before is told only to those who ask for it."""
+    """Superseded decisions are delivered only with `past=True`."""
 
     async def work(client: AsyncioSwarmClient) -> None:
         for subject, choice in [('gait/1', 'old'), ('gait', 'a'), ('gait', 'b'), ('gait/1', 'c')]:
@@ -279,7 +279,7 @@ def test_a_robot_that_is_not_there_is_an_error(swarm: SwarmProcesses) -> None:
     begin = time.monotonic()
     with pytest.raises(RobotNotFoundError, match='no consensus_node answers in /robot_9'):
         asyncio.run(main())
-    # Not as long as without a timeout of its own.
+    # The call used its own timeout, not the default.
     assert time.monotonic() - begin < WAIT_S / 2
 
 
@@ -352,7 +352,7 @@ def test_a_robot_that_stalls_applies_a_repeated_request_once(own_swarm: SwarmPro
         process = own_swarm.consensus('robot_1')
         process.suspend()
         waiting = asyncio.create_task(client.propose('stalled', 'a', timeout=WAIT_S))
-        await asyncio.sleep(2.5)  # the request was repeated twice by now
+        await asyncio.sleep(2.5)  # by now the request has been retried twice
         process.resume()
         assert (await waiting).answered
         await asyncio.sleep(0.5)
@@ -373,7 +373,7 @@ def test_a_robot_that_dies_answers_unknown_and_one_that_returns_answers(
         waiting = asyncio.create_task(client.read('before', timeout=WAIT_S))
         own_swarm.start(['robot_1'])
         assert (await waiting).raise_for_status().decision.choice == '1'
-        # Nothing that was decided comes twice to one who watched across the restart.
+        # A watcher receives no decision twice across the restart.
         await client.propose('after', '3', timeout=WAIT_S)
 
     with_client(work)
@@ -385,13 +385,13 @@ def test_a_watch_outlives_the_restart_of_its_robot(own_swarm: SwarmProcesses) ->
         await client.propose('a', '1')
         assert (await anext(watch)).choice == '1'
         late = client.decisions(past=False)
-        # Behind its own question.
+        # This read completes after the watch's own initial request.
         await client.read('a')
         own_swarm.kill('robot_1')
         own_swarm.start(['robot_1'])
         own_swarm.wait_for_quorum(['robot_1'])
         assert (await client.propose('b', '2', timeout=WAIT_S)).answered
-        # It has published its log again; the watches pass on what is new.
+        # The robot has republished its log, but the watches deliver only new decisions.
         assert (await anext(watch)).choice == '2'
         assert (await anext(late)).choice == '2'
 

@@ -37,7 +37,7 @@ def swarm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SwarmProcesses]:
 
 
 async def keep_changing() -> None:
-    """Give the examples something to watch, and take what their missions fetch."""
+    """Produce events for the examples to watch, and signal `taken` to their missions."""
     async with SwarmClient.connect(robot='robot_2') as client:
         for number in range(1000):
             await client.propose('sign', ('stop', 'go')[number % 2])
@@ -49,7 +49,7 @@ async def keep_changing() -> None:
 
 
 class TakeOne(ast.NodeTransformer):
-    """Leave each loop over events after the first one."""
+    """Makes each `async for` loop break after its first event."""
 
     def visit_AsyncFor(self, node: ast.AsyncFor) -> ast.AsyncFor:  # noqa: N802
         node.body.append(ast.Break())
@@ -74,7 +74,7 @@ def test_examples_get_their_answers(repository: Path, name: str) -> None:
     async def play() -> None:
         changing = asyncio.create_task(keep_changing())
         async with SwarmClient.connect(robot='robot_1') as client:
-            # Examples sell it.
+            # The examples sell this item.
             assert (await client.put('stock/cup', b'3')).done
             for text in examples(repository / 'docs' / f'{name}.md', 'python'):
                 if 'await' in text:

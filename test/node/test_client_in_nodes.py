@@ -1,4 +1,4 @@
-"""The Python client inside rclpy nodes, in every executor that they may live in."""
+"""The Python client inside rclpy nodes, with each kind of executor."""
 
 from __future__ import annotations
 
@@ -35,13 +35,13 @@ subjects:
 
 @pytest.fixture(scope='module')
 def swarm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SwarmProcesses]:
-    """Three robots for all tests of this module that leave them alone."""
+    """Three robots shared by the tests of this module that do not kill them."""
     with shared_swarm(tmp_path_factory.mktemp('swarm'), YAML) as robots:
         yield robots
 
 
 class Home:
-    """A node of a user, in an executor of one kind and a context of its own."""
+    """A user's node with its own context and an executor of the given kind."""
 
     def __init__(self, kind: str) -> None:
         self.kind = kind
@@ -100,13 +100,14 @@ def test_a_robot_without_a_map_of_objects_says_how_to_get_one(home: Home) -> Non
 
 
 def test_what_ends_while_a_node_spins_has_no_handlers_of_events(home: Home) -> None:
-    """In a MultiThreadedExecutor their end makes spin() raise, now and then."""
+    """Subscriptions have no event handlers, whose destruction can make spin() raise."""
     client = SwarmClient(home.node)
     status = client.status()
     for watch in (client.on_decision, client.on_key_event, client.shared.on_change):
         watch('any', lambda _: None)
     subscriptions = list(home.node.subscriptions)
-    # One for each of the four, and one by which on_decision knows whether its robot is behind.
+    # There is one for each of the four calls, plus one with which on_decision detects a lagging
+    # robot.
     assert len(subscriptions) == 5
     assert not [each.topic_name for each in subscriptions if each.event_handlers]
     home.turn(status.done)
@@ -118,7 +119,7 @@ def test_a_callback_awaits_the_swarm_without_blocking_its_own_node(home: Home) -
     results: list[Any] = []
 
     async def act() -> None:
-        # In the node's default group, as users write it.
+        # This callback runs in the node's default group, as in typical user code.
         timer.cancel()
         results.append(await client.propose('awaited', 'yes', timeout=WAIT_S))
         results.append(await client.read('awaited', timeout=WAIT_S))
@@ -148,7 +149,7 @@ def test_callbacks_get_decisions_plain_and_as_coroutines(home: Home) -> None:
     plain.clear()
     awaited.clear()
     made = client.propose(subject, 'first', timeout=WAIT_S)
-    # Its answer comes on another way than the decision.
+    # The response and the decision arrive by different paths.
     home.turn(lambda: plain and awaited and made.done())
     assert plain[0].index == made.result().index and awaited[0].answered
     watch.close()
@@ -175,7 +176,8 @@ def test_a_coroutine_iterates_over_decisions_and_status(home: Home) -> None:
     task = home.executor.create_task(iterate)
     for choice in ('one', 'two'):
         home.turn(client.propose(subject, choice, timeout=WAIT_S).done)
-        # The iterator begins with the decision in force, which would soon be the second one.
+        # Wait, because the iterator starts at the current decision, which the next proposal
+        # replaces.
         home.turn(lambda: seen)
     home.turn(task.done)
     assert seen == ['one', 'two', 'robot_1']

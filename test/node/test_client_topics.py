@@ -1,4 +1,4 @@
-"""What a client hears on topics, also when it goes on at another robot."""
+"""A client keeps receiving topics after it fails over to another robot."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarm_consensus.core.client.connection import RobotConnection
 
 @pytest.mark.parametrize('latched', [False, True])
 def test_topics_are_heard_at_the_next_robot_too(ros_environment, latched):
-    """Also those that robots keep nothing of for who comes late."""
+    """Both latched and volatile topics are received after a failover."""
     durability = DurabilityPolicy.TRANSIENT_LOCAL if latched else DurabilityPolicy.VOLATILE
     qos = QoSProfile(depth=1, durability=durability)
     with NodeProbe('/') as probe:

@@ -1,4 +1,4 @@
-"""What swarm.yaml says of names, QoS and parameters is what stands in the ROS graph."""
+"""Names, QoS and parameters from swarm.yaml appear in the ROS graph."""
 
 from __future__ import annotations
 
@@ -96,7 +96,7 @@ def test_names_and_qos_of_the_file_stand_in_the_graph(
             for info in listener.get_publishers_info_by_topic(topic)
         )
 
-    # An endpoint can be heard of before the node that it belongs to.
+    # An endpoint can be discovered before its node.
     assert until(known)
     (decision,) = listener.get_publishers_info_by_topic('/fleet/decision')
     assert decision.node_namespace == '/fleet/alpha'
@@ -128,7 +128,7 @@ def test_parameters_of_the_file_reach_the_node_with_their_types(
     end = time.monotonic() + WAIT_S
     answer = None
     while answer is None and time.monotonic() < end:
-        # A node that has just begun may not know its asker when it is asked first.
+        # A node that has just started may not have discovered the client at the first request.
         future = client.call_async(GetParameters.Request(names=names))
         executor.spin_until_future_complete(future, AGAIN_S)
         answer = future.result()

@@ -1,4 +1,4 @@
-"""Robots killed with -9, one by one and all at once, and what their disks keep."""
+"""Durability when robots are killed with -9, one at a time or all together."""
 
 from __future__ import annotations
 
@@ -43,12 +43,12 @@ def test_the_log_is_there_after_all_robots_were_killed_at_once(swarm, probe):
     probe.forget(swarm.names)
     swarm.start_all()
     probe.wait_until_ready()
-    # Read before anything else is proposed: what was acknowledged is there by itself.
+    # Read before any new proposal: acknowledged entries must be visible without one.
     for robot in swarm.names:
         log = {(d.subject, d.choice): d.index for d in probe.log(robot)}
         assert {key: log.get(key) for key in known} == known
     assert all(probe.statuses[robot].incarnation > before[robot] for robot in swarm.names)
-    # Those who had no answer yet ask again, and get one.
+    # Unanswered proposals are retried and get a response.
     load.finish()
     load.run_for(10)
     load.finish()
@@ -62,7 +62,7 @@ def test_a_robot_that_missed_much_catches_up(swarm, probe):
     load = ProposalLoad(probe, others)
     load.run_for(100)
     load.finish()
-    # More than fits into one frame.
+    # These values exceed one frame.
     for number in range(5):
         future = probe.propose(others[0], f'map/{number}', 'tile', value=bytes([number]) * 30_000)
         assert probe.proposed(future).status == DECIDED
@@ -71,7 +71,7 @@ def test_a_robot_that_missed_much_catches_up(swarm, probe):
     swarm.start(victim)
     probe.wait_until_ready()
     check_logs(probe, load)
-    # It tells its own users what was decided meanwhile.
+    # The restarted robot publishes the decisions that it missed.
     for number in range(5):
         decision = probe.wait_for_decision(f'map/{number}', [victim])[victim]
         assert bytes(decision.value) == bytes([number]) * 30_000
@@ -89,7 +89,7 @@ def test_a_second_process_of_a_robot_may_not_use_its_folder(swarm, probe):
 
 
 def damage_entry(folder: Path, text: bytes) -> None:
-    """Change one byte of a log entry that has this text in it, wherever it is on the disk."""
+    """Corrupt one byte of every on-disk copy of the log entry that contains `text`."""
     places = 0
     for file in folder.glob('log.sqlite*'):
         data = bytearray(file.read_bytes())

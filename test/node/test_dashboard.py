@@ -1,4 +1,4 @@
-"""The dashboard beside a real swarm: over HTTP, and in a real browser."""
+"""The dashboard of a real swarm, over HTTP and in a real browser."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ class Served:
 
 
 async def until(viewer: Any, wanted: Callable[[dict[str, Any]], object]) -> dict[str, Any]:
-    """Return the first picture that is as wanted."""
+    """Return the first snapshot that satisfies `wanted`."""
     deadline = time.monotonic() + WAIT_S
     while True:
         picture = await viewer.receive_json(timeout=WAIT_S)
@@ -72,7 +72,7 @@ def test_a_proposal_over_http_shows_in_the_pictures_and_so_does_a_new_leader(
         async with aiohttp.ClientSession(served.url) as session:
             viewer = await session.ws_connect('/api/live')
             together = [swarm.names]
-            # The leader is asked where it is heard itself, and not only of.
+            # The dashboard calls the leader only if it receives from it directly.
             picture = await until(
                 viewer,
                 lambda p: (
@@ -102,7 +102,7 @@ def test_a_proposal_over_http_shows_in_the_pictures_and_so_does_a_new_leader(
                 'dock',
                 answer['index'],
             )
-            # The same again is refused by the swarm, and the answer says why.
+            # The swarm refuses the same proposal a second time, and gives a reason.
             async with session.post(
                 '/api/propose', json=fields, headers=served.headers
             ) as response:
@@ -117,7 +117,7 @@ def test_a_proposal_over_http_shows_in_the_pictures_and_so_does_a_new_leader(
                 assert response.status == 401
             async with session.post('/api/stop', json={}, headers=served.headers) as response:
                 stopped = await response.json()
-            # They have no gates, so nothing tells whether they are at rest.
+            # The robots have no gates, so it is unknown whether they are at rest.
             moving = ', '.join(f'{robot} UNKNOWN' for robot in swarm.names)
             assert (stopped['status'], stopped['reason']) == ('NOT ALL AT REST', moving)
             async with session.post('/api/release', json={}, headers=served.headers) as response:
@@ -130,7 +130,7 @@ def test_a_proposal_over_http_shows_in_the_pictures_and_so_does_a_new_leader(
 
 
 def dashboard(*words: str, **variables: str) -> tuple[int, str]:
-    """Run a `swarm dashboard` that does not start; returns exit code and errors."""
+    """Run a `swarm dashboard` that fails to start; return its exit code and errors."""
     command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'dashboard', *words]
     environment = {**os.environ, **variables}
     done = subprocess.run(
@@ -168,7 +168,7 @@ def test_a_person_proposes_and_hands_over_and_reads_the_decision_just_made(
         leader = probe.leader()
         page.wait_for_selector(f'#headline:has-text("{leader} leads")')
         assert page.locator('#graph g.robot').count() == 3
-        # Drawn when all three are heard here, and not only of.
+        # The lines are drawn once the dashboard receives from all three robots directly.
         page.wait_for_selector('#graph line.both >> nth=2', state='attached')
         assert page.locator('#graph line').count() == 3
         assert page.locator('#graph g.robot.leader').get_attribute('data-robot') == leader
@@ -185,7 +185,7 @@ def test_a_person_proposes_and_hands_over_and_reads_the_decision_just_made(
         line.wait_for()
         assert 'DECIDED' in line.inner_text()
         page.wait_for_selector('#subjects [data-subject=goal] h3:has-text("dock")')
-        # What the robots themselves say about it.
+        # The robots themselves report the same decision.
         assert probe.wait_for_decision('goal')['robot_3'].choice == 'dock'
 
         def believed() -> bool:
@@ -194,17 +194,17 @@ def test_a_person_proposes_and_hands_over_and_reads_the_decision_just_made(
             return page.locator('#subjects [data-subject=animal] meter').count() == 5
 
         probe.wait_for(believed)
-        # What is wrong stands first, then decisions, robots and plots.
+        # Problems come first on the page, then decisions, robots and plots.
         order = ['#wrong', '#decisions', '#robots', '#graph', '#plots']
         heights = [page.locator(each).bounding_box()['y'] for each in order]
         assert heights == sorted(heights)
-        # A robot that believes something else than the others is marked.
+        # A robot whose belief differs from the majority is marked.
         probe.believe('robot_3', 'dog', probability=0.7)
         page.wait_for_selector('#robots tr[data-robot=robot_3] td:text-is("not as most: animal")')
         assert 'apart' in page.locator('#graph g[data-robot=robot_3]').get_attribute('class')
         assert keep_screenshot(page, 'dashboard').stat().st_size > 10_000
 
-        # Names that others choose are text, whatever they look like.
+        # User-supplied names are rendered as text, even if they look like HTML.
         page.fill('#subject', EVIL)
         page.fill('#choice', EVIL)
         page.click('#send')
@@ -221,13 +221,13 @@ def test_a_person_proposes_and_hands_over_and_reads_the_decision_just_made(
         page.wait_for_selector(f'#graph g.robot.unheard[data-robot={target}]')
         page.wait_for_selector(f'#network:text-is("out of reach: {target}")')
         keep_screenshot(page, 'dashboard_after_a_kill')
-        # Where the server is gone the page says that what it shows is old.
+        # When the server is gone, the page marks its content as stale.
         served.process.interrupt()
         page.wait_for_selector('#connection.lost')
 
 
 def test_detectors_reach_the_page(processes):
-    """One works and one gets no images."""
+    """The page shows one working detector and one that receives no images."""
     find_browser()
     robots = Swarm(1)
     robots.elect()
@@ -258,7 +258,7 @@ def test_detectors_reach_the_page(processes):
 
 
 def test_link_figures_reach_the_page_and_unmeasured_ones_are_not_zero(processes):
-    """The radio status is published once, before the first status."""
+    """Link figures are shown even if published only once, before the first status."""
     find_browser()
     robots = Swarm(3)
     robots.elect()
@@ -278,7 +278,7 @@ def test_link_figures_reach_the_page_and_unmeasured_ones_are_not_zero(processes)
 
         def rows(count: int) -> list[str]:
             statuses.publish(status)
-            # One script, because the page may replace the rows between two.
+            # Read all rows in one script, because the page may replace them between calls.
             found = page.evaluate(
                 "[...document.querySelectorAll('#links tr')].map(row => row.innerText)"
             )
@@ -318,7 +318,7 @@ def test_what_robots_send_and_believe_is_drawn_over_time(processes):
         page.wait_for_selector('#robots tr[data-state=alive] >> nth=2')
         budgets = {f'{robot}: one-copy budget' for robot in swarm.names}
 
-        # A line has a gap where its robot is not heard; what is compared is of one look.
+        # A line has a gap while its robot is not heard, so compare values from a single poll.
         def sent() -> dict[str, list[float]]:
             lines = drawn(page, 'plot_bytes')
             wanted = {*swarm.names, *budgets}
@@ -331,7 +331,7 @@ def test_what_robots_send_and_believe_is_drawn_over_time(processes):
         assert {lines[budget][-1] for budget in budgets} == {20_000}
         assert max(lines[f'{robot}: one copy (estimate)'][-1] for robot in swarm.names) < 20_000
         page.wait_for_selector('#links td:has-text(" ms")')
-        # Nobody believes anything yet, and a plot without lines shows no made-up dates.
+        # There are no beliefs yet, and an empty plot shows no placeholder dates.
         assert page.locator('#plot_bytes .xtick').count() > 0
         assert page.locator('#plot_beliefs .xtick').all_text_contents() == []
 
@@ -353,7 +353,7 @@ def test_what_robots_send_and_believe_is_drawn_over_time(processes):
         assert page.locator('#plot_beliefs .xtick').count() > 0
         page.locator('#plots').scroll_into_view_if_needed()
         keep_screenshot(page, 'dashboard_over_time')
-        # Another label is drawn at once, and is another line.
+        # Selecting another label immediately draws its line.
         page.select_option('#plot_label', 'cat')
 
         def other() -> bool:
@@ -378,7 +378,7 @@ def test_the_large_button_stops_all_robots(swarm, processes, tmp_path):
         page.wait_for_selector('#motion:text-is("the token is wrong")')
         page.fill('#token', served.token)
         page.click('#stop')
-        # They have no gates, so nothing tells whether they are at rest.
+        # The robots have no gates, so it is unknown whether they are at rest.
         page.wait_for_selector('#motion.bad:has-text("NOT ALL AT REST: robot_1 UNKNOWN")')
         page.wait_for_selector('#stops:has-text("stops in force: ")')
         keep_screenshot(page, 'dashboard_stop')
@@ -408,7 +408,7 @@ def hosts(processes) -> Iterator[Namespaces]:
 
 
 def test_a_partition_appears_in_the_page_and_heals(hosts, processes):
-    """Looked at from the robot that is cut off, and then from the majority."""
+    """The page shows a partition, first from the isolated robot and then from the majority."""
     robots = RobotProcesses(processes, 3)
     start_each(hosts, robots)
     with ExitStack() as stack:
@@ -425,7 +425,7 @@ def test_a_partition_appears_in_the_page_and_heals(hosts, processes):
         page.wait_for_selector('#graph[data-parts="1"][data-out-of-reach="2"]')
         page.wait_for_selector('#network:text-is("out of reach: robot_2 robot_3")')
         page.wait_for_selector('#headline.bad:has-text("NO QUORUM")')
-        # The robot notices by its own clock that it hears nobody.
+        # The robot detects by its own timeout that it has lost all peers.
         page.wait_for_selector('#graph line', state='detached')
         keep_screenshot(page, 'partition_alone')
         hosts.heal()
@@ -435,10 +435,10 @@ def test_a_partition_appears_in_the_page_and_heals(hosts, processes):
         hosts.cut_off([2])
         page.wait_for_selector('#network:text-is("out of reach: robot_3")')
         page.wait_for_selector('#graph line.both', state='attached')
-        # Each of the majority notices by its own clock that it hears robot_3 no more.
+        # Each robot of the majority detects by its own timeout that robot_3 is gone.
         page.wait_for_selector('#graph line:not(.both)', state='detached')
         assert page.locator('#graph line').count() == 1
-        # The majority goes on.
+        # The majority keeps its quorum.
         page.wait_for_selector('#headline:has-text("quorum of 2")')
         keep_screenshot(page, 'partition_majority')
         hosts.heal()

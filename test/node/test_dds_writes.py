@@ -1,11 +1,11 @@
-"""A robot whose middleware gives up writes, as Fast DDS does on a machine with too much to do."""
+"""A robot whose middleware fails writes, as Fast DDS does on an overloaded machine."""
 
 from __future__ import annotations
 
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
-# Every other call of each native method that sends or publishes raises.
+# Every second call of each native send or publish method raises an error.
 GIVING_UP = """
 import itertools, sys
 from rclpy.impl.implementation_singleton import rclpy_implementation as native

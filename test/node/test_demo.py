@@ -1,4 +1,4 @@
-"""The demonstration itself, short: real training, real processes, a real kill, the exit code."""
+"""A short run of the demo, with real training, processes and a kill."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ import sys
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
 
-# It computes all the time, and does not wait for anybody.
+# Training is CPU-bound, so it gets a longer timeout.
 TRAINING_S = 4 * WAIT_S
 
 
 def test_short_demo_ends_well(processes: ProcessGroup, tmp_path: Path) -> None:
-    """Three robots, the leader killed and back, equal logs, a plot, and exit code 0."""
+    """The demo kills and restarts its leader, ends with equal logs and a plot, and exits with 0."""
     output = tmp_path / 'demo'
     demo = processes.start(
         [
@@ -23,7 +23,7 @@ def test_short_demo_ends_well(processes: ProcessGroup, tmp_path: Path) -> None:
         name='demo',
     )  # fmt: skip
     demo.wait_for_output('trained in', TRAINING_S)
-    # Each has its time, as the whole of it takes minutes on a busy machine.
+    # Each step gets its own timeout, because the whole demo takes minutes on a busy machine.
     for said in (
         'ready after',
         'the leader, is killed with -9',
@@ -36,7 +36,7 @@ def test_short_demo_ends_well(processes: ProcessGroup, tmp_path: Path) -> None:
 
 
 def test_interrupted_demo_leaves_no_process(processes: ProcessGroup, tmp_path: Path) -> None:
-    """Ctrl-C in the middle ends every robot."""
+    """Ctrl-C during the demo stops every robot."""
     output = tmp_path / 'demo'
     demo = processes.start(
         [sys.executable, '-m', 'swarm_consensus.cli.main', 'demo', '--robots', '3',
@@ -53,13 +53,13 @@ def test_interrupted_demo_leaves_no_process(processes: ProcessGroup, tmp_path: P
 
 
 def _descendants(pid: int) -> list[int]:
-    """Return the ids of the processes below one, from /proc."""
+    """Return the IDs of all descendants of a process, from /proc."""
     found: list[int] = []
     for path in Path(f'/proc/{pid}/task').glob('*/children'):
         try:
             children = path.read_text().split()
         except (FileNotFoundError, ProcessLookupError):
-            # The thread ended while we looked.
+            # The thread exited during the scan.
             continue
         for child in children:
             found += [int(child), *_descendants(int(child))]

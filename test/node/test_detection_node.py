@@ -21,7 +21,7 @@ WIDTH, HEIGHT = 64, 32
 
 @pytest.fixture
 def model(tmp_path: Path) -> Path:
-    """Finds a ball in each picture, a cone that is unsure, and a box beside the picture."""
+    """A model that always finds a ball, a low-score cone, and a box outside the image."""
     found = [(8, 16, 24, 24, 0.9, 0), (0, 0, 9, 9, 0.1, 1), (4, 0, 20, 6, 0.8, 1)]
     return answering_model(
         tmp_path / 'm.onnx',
@@ -48,7 +48,7 @@ def start(processes, model: Path, **parameters):
 
 
 def test_pictures_become_detections(ros_environment, processes, model):
-    """Boxes in pixels of the picture, and what is wrong with others in the diagnostics."""
+    """Boxes are published in image pixels, and rejected ones appear in the diagnostics."""
     node = start(processes, model)
     with NodeProbe('/robot_1') as probe:
         camera = probe.publisher(Image, 'image', qos_profile_sensor_data)
@@ -68,12 +68,12 @@ def test_pictures_become_detections(ros_environment, processes, model):
     assert detections[0].header == found.header == picture().header
     assert found.results[0].hypothesis.class_id == 'ball'
     assert found.results[0].hypothesis.score == pytest.approx(0.9)
-    # The picture lies in rows 8 to 24 of the input, at half its size.
+    # The image occupies rows 8 to 24 of the input, at half size.
     assert (found.bbox.center.position.x, found.bbox.center.position.y) == (32.0, 24.0)
     assert (found.bbox.size_x, found.bbox.size_y) == (32.0, 16.0)
     drawn = np.frombuffer(pictures[0].data, np.uint8).reshape(HEIGHT, WIDTH, 3)
     assert pictures[0].header == picture().header
-    # Its caption may reach beyond the box, to the right.
+    # The caption may extend to the right of the box.
     assert drawn[20, 16].any() and not drawn[:, :16].any()
     status = next(s.status[0] for s in diagnostics if 'boxes not used' in s.status[0].message)
     assert status.level == DiagnosticStatus.WARN

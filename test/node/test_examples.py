@@ -60,16 +60,17 @@ def test_behaviours_act_on_what_is_decided_and_one_claims_it(
 
         probe.wait_for(both_watch)
         for robot in robots:
-            # Who answers knows who listens to it: what it says is heard from now on.
+            # Once the node has responded, it has discovered this probe, so its messages will
+            # arrive.
             probe.get_parameter(f'/{robot}/behaviour', 'use_sim_time')
-        # The watch begins with the match, which takes a moment and is not to be seen from here.
+        # The watch starts only after DDS matching, which cannot be observed from here.
         deadline = time.monotonic() + WAIT_S
         for number in itertools.count():
             assert time.monotonic() < deadline, said
             asyncio.run(propose(f'turn {number}'))
             probe.turn(1.0)
             words = {robot: [message.data for message in said[robot]] for robot in robots}
-            # A claim may be answered when the next sign has come already.
+            # The response to a claim may arrive after the next sign.
             claims = {
                 robot: [line for line in words[robot] if not line.startswith('sign/7: turn ')]
                 for robot in robots
@@ -147,5 +148,5 @@ def test_robots_that_know_one_class_each_learn_all_of_them(
         assert model.revision == 8
         return accuracy(model.arrays, inputs[::2], labels[::2])
 
-    # One class alone would be a third.
+    # A model that knows only one class would score a third.
     assert asyncio.run(learnt()) > 0.9

@@ -1,4 +1,4 @@
-"""A node whose native libraries deadlock on the way out still ends."""
+"""A node still exits if its native libraries deadlock during shutdown."""
 
 import sys
 

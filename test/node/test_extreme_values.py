@@ -1,8 +1,9 @@
 """
-No value from a topic ends a node: real processes get mutated messages on all their subscriptions.
+No topic value crashes a node: real processes get mutated messages on all subscriptions.
 
 A seed fixes the mutations of each topic, but not how the processes interleave. A failure prints the
-last mutations. A sensor that a node subscribes to only once it is published must be in the scene.
+last mutations. The scene must include each sensor that a node subscribes to only once it has a
+publisher.
 """
 
 from __future__ import annotations
@@ -59,7 +60,7 @@ WORDS = (
 
 
 class LanguageModel(BaseHTTPRequestHandler):
-    """Chooses the first option of every question."""
+    """Mock language model that chooses the first option of every question."""
 
     def do_POST(self) -> None:
         self.rfile.read(int(self.headers['Content-Length']))
@@ -70,7 +71,7 @@ class LanguageModel(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
     def log_message(self, *_: object) -> None:
-        """Print nothing."""
+        """Suppress logging."""
 
 
 @pytest.fixture
@@ -121,7 +122,7 @@ def below(robot: str, messages: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def add_task(probe: NodeProbe, x: float, y: float) -> Callable[[], set[str]]:
-    """Return a function that asks for a task, and names it until the swarm has it."""
+    """Return a function that requests a task and reports it missing until it is added."""
     client, asked = probe.node.create_client(AddTask, 'add_task'), []
     request = AddTask.Request(task=Task(task='far', x=x, y=y), request_id='far')
 
@@ -136,7 +137,7 @@ def add_task(probe: NodeProbe, x: float, y: float) -> Callable[[], set[str]]:
 
 
 def is_namesake(valid: Any, mutated: Any) -> bool:
-    """Return whether a frame claims that a name is taken, for which a robot ends on purpose."""
+    """Return whether a frame looks like a name conflict, on which a robot exits by design."""
     return (
         isinstance(valid, Frame)
         and mutated.sender in ('robot_1', 'robot_2')
@@ -156,7 +157,7 @@ def fuzz(
     """
     Start nodes, wait until the valid scene works, and mutate it; returns a summary.
 
-    :param missing: returns what does not work yet.
+    :param missing: function that returns the names of the checks that do not pass yet.
     """
     for command in node_commands(nodes, folder):
         environment = {**command.environment, **(processes.environment or {})}
@@ -184,7 +185,8 @@ def fuzz(
         return not waiting_for
 
     probe.wait_for(is_ready)
-    # Topics begin one by one, because a stop or a broken transform keeps other values from use.
+    # Start mutating topics one by one, because a stop or a broken transform would mask other
+    # values.
     for round_ in range(ROUNDS):
         progress = round_ / ROUNDS
         fuzzer.play(lambda topic, now=progress: Random(f'{seed}{topic}').uniform(-0.3, 0.7) <= now)
@@ -235,7 +237,7 @@ def test_robots_with_all_features(processes, probe, tmp_path, endpoint, figure, 
 
     def scene() -> dict[str, Any]:
         now = probe.node.get_clock().now().to_msg()
-        # One robot has the shared /tf, the other one its own.
+        # One robot uses the shared /tf, and the other has its own.
         return {
             '/tf': sensors.motion('robot_1', now, localized=True),
             '/tf_static': sensors.mounts('robot_1'),
@@ -263,7 +265,7 @@ def test_robots_with_all_features(processes, probe, tmp_path, endpoint, figure, 
     maps = probe.collect(ObjectMap, '/robot_2/object_map')
 
     def missing() -> set[str]:
-        """Return what does not work yet: places of all detectors, a shared map, driving."""
+        """Return the pending checks: places from all detectors, a shared map, driving."""
         placing = {
             status.name
             for message in diagnostics
@@ -294,7 +296,7 @@ def test_the_embedded_simulation_and_its_robot(processes, probe, tmp_path, figur
 
 
 def test_gazebo_node_and_its_robot(processes, probe, tmp_path, figure, seed):
-    """The scene takes the place of Gazebo and its bridge."""
+    """gazebo_node survives mutated messages; the scene replaces Gazebo and its bridge."""
     world, *robot = simulated_robot(
         tmp_path,
         consensus={'objects': True, 'memory': True},

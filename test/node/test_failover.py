@@ -1,5 +1,5 @@
 """
-Five robots under load, their leader killed with -9 again and again, and all of them at once.
+Five robots under load, with the leader or all robots repeatedly killed with -9.
 
 `make bench ONLY=failover` kills thirty leaders in one run, with the same checks.
 """

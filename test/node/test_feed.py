@@ -1,4 +1,4 @@
-"""`swarm feed` with real robots over DDS, and the first section of docs/feed.md as it stands."""
+"""`swarm feed` with real robots over DDS, including the first section of docs/feed.md."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def start_swarm(
 
 
 def detector_row(robot: str, wanted: str) -> str:
-    """Return the row of a detector in `swarm top`, as soon as it contains a text."""
+    """Wait until a detector's row in `swarm top` contains `wanted`, and return it."""
     deadline = time.monotonic() + WAIT_S
     while True:
         _, out, _ = run_swarm('top')
@@ -69,7 +69,7 @@ def detector_row(robot: str, wanted: str) -> str:
 def test_the_manual_leads_from_a_video_to_its_boxes_and_to_top(
     repository: Path, processes: ProcessGroup, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """With the detector of the package, and a ball that moves through the image."""
+    """The manual's commands work with the bundled detector and a video of a moving ball."""
     install, feed, top = (
         shlex.split(line, comments=True)
         for line in examples(repository / 'docs' / 'feed.md', 'sh')[0].splitlines()
@@ -89,7 +89,7 @@ def test_the_manual_leads_from_a_video_to_its_boxes_and_to_top(
     assert drawn_times == pytest.approx(times)
     for shift, original, frame in zip(shifts, originals, drawn, strict=True):
         changed = np.abs(frame.astype(int) - original).max(axis=2) > 60
-        # The left edge of the box; the caption reaches beyond the right one.
+        # Check the left edge of the box, because the caption extends past the right one.
         assert 160 + shift - 40 < np.flatnonzero(changed.sum(axis=0) > 10)[0] < 160 + shift
     row = detector_row('feed_', 'working').split()
     assert row[1:3] == ['detector.onnx', 'working'] and float(row[3]) > 0 and 'ball' in row
@@ -98,7 +98,7 @@ def test_the_manual_leads_from_a_video_to_its_boxes_and_to_top(
 
 
 def test_slow_detectors_get_every_frame_and_top_follows_them(processes, tmp_path, monkeypatch):
-    """One takes raw images and one compressed ones, at a tenth of the video's rate."""
+    """Raw and compressed detectors at a tenth of the video's rate still get every frame."""
     slow = 'rate_max: 10.0, input_timeout: 1 s'
     start_swarm(processes, tmp_path, slow, f'{slow}, input: compressed_image')
     assert 'no frame on /r1/image for' in detector_row('r1', 'not working')
@@ -131,7 +131,7 @@ def transform(parent: str, child: str, stamp_ns: int, x: float) -> TransformStam
 
 
 def drive() -> Iterator[tuple[str, int, Any]]:
-    """A robot drives at 1 m/s towards a board at x = 5 m; its sensors are on simulated time."""
+    """Yield a recording of a robot driving at 1 m/s to a board at x = 5 m, in simulated time."""
     logged_ns, start_ns = 1_700_000_000 * SECOND, 50 * SECOND
     optical = transform('base_link', 'camera', 0, 0.0)
     turn = optical.transform.rotation
@@ -184,7 +184,7 @@ def test_a_recording_gives_tracks_by_depth_scan_and_cloud(processes, tmp_path):
         assert before_ns < stamp_to_ns(messages[-1].header.stamp) < time.time_ns()
         # The board stands still only if depth and transforms kept their times relative to images.
         xs = [m.detections[0].results[0].pose.pose.position.x for m in messages if _has(m)]
-        assert 4.9 < np.median(xs) < 5.8  # Its centre is assumed behind its face.
+        assert 4.9 < np.median(xs) < 5.8  # The centre is assumed to be behind the face.
         assert np.percentile(np.abs(xs - np.median(xs)), 80) < 0.2
 
 

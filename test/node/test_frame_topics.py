@@ -1,4 +1,4 @@
-"""The thread of the runtime finds every frame, the most urgent first."""
+"""The runtime thread receives every frame, the most urgent first."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ LOG, BELIEF, BULK = TrafficClass.LOG, TrafficClass.BELIEF, TrafficClass.BULK
 
 @pytest.fixture
 def link(ros_environment):
-    """The topics of a robot, and a function by which another one sends frames of some classes."""
+    """A robot's frame topics, and a function that sends it frames of given classes."""
     with NodeProbe('/robot_2') as probe:
         node = LifecycleNode('consensus_node', namespace='/robot_1', context=probe.context)
         topics = FrameTopics(node, QoSProfile(depth=10), 'robot_1', [], [])

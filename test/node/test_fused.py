@@ -1,4 +1,4 @@
-"""Belief fusion with real nodes over DDS: through others, in halves of a split, and after it."""
+"""Belief fusion with real nodes over DDS: multi-hop, during a partition and after it."""
 
 from __future__ import annotations
 
@@ -49,14 +49,14 @@ def fleet_on(stack: ExitStack, processes, hosts: Hosts) -> Fleet:
 
 
 def central(wet: list[float]) -> tuple[str, float]:
-    """What a centre makes of the robots' probabilities of 'wet'."""
+    """Return the centralized fusion of the robots' probabilities of 'wet'."""
     rows = np.log(np.array([[1.0 - each, each] for each in wet]))
     fused = fuse('log_linear', rows, np.ones(len(wet)))
     return WEATHER[int(fused.argmax())], float(fused.max())
 
 
 def all_fused(fleet: Fleet, robots: list[str], wet: dict[str, float]) -> float:
-    """Wait until robots have fused the evidence of exactly these; returns the oldest age told."""
+    """Wait until `robots` have fused exactly their own evidence; return the oldest age."""
     expected = central([wet[robot] for robot in robots])
     check = fusion_checks.wait_until_fused
     waiting = [fleet.begin(robot, check, 'weather', robots, expected, WAIT_S) for robot in robots]
@@ -80,11 +80,12 @@ def test_robots_in_a_line_fuse_what_all_of_them_believe(processes, figure):
         began = time.monotonic()
         all_fused(fleet, fleet.names, wet)
         took = time.monotonic() - began
-        # New evidence takes the place of the old one at the other end, too.
+        # New evidence also replaces the old at the far end of the line.
         wet['robot_1'] = 0.2
         believe(fleet, {'robot_1': 0.2})
         all_fused(fleet, fleet.names, wet)
-        # The same, added up on its way: nobody knows the names of the others, but their number.
+        # With averaging, evidence is summed on the way, so robots know only the number of
+        # contributors.
         for robot, probability in wet.items():
             fleet.at(robot, fusion_checks.believe, 'wind', 'wet', probability)
         expected = central(list(wet.values()))
@@ -107,7 +108,7 @@ def test_two_halves_go_on_and_mend(processes, figure):
         halves = (fleet.names[:3], fleet.names[3:])
         for half in halves:
             all_fused(fleet, half, wet)
-        # Both halves go on, each with its own.
+        # Each half continues with its own evidence.
         wet |= {'robot_1': 0.7, 'robot_6': 0.1}
         believe(fleet, {robot: wet[robot] for robot in ('robot_1', 'robot_6')})
         for half in halves:
@@ -117,6 +118,6 @@ def test_two_halves_go_on_and_mend(processes, figure):
         healed = time.monotonic()
         oldest = all_fused(fleet, fleet.names, wet)
         took = time.monotonic() - healed
-        # What was said before the split counts with the age that it has by now.
+        # Evidence from before the partition counts with its current age.
         assert oldest >= 20.0
     figure(f'six robots, split 3/3 for 20 s: all agree {took:.2f} s after the heal')

@@ -100,7 +100,7 @@ def test_in_a_world_of_the_user_through_slip_reset_and_crashes(processes, tmp_pa
             twist.linear.x = speed
             probe.wait_for(lambda: command.publish(twist) or until())
 
-        # Backwards into the inner wall, where the wheels slip.
+        # Drive backwards into the inner wall, where the wheels slip.
         drive(math.nan, lambda: 'the velocity is not finite' in run.output)
         drive(-50.0, lambda: place(wheels[-1])[0] < -2.5)
         drive(0.0, lambda: all(abs(each.twist.twist.linear.x) < 1e-3 for each in wheels[-20:]))

@@ -1,4 +1,4 @@
-"""docs/getting-started.md, followed as it stands: a model, a swarm.yaml, cameras, a behaviour."""
+"""Follows docs/getting-started.md verbatim: model, swarm.yaml, cameras and behaviour."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ COMMAND = [sys.executable, '-m', 'swarm_consensus.cli.main']
 
 
 def write_files(page: Path, folder: Path) -> None:
-    """Write the programs of the page, each under the name in its first line, and its swarm.yaml."""
+    """Write the page's swarm.yaml and its programs, each named by its first line."""
     for program in examples(page, 'python'):
         (folder / program.partition('\n')[0].removeprefix('# ')).write_text(program)
     whole, network = examples(page, 'yaml')

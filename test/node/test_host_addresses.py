@@ -1,4 +1,4 @@
-"""A robot whose network comes or changes after it has started."""
+"""A robot whose network comes up or changes after it has started."""
 
 from __future__ import annotations
 
@@ -29,7 +29,8 @@ from swarm_consensus.core.settings.network_parameters import NetworkSettings
 LATE, ELSEWHERE = 2, '10.77.0.33'
 RESTARTS = f'this host has gained the address {ELSEWHERE} and no other robot is heard'
 
-# Says whenever Cyclone DDS has found one more, itself among them; as a node of ours or of others.
+# Prints each participant that Cyclone DDS discovers, including itself; runs as our node or a
+# foreign one.
 FINDS = """
 import signal, sys, time
 from cyclonedds.builtin import BuiltinDataReader, BuiltinTopicDcpsParticipant
@@ -66,7 +67,7 @@ def started(hosts: Namespaces, processes) -> RobotProcesses:
 
 @pytest.mark.parametrize('wired', [False, True])
 def test_a_robot_that_starts_before_its_radio_joins_when_that_comes(hosts, processes, wired):
-    """Also one that has another network all the time; and its own nodes go on hearing it."""
+    """A robot joins once its radio is up, even if also wired, and its nodes still reach it."""
     hosts.take_address(LATE)
     if wired:
         hosts.wire(LATE, '10.78.0.1')
@@ -79,7 +80,7 @@ def test_a_robot_that_starts_before_its_radio_joins_when_that_comes(hosts, proce
         hosts.give_address(LATE, ELSEWHERE)
         robots['robot_3'].wait_for_output(RESTARTS)
         robots['robot_3'].wait_for_output('in contact with a quorum')
-        # What was started before the radio came, and did not begin anew.
+        # The probe started before the radio came up, and has not restarted.
         probe.run(fusion_checks.hears, 'robot_3', robots.names, WAIT_S)
         assert robots['robot_3'].output.count(RESTARTS) == 1
         assert robots['robot_3'].interrupt() == 0
@@ -109,7 +110,7 @@ def test_an_inference_node_without_its_robot_begins_anew_with_the_network(
         hosts.take_address(0)
         with hosts.entered(0):
             if heard:
-                # Alone in its swarm, it does not look for others.
+                # The only robot of a swarm does not look for peers.
                 RobotProcesses(processes, 1).start_all()
             node = processes.start(command, 'inference_node')
         node.wait_for_output(' a run')
@@ -129,7 +130,7 @@ def test_an_inference_node_without_its_robot_begins_anew_with_the_network(
 
 
 def test_with_cyclone_a_node_hears_what_started_before_the_network_came(processes):
-    """And what is on other hosts."""
+    """With Cyclone DDS, a node discovers both earlier local processes and other hosts."""
     pytest.importorskip('cyclonedds')
     with on_hosts(processes, Namespaces(2)) as hosts:
 
@@ -150,7 +151,7 @@ def test_with_cyclone_a_node_hears_what_started_before_the_network_came(processe
 
 
 def test_where_the_network_went_cyclone_is_told_nothing_of_it(monkeypatch):
-    """A process that begins anew there has the environment of the one before."""
+    """The Cyclone configuration is restored, because a restart inherits the environment."""
     monkeypatch.setenv('ROS_AUTOMATIC_DISCOVERY_RANGE', 'SUBNET')
     monkeypatch.setenv('CYCLONEDDS_URI', '')
     for addresses, told in (({ELSEWHERE}, True), (set(), False)):
@@ -189,7 +190,7 @@ def test_a_profile_that_stands_for_localhost_reaches_no_other_host(monkeypatch, 
 
 
 class Told(ManagedNode):
-    """Keeps why it was to begin anew."""
+    """A node that records the reasons for its restarts instead of restarting."""
 
     def __init__(self) -> None:
         super().__init__('told')
@@ -216,14 +217,14 @@ def node(ros_environment, monkeypatch) -> Iterator[Told]:
         ([], [['a'], ['a']], True, True),
         (['w'], [['w', 'a'], ['w', 'a']], True, True),
         (['a'], [['b'], ['b']], True, True),
-        # One that goes may come back, and one that has just come may yet be another.
+        # A lost address may come back, and a new one may still change.
         (['w', 'a'], [['w'], ['w']], True, False),
         ([], [['a'], ['b'], ['a']], True, False),
         ([], [[], []], True, False),
-        # Where others are heard all is well.
+        # No restart is needed while peers are reachable.
         ([], [['a'], ['a'], ['a']], False, False),
         (['a'], [['b'], ['b']], False, False),
-        # Who was to be heard may itself be on its way back.
+        # The missing peer may itself be reconnecting.
         ([], [['a'], ['a'], ['a']], [True, False, True], False),
         ([], [['a'], ['a'], ['a']], [False, True, True], True),
     ],

@@ -1,4 +1,4 @@
-"""Noise, broken peers and namesakes on the topics: all counted, nobody dies, the swarm decides."""
+"""Noise, broken peers and duplicate names are counted, and the swarm keeps deciding."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ BELIEF_REASONS = (
 
 
 def check_sums(probe: SwarmProbe) -> None:
-    """Every frame that arrived was accepted or dropped for one reason, in every status told."""
+    """Assert that every received frame was either accepted or dropped for one reason."""
     for status in probe.statuses.values():
         frames = status.frames
         dropped = sum(getattr(frames, name) for name in (*DROPS, 'forged'))
@@ -29,7 +29,7 @@ def check_sums(probe: SwarmProbe) -> None:
 
 
 def evidence_dropped(probe: SwarmProbe, robot: str) -> dict[str, int]:
-    """How much evidence a robot dropped, by reason, as its diagnostics say."""
+    """Return a robot's dropped evidence counts by reason, from its diagnostics."""
     values = {pair.key: pair.value for pair in probe.diagnostics[robot].values}
     return {reason: int(values.get(f'evidence dropped: {reason}', 0)) for reason in BELIEF_REASONS}
 
@@ -69,7 +69,7 @@ def test_what_is_sprayed_on_the_topics_is_counted_and_the_swarm_decides_on(
             check_sums(probe)
             for robot, counters in expected.items():
                 frames = probe.statuses[robot].frames
-                # What is for other robots comes from the robots themselves, too.
+                # The robots themselves also send frames addressed to other robots.
                 if frames.not_for_us < counters['not_for_us']:
                     return False
                 for name in DROPS[1:]:
@@ -79,12 +79,12 @@ def test_what_is_sprayed_on_the_topics_is_counted_and_the_swarm_decides_on(
             return True
 
         if reliability == 'reliable':
-            # To the last frame.
+            # With reliable QoS, the counts match exactly.
             probe.wait_for(counted)
         else:
-            # Frames may be lost on the way; every kind of them was seen.
+            # Frames may be lost, so check only that every kind was seen.
             assert sprayer.wait() == 0
-            # The newest status may be of before the last of them.
+            # The newest status may predate the last frames.
             probe.wait_for(
                 lambda: all(
                     getattr(s.frames, name) for s in probe.statuses.values() for name in DROPS
@@ -98,14 +98,14 @@ def test_what_is_sprayed_on_the_topics_is_counted_and_the_swarm_decides_on(
             probe.wait_for(lambda: evidence_dropped(probe, robot) == wanted)  # noqa: B023 -- at once
         assert robots.running == robots.names, 'a robot died'
         probe.wait_for_equal_logs()
-        # Nothing of it got in: only what was decided here is in the log.
+        # No sprayed data got into the log; it holds only this test's decisions.
         subjects = {d.subject.split('/')[0] for d in probe.log(robots.names[0])}
         assert subjects == {'animal', 'goal'}
         assert not [d for d in probe.log(robots.names[0]) if 'sprayed' in d.subject]
     assert not any('Traceback' in robots[name].output for name in robots.names)
 
 
-# -- one name, two robots -------------------------------------------------------------------------
+# -- duplicate robot names -------------------------------------------------------------------------
 
 
 def test_a_newcomer_with_the_name_of_a_robot_is_refused(processes, tmp_path):
@@ -115,14 +115,14 @@ def test_a_newcomer_with_the_name_of_a_robot_is_refused(processes, tmp_path):
         probe.wait_until_ready()
         first = robots['robot_2']
         incarnation = probe.statuses['robot_2'].incarnation
-        # Another computer, as far as folders go.
+        # A separate state directory simulates another computer.
         second = robots.start('robot_2', environment={'XDG_STATE_HOME': str(tmp_path / 'second')})
         assert second.wait() == 2
         assert "another robot named 'robot_2' is in swarm 'test_swarm'" in second.output
         assert 'give each robot its own name in swarm.yaml' in second.output
         assert 'Traceback' not in second.output
         assert first.alive
-        # The newcomer may have said how it stands before it knew.
+        # The newcomer may have published a status before it detected the conflict.
         probe.forget(robots.names)
         probe.wait_until_ready()
         assert probe.statuses['robot_2'].incarnation == incarnation
@@ -136,7 +136,7 @@ def test_of_two_robots_of_one_name_that_start_together_one_stays(processes, tmp_
         robots.start('robot_2', environment={'XDG_STATE_HOME': str(Path(tmp_path) / state)})
         for state in ('one', 'two')
     ]
-    # Not all that do not run: a twin that is refused by now would get a third one.
+    # Avoid `start_all`, which would start a third twin if one has already been refused.
     robots.start('robot_1')
     robots.start('robot_3')
     with SwarmProbe(robots.names) as probe:

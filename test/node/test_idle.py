@@ -1,4 +1,4 @@
-"""A robot that has nothing to do sleeps; what it costs in CPU is a figure of the bench."""
+"""An idle robot sleeps; the benchmarks measure its exact CPU cost."""
 
 from __future__ import annotations
 
@@ -11,20 +11,20 @@ from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.msg import SwarmStatus
 
-# Measured: 130 to 150 wakes a second, most of them for frames of the others, and 2 % of a core. A
-# thread that polls every 2 ms adds 500 wakes; one that spins adds none, and fills its core.
+# Measured: 130 to 150 wake-ups per second, mostly for peers' frames, and 2 % of a core. A thread
+# that polls every 2 ms adds 500 wake-ups; one that spins adds none but uses a full core.
 WAKES_PER_S_MAX = 400.0
 CPU_SHARE_MAX = 0.5
 
 
 def wakes(pid: int) -> int:
-    """How often the threads of a process have gone to sleep so far."""
+    """Return the number of voluntary context switches of a process's threads."""
     total = 0
     for task in Path(f'/proc/{pid}/task').iterdir():
         try:
             lines = (task / 'status').read_text().splitlines()
         except (FileNotFoundError, ProcessLookupError):
-            # The thread ended while we looked.
+            # The thread exited during the scan.
             continue
         for line in lines:
             if line.startswith('voluntary_ctxt_switches'):
@@ -33,7 +33,7 @@ def wakes(pid: int) -> int:
 
 
 def cpu_seconds(pid: int) -> float:
-    """CPU time of a process so far, of all its threads."""
+    """Return the CPU time of all threads of a process."""
     fields = Path(f'/proc/{pid}/stat').read_text().rpartition(')')[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf('SC_CLK_TCK')
 
@@ -48,7 +48,7 @@ def test_an_idle_robot_wakes_for_its_peers_and_little_else(processes):
         probe.wait_for(lambda: len(told) >= 3)
         pids = {robot: robots[robot].pid for robot in robots.names}
         before = {robot: (wakes(pid), cpu_seconds(pid)) for robot, pid in pids.items()}
-        # The clock is the robot's own: one status a second while nothing changes.
+        # Measure by the robot's own clock: it publishes one status per second while idle.
         first = len(told)
         probe.wait_for(lambda: len(told) >= first + 6)
         begun, ended = told[first - 1].stamp, told[-1].stamp

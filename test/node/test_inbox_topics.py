@@ -1,4 +1,4 @@
-"""A direct frame reaches its receiver from the first one on, and regular ones reach no other."""
+"""Direct frames arrive from the first one on, and frequent ones reach only their receiver."""
 
 from __future__ import annotations
 

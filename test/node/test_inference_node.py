@@ -42,8 +42,8 @@ def log_softmax(logits) -> np.ndarray:
 
 
 def start(processes: ProcessGroup, namespace: str = '/robot_1', **parameters) -> Process:
-    """Start an inference_node; it is not waited for."""
-    # With `auto` it subscribes again once it knows its publishers, and may miss a frame meanwhile.
+    """Start an inference_node without waiting for it."""
+    # With `auto`, the node resubscribes once it discovers its publishers, and may miss a frame.
     values = {'subject': 'sign', 'labels': LABELS, 'reliability': 'best_effort'} | parameters
     command = [sys.executable, '-m', 'swarm_consensus.inference.node.inference_node', '--ros-args']
     command += ['-r', f'__ns:={namespace}']
@@ -70,13 +70,13 @@ def solid(red: int, green: int, blue: int, height: int = 6, width: int = 5) -> n
 
 @pytest.fixture
 def model(tmp_path) -> Path:
-    """Answers with 10 times the mean of each colour, 0..1."""
+    """A model that outputs 10 times the mean of each colour channel (0..1)."""
     return mean_colour_model(tmp_path / 'mean.onnx', ['n', 3, 8, 8])
 
 
 @pytest.fixture
 def passing(tmp_path) -> Path:
-    """Answers with the three numbers that it is given."""
+    """A model that outputs its three inputs unchanged."""
     return passing_model(tmp_path / 'passing.onnx', [1, 3])
 
 
@@ -87,14 +87,14 @@ def probe(ros_environment):
 
 
 def counters(diagnostics: list[DiagnosticArray]) -> dict[str, str]:
-    """What the newest diagnostics say."""
+    """Return the values of the newest diagnostics."""
     if not diagnostics:
         return {}
     return {pair.key: pair.value for pair in diagnostics[-1].status[0].values}
 
 
 class Sensor:
-    """A publisher that keeps to what the node's subscription asks for."""
+    """A sensor publisher whose QoS matches the node's subscription."""
 
     def __init__(
         self, probe: NodeProbe, kind: type, topic: str = 'image', qos=qos_profile_sensor_data
@@ -106,14 +106,14 @@ class Sensor:
 
     def ready(self, first=None) -> None:
         """
-        Wait until publishers and subscriptions have found each other.
+        Wait until publishers and subscriptions are matched.
 
-        :param first: a message to send until a belief comes: only then are both ends of the
-            sensor's topic sure to be matched. The beliefs that come of it are taken away.
+        :param first: message to resend until a belief arrives, which proves that both ends of the
+            sensor topic are matched. The resulting beliefs are discarded.
         """
         self._probe.wait_for_subscriber(self._publisher)
         self._probe.wait_for(lambda: self._probe.node.count_publishers('/robot_1/belief'))
-        # That is how it looks from here; a node that answers knows who listens to it.
+        # The checks above cover only this side; a response proves that the node has discovered us.
         self._probe.get_parameter(NODE, 'subject')
         if first is not None:
             self.answer(first)
@@ -124,7 +124,7 @@ class Sensor:
         self._publisher.publish(message)
 
     def answer(self, message) -> Belief:
-        """Send a message again and again until a belief comes, and return the first."""
+        """Resend a message until a belief arrives, and return the first one."""
         known = len(self.beliefs)
 
         def answered() -> bool:
@@ -140,7 +140,7 @@ class Sensor:
         return counters(self.diagnostics)
 
 
-# -- the right numbers ----------------------------------------------------------------------------
+# -- correct outputs -------------------------------------------------------------------------------
 
 
 def test_a_picture_becomes_a_belief_with_the_right_numbers(processes, probe, model):
@@ -174,7 +174,7 @@ def test_a_compressed_picture_and_labels_from_a_file(processes, probe, model, tm
     message = CompressedImage(format='png', data=array('B', buffer.getvalue()))
     belief = sensor.answer(message)
     assert np.allclose(belief.log_likelihood, log_softmax([0.0, 10.0, 2.0]), atol=1e-4)
-    # Without a stamp that of arrival is taken, and counted.
+    # A frame without a stamp gets its arrival time, and is counted.
     assert belief.header.stamp.sec > 0
     assert abs(belief.latency) < WAIT_S
     sensor.send(CompressedImage(format='png', data=array('B', buffer.getvalue()[:40])))
@@ -258,12 +258,12 @@ def test_of_a_burst_the_newest_wins_and_nothing_piles_up(processes, probe, model
     probe.turn(1.2)
     assert stamps()[-1] == 60
     assert stamps() == sorted(stamps())
-    # Two a second, however many came: what came between was superseded, not queued.
+    # The rate stays at two per second: the frames in between were superseded, not queued.
     assert len(stamps()) <= 2 + 2 * (time.monotonic() - begun)
     sensor.wait_for_counter('superseded', 20)
 
     def settled() -> bool:
-        # The newest diagnostics may be of before the last one was answered.
+        # The newest diagnostics may predate the last belief.
         said = counters(sensor.diagnostics)
         return int(said['received']) == int(said['published']) + int(said['superseded'])
 
@@ -285,31 +285,31 @@ def test_it_runs_no_more_often_than_the_byte_budget_of_its_robot_carries(process
             sensor.send(image(solid(1, 2, 3), stamp=(now.sec, now.nanosec)))
             probe.turn(0.01)
         took = time.time() - begun
-        # Some may have waited here for longer than they were on their way.
+        # Count by creation time, because older beliefs may have been queued in this probe.
         stamps = [(each.header.stamp, each.latency) for each in sensor.beliefs[known:]]
         made = [stamp.sec + 1e-9 * stamp.nanosec + latency for stamp, latency in stamps]
         return sum(moment > begun for moment in made) / took
 
-    # Whatever the machine carries beside, it is more than a budget allows below.
+    # Even on a loaded machine, the rate exceeds the budget that is set below.
     probe.wait_for(lambda: rate(1.0) > 4.0)
-    # Not meant for this robot, and no number: neither changes anything.
+    # A limit for another robot and a NaN limit are both ignored.
     flow.publish(FlowControl(robot='robot_2', belief_rate_max=1.0))
     flow.publish(FlowControl(robot='robot_1', belief_rate_max=math.nan))
     flow.publish(FlowControl(robot='robot_1', belief_rate_max=2.0))
     said = sensor.wait_for_counter('rate_max_of_budget_hz', 2)
     assert said['rate_max_hz'] == '20'
     assert rate(3.0) <= 2.5
-    # A limit above its own is none.
+    # A limit above the node's own `rate_max` has no effect.
     flow.publish(FlowControl(robot='robot_1', belief_rate_max=50.0))
     probe.wait_for(lambda: rate(1.0) > 4.0)
     assert rate(1.5) <= 22.0
-    # And one of which nothing more is heard ends.
+    # A limit that is not renewed expires.
     flow.publish(FlowControl(robot='robot_1', belief_rate_max=0.2))
     probe.wait_for(lambda: counters(sensor.diagnostics)['rate_max_of_budget_hz'] == '0.2')
     probe.wait_for(lambda: rate(1.0) > 4.0)
 
 
-# -- what goes wrong while it runs ----------------------------------------------------------------
+# -- runtime errors --------------------------------------------------------------------------------
 
 
 def test_answers_that_are_not_finite_are_dropped_and_counted(processes, probe, passing):
@@ -319,15 +319,15 @@ def test_answers_that_are_not_finite_are_dropped_and_counted(processes, probe, p
     sensor.ready(Float32MultiArray(data=[0.0, 0.0, 1.0]))
     for number, bad in enumerate((math.nan, math.inf, -math.inf), 1):
         sensor.send(Float32MultiArray(data=[0.0, bad, 1.0]))
-        # One after the other: of two that wait the newer one takes the place of the older.
+        # Send one at a time, because a newer frame replaces a waiting one.
         said = sensor.wait_for_counter('non_finite', number)
-    # Where the first one was sent more than once, a late answer to it may be among them.
+    # If the first frame was sent more than once, a late belief for it may still arrive.
     first = log_softmax([0.0, 0.0, 1.0])
     assert all(np.allclose(b.log_likelihood, first, atol=1e-5) for b in sensor.beliefs)
     assert 'nan or infinity' in said['last_error']
     statuses = [status for one in sensor.diagnostics for status in one.status]
     troubled = [status for status in statuses if status.level != DiagnosticStatus.OK]
-    # Before the first frame it may have said that none comes.
+    # Before the first frame, the node may have reported missing input.
     dropped = 'answer dropped: the model answered with nan or infinity'
     assert any(dropped in status.message for status in troubled)
     sensor.answer(Float32MultiArray(data=[0.0, 2.0, 1.0]))
@@ -350,11 +350,11 @@ def test_frames_that_lie_about_themselves_are_dropped_and_counted(processes, pro
     liars[5].header.stamp.nanosec = 4_000_000_000
     for number, message in enumerate(liars, 1):
         sensor.send(message)
-        # One after the other: of two that wait the newer one takes the place of the older.
+        # Send one at a time, because a newer frame replaces a waiting one.
         said = sensor.wait_for_counter('malformed', min(number, 5))
     assert said['malformed'] == '5'
     assert '3 bytes of data where 90 are needed' in said['last_error']
-    # The last one is a good picture with a stamp that is none.
+    # The last message is a valid image with an invalid stamp.
     probe.wait_for(lambda: sensor.beliefs)
     assert sensor.beliefs[0].header.stamp.sec > 0
     assert node.alive
@@ -386,7 +386,7 @@ def test_a_sensor_that_falls_silent_is_stale(processes, probe, model):
     ]
     status = probe.wait_for(stale)[0]
     assert 'no frame on /robot_1/image for' in status.message
-    # In its log, and to the consensus_node of its robot.
+    # The problem is logged, and reported to the robot's consensus_node.
     node.wait_for_output('is there a camera that publishes it?')
     probe.wait_for(lambda: any(map(is_blind, told)))
     update = next(update_from_message(each) for each in told if is_blind(each))
@@ -419,7 +419,7 @@ def test_tunables_change_while_it_runs_and_the_rest_is_refused(processes, probe,
     message = Float32MultiArray(data=[4.0, 0.0, 0.0])
     assert np.allclose(sensor.answer(message).log_likelihood, log_softmax([4, 0, 0]), atol=1e-5)
     assert probe.set_parameter(NODE, 'temperature', 4.0).successful
-    # What was under way is answered as before.
+    # Frames already in flight still use the old temperature.
     after = log_softmax([1, 0, 0])
     probe.wait_for(lambda: np.allclose(sensor.answer(message).log_likelihood, after, atol=1e-5))
     assert probe.set_parameter(NODE, 'send_labels', False).successful
@@ -467,7 +467,7 @@ def test_large_pictures_arrive_from_a_reliable_camera_and_small_ones_from_any(
     for number in range(1, 11):  # 0.9 MB each, of which best effort loses nearly all
         sensor.send(image(solid(number, 0, 0, 480, 640), stamp=(number, 0)))
         probe.wait_for(lambda: [b.header.stamp.sec for b in sensor.beliefs][-1:] == [number])  # noqa: B023 -- called at once
-    # A reliable subscription would not hear this one.
+    # A reliable subscription would not match this best-effort publisher.
     late = Sensor(probe, Image)
     wait_until('BEST_EFFORT')
     late.answer(image(solid(1, 2, 3)))
@@ -480,12 +480,12 @@ def test_the_lifecycle_by_its_services(processes, probe, model, tmp_path):
     node = start(processes, model=str(tmp_path / 'missing.onnx'), autostart=False)
     sensor = Sensor(probe, Image)
     assert probe.state(NODE) == 'unconfigured'
-    # A configure that fails says why, and the node can be put right and tried again.
+    # A failed configure logs the reason, and can be retried after a fix.
     assert not probe.change_state(NODE, Transition.TRANSITION_CONFIGURE)
     node.wait_for_output('missing.onnx does not exist')
     assert probe.state(NODE) == 'unconfigured'
     assert probe.set_parameter(NODE, 'model', str(model)).successful
-    for _ in range(2):  # all of it twice: what is created is destroyed
+    for _ in range(2):  # twice, to check that cleanup destroys everything
         assert probe.change_state(NODE, Transition.TRANSITION_CONFIGURE)
         assert probe.state(NODE) == 'inactive'
         sensor.ready()
@@ -526,7 +526,7 @@ def test_a_signal_ends_it_cleanly_under_load(processes, probe, model, number):
     node._child.send_signal(number)
     assert node.wait() == 0
     took = time.monotonic() - begun
-    # Launch would ask again after 5 s.
+    # Launch would escalate the signal after 5 s.
     assert took < stretched(5.0)
     assert 'Traceback' not in node.output
 
@@ -548,7 +548,7 @@ def test_an_idle_node_sleeps(processes, model):
     assert used <= stretched(5)
 
 
-# -- what keeps it from starting ------------------------------------------------------------------
+# -- startup errors --------------------------------------------------------------------------------
 
 
 def bad_starts() -> dict[str, tuple[dict, str]]:

@@ -1,4 +1,4 @@
-"""Particular invalid messages do not end a node; test_extreme_values.py sends random ones."""
+"""Specific invalid messages do not crash a node; test_extreme_values.py sends random ones."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Five robots more in a running swarm of five, under a load of writes and tasks: none restarts."""
+"""Five robots join a running swarm of five under load, and no robot restarts."""
 
 from __future__ import annotations
 
@@ -26,21 +26,21 @@ from swarm_consensus.client import (
 )
 
 FIRST, NEW = names(10)[:5], names(10)[5:]
-# Who writes and works before the others come.
+# Robots that write keys and do tasks before the new ones join.
 BUSY = FIRST[:2]
 PERIOD_S = 0.2
 PARAMETERS = {'membership': 'open', 'replace_after': 300.0, 'tasks_stop_time': 0.9}
 
 
 async def insist(ask: Callable[[], Awaitable[KeyChange | TaskOutcome]]) -> None:
-    """Ask until it is done; the request has an id, so that it counts once."""
+    """Retry until done; the request ID ensures that it is applied only once."""
     while not (answer := await ask()).done:
         assert answer.status is not Status.REFUSED or 'OVERLOADED' in answer.reason, answer
         await asyncio.sleep(PERIOD_S)
 
 
 class Load:
-    """One program at each robot that writes keys, adds tasks and carries out what it is given."""
+    """One program per robot that writes keys, adds tasks and does its assigned tasks."""
 
     def __init__(self) -> None:
         self.written: dict[str, str] = {}
@@ -51,7 +51,7 @@ class Load:
         self._programs: list[asyncio.Task[None]] = []
 
     def begin(self, robot: str) -> None:
-        """Begin at a robot."""
+        """Start the program at a robot."""
         self._programs.append(asyncio.create_task(self._run(robot)))
 
     async def _run(self, robot: str) -> None:
@@ -86,7 +86,7 @@ class Load:
             await asyncio.sleep(0.5)
 
     async def end(self) -> None:
-        """Let each finish what it has begun."""
+        """Stop the programs once their tasks are done."""
         self._ending.set()
         await asyncio.gather(*self._programs)
 
@@ -99,12 +99,12 @@ def test_robots_join_a_running_swarm_under_load(processes: ProcessGroup) -> None
         robots[robot].wait_for_output('in contact with a quorum')
 
     async def members(*words: str) -> None:
-        """Type `swarm members` until it is done: robots that have just begun may not be heard."""
+        """Retry `swarm members` until it succeeds; new robots may be undiscovered."""
         while True:
             command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'members', *words]
             typed = processes.start(command, 'members')
             code = await asyncio.to_thread(typed.wait, WAIT_S)
-            # The answer to the one before may have been late.
+            # The previous attempt may have succeeded after its timeout.
             if code == 0 or 'member already' in typed.output or 'is no learner' in typed.output:
                 return
             assert 'Traceback' not in typed.output
@@ -122,13 +122,13 @@ def test_robots_join_a_running_swarm_under_load(processes: ProcessGroup) -> None
         for robot in NEW[1:]:
             load.begin(robot)
         async with SwarmClient.connect(NEW[-1], timeout=WAIT_S) as swarm:
-            # Its newest status may be of the moment before.
+            # The newest status may be slightly out of date.
             while set((status := await swarm.status()).learners) != set(NEW):
                 await asyncio.sleep(0.2)
             assert sorted(status.voters) == FIRST
             assert await swarm.tasks._stop_time() == 0.9, 'a handler has as long to stop'
             out = next(voter for voter in status.voters if voter != status.leader)
-            # What a learner is for.
+            # A learner can be promoted to a voter.
             await members('--robot', NEW[-1], '--promote', NEW[-1], '--demote', out)
             while NEW[-1] not in (await swarm.status()).voters:
                 await asyncio.sleep(0.2)
@@ -141,7 +141,7 @@ def test_robots_join_a_running_swarm_under_load(processes: ProcessGroup) -> None
     load = asyncio.run(asyncio.wait_for(play(), 2 * WAIT_S))
     assert robots.running == names(10)
     assert not any('has rebooted' in robots[robot].output for robot in FIRST)
-    # Once, but for a robot that was starved and could not say in time that it had done it.
+    # Compare sets: a task may run twice if a starved robot reported it too late.
     assert set(load.carried_out) == set(load.added)
 
     async def stored(robot: str) -> dict[str, str]:

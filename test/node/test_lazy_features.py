@@ -38,7 +38,7 @@ BEHAVIOUR = (
     'features.tasks.runtime',
     'features.tasks.protocol.allocation.bidder',
 )
-# The standby that keeps the timers of the shared state, and its settings.
+# The standby module that holds the shared state's timers, and its settings.
 PLACEHOLDERS = {
     f'features.shared_state.{name}'
     for name in ('runtime', 'runtime.standby', 'protocol', 'protocol.config', 'protocol.kinds')
@@ -55,7 +55,7 @@ def started(processes: ProcessGroup, *, event_streams: bool = False) -> RobotPro
 
 
 def loaded_by(swarm: RobotProcesses, robot: str) -> dict[str, int]:
-    """End a robot, and return the line counts of its modules."""
+    """Stop a robot, and return the line counts of its loaded modules."""
     assert swarm[robot].interrupt() == 0
     line = swarm[robot].wait_for_output(listing_node.MARK)
     return json.loads(line.partition(listing_node.MARK)[2])
@@ -101,7 +101,7 @@ def test_the_first_request_loads_a_feature_at_the_robots_that_need_it(processes)
 
     asyncio.run(use())
     assert set(ON_REQUEST) <= set(loaded_by(swarm, 'robot_1'))
-    # No request reached the third robot, which publishes the task all the same.
+    # No request reached the third robot, but it still publishes the task.
     third = loaded_by(swarm, 'robot_3')
     assert 'features.tasks.node.services' in third
     assert 'features.event_log.store' not in third

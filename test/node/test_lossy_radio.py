@@ -1,4 +1,4 @@
-"""Robots that hear each other late, and not always."""
+"""Robots on a radio with delay and packet loss."""
 
 from __future__ import annotations
 

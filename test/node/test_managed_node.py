@@ -1,4 +1,4 @@
-"""How every node of the package starts, takes parameters, fails and ends: as a real process."""
+"""Startup, parameters, failures and shutdown of a managed node, as a real process."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from swarm_consensus.core.settings.schema import sections
 NODE = 'sample'
 ACTIVE = 'now active'
 
-# A node with one parameter of each kind, that fails in whatever way `fail` says.
+# A node with one parameter of each kind; `fail` selects how it fails.
 SAMPLE = """
 import sys, time
 from std_msgs.msg import String
@@ -91,7 +91,7 @@ sys.exit(run(Sample))
 @pytest.fixture
 def start(processes: ProcessGroup, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     (tmp_path / 'sample.py').write_text(SAMPLE)
-    # As a module it is forked, with all imports made.
+    # Run it as a module, so that it is forked with all imports already loaded.
     monkeypatch.chdir(tmp_path)
 
     def start_it(*arguments: str, **parameters) -> Process:
@@ -104,7 +104,7 @@ def start(processes: ProcessGroup, tmp_path: Path, monkeypatch: pytest.MonkeyPat
     return start_it
 
 
-# -- starting and ending --------------------------------------------------------------------------
+# -- startup and shutdown --------------------------------------------------------------------------
 
 
 def test_it_goes_to_active_by_itself_and_ends_on_a_signal(start):
@@ -115,7 +115,7 @@ def test_it_goes_to_active_by_itself_and_ends_on_a_signal(start):
 
 
 def test_fast_dds_asks_nobody_for_types(processes: ProcessGroup, start):
-    """Nor is there a thread that could crash with the answers (core/processes/middleware.py)."""
+    """Fast DDS runs no type lookup thread, which can crash (core/processes/middleware.py)."""
     for name in FASTDDS_PROFILES:
         (processes.environment or {}).pop(name, None)
     node = start()
@@ -149,12 +149,12 @@ def test_a_refusal_to_configure_is_one_sentence(start):
     assert node.wait() == EXIT_CONFIGURATION
     assert 'cannot start: configure does not want to' in node.output
     assert 'Traceback' not in node.output
-    assert 'released' in node.output  # what was half made is undone
+    assert 'released' in node.output  # the partial setup is cleaned up
 
 
 def test_a_refusal_to_activate_is_one_sentence(start):
     node = start(fail='activate')
-    assert node.wait() == 1  # what it needs may be there the next time
+    assert node.wait() == 1  # a retry may succeed
     assert 'cannot start: activate does not want to' in node.output
     assert 'Traceback' not in node.output
 
@@ -186,7 +186,7 @@ def test_it_sleeps_while_it_has_nothing_to_do(start):
     before = ticks()
     time.sleep(3.0)
     used = ticks() - before
-    assert used <= stretched(3)  # of 10 ms each: 1 % of a core
+    assert used <= stretched(3)  # ticks of 10 ms: 1 % of a core
 
 
 # -- parameters -----------------------------------------------------------------------------------
@@ -244,7 +244,7 @@ def test_changes_by_service(start):
         assert probe.get_parameter(NODE, 'fraction') == 0.25
         assert probe.set_parameter(NODE, 'weights', [4.0]).successful
         node.wait_for_output("changed {'weights': [4.0]}")
-        # As `ros2 param set` and people write them.
+        # Integers are accepted for floats, as users type them in `ros2 param set`.
         assert probe.set_parameter(NODE, 'fraction', 1).successful
         node.wait_for_output("changed {'fraction': 1.0}")
         assert probe.set_parameter(NODE, 'weights', [2, 3]).successful
@@ -294,7 +294,7 @@ print(code, names)
 def test_nothing_of_dds_outlives_a_node(
     processes, tmp_path, monkeypatch, robots: str, code: int, forked: bool
 ):
-    """Threads of DDS that are there when Python ends crash the process now and then."""
+    """No DDS thread outlives the node; such threads can crash Python at exit."""
     given = {'swarm': 'team', 'robot': 'nobody', 'robots': robots}
     arguments = [word for name, value in given.items() for word in ('-p', f'{name}:={value}')]
     (tmp_path / 'program.py').write_text(PROGRAM)
@@ -312,7 +312,7 @@ def test_nothing_of_dds_outlives_a_node(
     'section', [sections()['consensus'], sections()['inference']], ids=lambda section: section.where
 )
 def test_every_parameter_has_a_value_for_those_who_ask(ros_environment, monkeypatch, section):
-    """One that is unset has `ros2 param dump` print nothing of all others."""
+    """Every parameter has a value; one unset value makes `ros2 param dump` print nothing."""
     for name, value in ros_environment.items():
         monkeypatch.setenv(name, value)
     rclpy.init()

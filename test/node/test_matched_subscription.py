@@ -1,4 +1,4 @@
-"""A subscription hears a driver with any QoS, also when it comes back with another one."""
+"""A subscription matches a driver with any QoS, even if it restarts with another."""
 
 from __future__ import annotations
 
@@ -33,10 +33,11 @@ def test_a_driver_is_heard_after_a_restart_with_another_qos(
         )
 
         def drive(message: Any, qos: QoSProfile) -> None:
-            """Publish as a participant of its own until it is heard."""
+            """Publish from a separate participant until the message is received."""
             with NodeProbe('/robot_1', 'driver') as driver:
                 publisher = driver.publisher(type(message), 'sensor', qos)
-                # Within one process, Fast DDS may never tell it of what changes before that.
+                # Wait for discovery: within one process, Fast DDS may never report earlier changes
+                # to the driver.
                 probe.wait_for(lambda: driver.node.count_subscribers('sensor') or not heard)
 
                 def is_heard() -> bool:
@@ -56,7 +57,7 @@ def test_a_driver_is_heard_after_a_restart_with_another_qos(
 def test_another_type_is_taken_once_the_old_subscription_is_gone(
     ros_environment: dict[str, str],
 ) -> None:
-    """EventsExecutor keeps a destroyed subscription for a turn, as this test does."""
+    """A new type is subscribed once the old one is gone; EventsExecutor keeps it for a spin."""
     heard: list[type] = []
     problems = Problems()
     with NodeProbe('/robot_1') as probe, NodeProbe('/robot_1', 'driver') as driver:

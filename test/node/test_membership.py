@@ -1,4 +1,4 @@
-"""Robots as real processes: who dies, leaves, joins with no list to edit, and comes back."""
+"""Membership of real processes: robots die, leave, join without being listed, and return."""
 
 from __future__ import annotations
 
@@ -27,16 +27,16 @@ FUSED = {
     'subject.weather.evidence_age_max': 0.0,
     'subject.weather.deadline': 600.0,
 }
-# Silence before a robot is asked, a round before the next begins and the round itself.
+# Silence before a probe, plus the wait for the next probe round, plus the round itself.
 SUSPECTED_S = 1.0 + 0.5 + 0.5
-# Then as long as a suspect has whom only one robot does not reach: 4 periods, 6 times stretched.
+# Add the suspicion timeout with a single accuser: 4 periods, stretched by a factor of 6.
 DEAD_S = SUSPECTED_S + 4 * 6 * 0.5
-# What the machine may be late with, and the news on its way.
+# Allowance for machine delays and message propagation.
 LATE_S = 2.0
 
 
 def state_of(probe, robot, other):
-    """Return how a robot sees another one; None: not at all."""
+    """Return the state of `other` as seen by `robot`, or None if it is unknown."""
     status = probe.statuses.get(robot)
     for peer in () if status is None else status.peers:
         if peer.robot == other:
@@ -49,7 +49,7 @@ def all_see(probe, robots, other, state):
 
 
 def told(events, robot, kind):
-    """Return the robots that told of an event of a robot."""
+    """Return the robots that reported an event of this kind about `robot`."""
     return [n for n, list_ in events.items()
             if any(e.event == kind and e.robot == robot for e in list_)]  # fmt: skip
 
@@ -90,13 +90,13 @@ def test_a_robot_that_is_killed_is_told_from_one_that_leaves(processes, figure):
         assert robots[leaver].interrupt() == 0
         probe.wait_for(lambda: all_see(probe, others, leaver, PeerStatus.STATE_LEFT))
         figure(f'left: known to all after {time.monotonic() - began:.2f} s')
-        # Nobody ever took it for dead, and it is missing at once.
+        # The robot that left is never declared dead, and is removed from `alive` immediately.
         probe.turn(2 * SUSPECTED_S)
         assert not told(events, leaver, MemberEvent.DIED)
         probe.wait_for(lambda: set(others) <= set(told(events, leaver, MemberEvent.LEFT)))
         assert all(leaver not in probe.statuses[r].alive for r in others)
 
-        # Both come back, and are known for what they are.
+        # Both robots restart, and are reported as returned.
         probe.forget([victim, leaver])
         robots.start(victim)
         robots.start(leaver)
@@ -109,7 +109,7 @@ def test_a_robot_that_is_killed_is_told_from_one_that_leaves(processes, figure):
 
 
 def guest_takes_part(processes, parameters):
-    """Let a robot that is in nobody's list come, take part and leave."""
+    """Check that an unlisted robot can join, take part and leave."""
     robots = RobotProcesses(processes, COUNT, {**FUSED, 'membership': 'open', **parameters})
     robots.start_all()
     everybody = [*robots.names, GUEST]
@@ -121,7 +121,7 @@ def guest_takes_part(processes, parameters):
         probe.wait_until_ready(robots.names)
         guest = robots.start(GUEST)
         probe.wait_for(lambda: all_see(probe, everybody, GUEST, PeerStatus.STATE_ALIVE))
-        # The guest's own status may be the last to come.
+        # The guest's own status may arrive last.
         probe.wait_for(
             lambda: all(
                 r in probe.statuses and sorted(probe.statuses[r].alive) == sorted(everybody)
@@ -130,15 +130,15 @@ def guest_takes_part(processes, parameters):
         )
         assert probe.statuses[GUEST].guest
         assert [p.robot for p in probe.statuses['robot_1'].peers if p.guest] == [GUEST]
-        # On another topic than the status, so it may come later.
+        # Events use a different topic than the status, so they may arrive later.
         probe.wait_for(lambda: told(events, GUEST, MemberEvent.JOINED) == robots.names)
 
-        # Its evidence counts at the level fused, also where it is the only one.
-        # Said more than once: a guest that has just come may not be known to listen yet.
+        # A guest's evidence counts at the level `fused`, even if it is the only evidence. Publish
+        # repeatedly, because the new guest's subscription may not be matched yet.
         probe.keep_believing(GUEST, 'wet', subject='weather', labels=('dry', 'wet'))
         decisions = probe.wait_for_decision('weather')
         assert all(d.choice == 'wet' and d.voters == [GUEST] for d in decisions.values())
-        # And nowhere else: it votes for nothing, and nobody asks it.
+        # At other levels, the guest can neither vote nor propose.
         probe.believe(GUEST, 'dog', 'animal/1')
         answer = probe.proposed(probe.propose(GUEST, 'goal', 'mine'))
         assert 'guest' in answer.reason
@@ -175,7 +175,7 @@ def test_a_closed_swarm_lets_nobody_in(processes):
         closed = robots.start(GUEST)
         assert closed.wait() == 2
         assert 'write `membership: open` for all robots' in closed.output
-        # One that thinks that the swarm is open is not heard.
+        # A robot that is configured for an open swarm is ignored.
         robots.start('other', {'membership': 'open'})
         probe.wait_for(lambda: all(probe.statuses[r].frames.stranger > 0 for r in robots.names))
         assert all(len(probe.statuses[r].peers) == 2 for r in robots.names)

@@ -1,5 +1,5 @@
 """
-A new feature is one directory, and its name in `features/__init__.py`.
+Adding a feature takes one directory and its name in `features/__init__.py`.
 
 These tests add the template `support/new_feature/tally/` to a copy of the package, and run it.
 """

@@ -1,6 +1,6 @@
-"""A robot that speaks Cyclone DDS, where this program speaks Fast DDS: who asks is told why."""
+"""A Fast DDS client reports why it cannot call a robot that uses Cyclone DDS."""
 
-# No `from __future__ import annotations`: IdlStruct wants the types, not their names.
+# Omit `from __future__ import annotations`: IdlStruct needs the types, not their names.
 import asyncio
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -49,8 +49,8 @@ class Reply(IdlStruct, typename='swarm_consensus::srv::dds_::Read_Response_'):
 
 @pytest.fixture
 def member(ros_environment, monkeypatch) -> Iterator[DdsMember]:
-    """Has the status of robot_9."""
-    # It is there first, and Fast DDS does not ask for it.
+    """A Cyclone DDS participant with a writer for the status of robot_9."""
+    # Announce often, because this participant starts first and Fast DDS does not query for it.
     monkeypatch.setenv('CYCLONEDDS_URI', f'{os.environ["CYCLONEDDS_URI"]},{OFTEN}')
     made = DdsMember()
     status = Topic(made._participant, 'rt/robot_9/swarm_status', Status_)
@@ -70,7 +70,7 @@ def test_a_robot_that_is_heard_and_cannot_be_asked_is_told_from_none(member) -> 
 
 @pytest.fixture
 def service(member) -> Iterator[None]:
-    """Is found, and does not understand what it is asked."""
+    """A read service that is discoverable but cannot understand requests."""
     participant = member._participant
     ends = (
         DataReader(participant, Topic(participant, 'rq/robot_9/readRequest', Request), PASSING),

@@ -1,7 +1,7 @@
 """
-Ten times as much offered as the byte budget carries, to real robots over DDS.
+Real robots over DDS are offered ten times their byte budget.
 
-How fast elections and the log are meanwhile is measured by `make bench ONLY=overload`.
+`make bench ONLY=overload` measures election and commit latency under this load.
 """
 
 from __future__ import annotations
@@ -27,6 +27,6 @@ def test_elections_and_the_log_go_on_and_all_is_accounted_for(processes, figure)
             assert count.waiting_bytes <= max(2 * BUDGET, 60_000), (robot, count)
         beliefs = status.traffic[TrafficClass.BELIEF]
         assert beliefs.pressure == 1.0 and beliefs.coalesced > beliefs.sent
-    # No robot sends more than it may, and hardly less.
+    # Each robot uses most of its budget without exceeding it.
     for rate in loaded.sent_bytes_a_second:
         assert 0.7 * BUDGET <= rate <= 1.05 * BUDGET

@@ -1,4 +1,4 @@
-"""Too few robots to commit: they say NO_QUORUM, never a wrong answer, and recover by themselves."""
+"""A minority reports NO_QUORUM, never a wrong answer, and recovers automatically."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from swarm_testing.quorum_checks import check_no_quorum
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
-# 'animal' may be decided from the evidence of one robot, so that what keeps a minority from
-# deciding it is the log alone. 'weather' is decided without the log.
+# 'animal' needs evidence from only one robot, so only the log keeps a minority from deciding it.
+# 'weather' is decided without the log.
 PARAMETERS = {
     'subjects': ['animal', 'weather'],
     'subject.animal.quorum': '1',
@@ -30,7 +30,7 @@ def test_a_robot_left_alone_says_no_quorum_and_recovers(processes, way):
     with SwarmProbe(robots.names) as probe:
         probe.wait_until_ready()
         assert probe.proposed(probe.propose('robot_1', 'map', 'm1')).status == DECIDED
-        # The leader is left, so that it has to notice by itself that it leads nobody.
+        # Isolate the leader, so that it must detect the loss of its followers by itself.
         alone = probe.leader()
         others = [robot for robot in robots.names if robot != alone]
         if way == 'suspended':
@@ -50,7 +50,7 @@ def test_a_robot_left_alone_says_no_quorum_and_recovers(processes, way):
             assert probe.proposed(probe.propose(robot, f'goal/{robot}', 'go')).status == DECIDED
             answer = probe.read_result(probe.read(robot, 'map'))
             assert [d.choice for d in answer.decisions] == ['m1']
-        # NO_QUORUM was true: nothing of it came into the log later.
+        # NO_QUORUM was final: the proposal never entered the log.
         probe.wait_for_equal_logs()
         assert not [d for d in probe.log(alone) if d.choice == 'lost']
 
@@ -71,7 +71,7 @@ def test_a_swarm_cut_in_two_goes_on_where_the_majority_is_and_heals(fleet):
     everybody = fleet.names
     leader = fleet.wait_until_ready(everybody)
     fleet.at('robot_1', quorum_checks.propose, 'map', 'm1')
-    # The leader and one more are cut off.
+    # Cut off the leader and one other robot.
     minority = sorted([leader, next(robot for robot in everybody if robot != leader)])
     majority = [robot for robot in everybody if robot not in minority]
     fleet.hosts.cut_off(everybody.index(robot) for robot in minority)
@@ -85,7 +85,7 @@ def test_a_swarm_cut_in_two_goes_on_where_the_majority_is_and_heals(fleet):
         assert fleet.at(robot, quorum_checks.alive) == minority
     fleet.hosts.heal()
     fleet.wait_until_ready(everybody)
-    # All hold one log, with what the majority decided and nothing that was answered NO_QUORUM.
+    # All logs are equal, with the majority's decisions and no proposal that got NO_QUORUM.
     for robot in everybody:
         fleet.at(robot, quorum_checks.propose, f'home/{robot}', 'go')
     logs = [fleet.at(robot, quorum_checks.log) for robot in everybody]
@@ -93,7 +93,7 @@ def test_a_swarm_cut_in_two_goes_on_where_the_majority_is_and_heals(fleet):
     subjects = [subject for _, subject, _ in logs[0]]
     assert {f'goal/{robot}' for robot in majority} <= set(subjects)
     assert not [choice for _, _, choice in logs[0] if choice == 'lost']
-    # Those who were cut off publish what had been decided without them.
+    # The robots that were cut off publish the decisions that they missed.
     for robot in minority:
         for other in majority:
             assert fleet.at(robot, quorum_checks.wait_for_choice, f'animal/{other}') == 'dog'

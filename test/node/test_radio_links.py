@@ -1,4 +1,4 @@
-"""Robots as real processes that part by where they are in a world, and heal when they are back."""
+"""Real robots are partitioned by their positions in a world, and rejoin when back in range."""
 
 from __future__ import annotations
 
@@ -52,12 +52,13 @@ def test_a_robot_behind_a_wall_is_parted_from_the_swarm_until_it_is_back(
 
         whole = {name: [each for each in robots.names if each != name] for name in robots.names}
         in_two = {here[0]: [here[1]], here[1]: [here[0]], away: []}
-        # They come from the world, and what robots say from them.
+        # The world publishes the links, so they may arrive later than the robots' statuses.
         probe.wait_for(lambda: links and hears() == whole)
         probe.wait_for_subscriber(drive)
 
         def drive_until(links_are: dict[str, list[str]], speed_mps: float) -> None:
-            # How far exactly does not matter: there is more than a metre beyond either way.
+            # The exact distance does not matter: there is over a metre of margin in both
+            # directions.
             drive.publish(Twist(linear=Vector3(x=speed_mps)))
             probe.wait_for(lambda: hears() == links_are)
             drive.publish(Twist())
@@ -89,7 +90,7 @@ def test_a_robot_behind_a_wall_is_parted_from_the_swarm_until_it_is_back(
         decided = probe.propose(here[0], 'map', 'meanwhile')
         assert probe.proposed(decided).status == DECIDED
         assert probe.proposed(lost).status == NO_QUORUM
-        # DDS brings what the others say, and the radio does not.
+        # DDS delivers the other robots' frames, but the simulated radio drops them.
         probe.wait_for(lambda: frames()[0] > before[0] + 10)
         assert frames()[1] == before[1]
 

@@ -1,4 +1,4 @@
-"""A member without ROS takes part: the example in swarm_consensus/examples, as its own process."""
+"""The non-ROS member from swarm_consensus/examples takes part as its own process."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ robots: 3
 subjects:
   sign: {{labels: {LABELS}, deadline: 5.0}}
 """
-# Runs the example, and fails if anything of ROS was imported on the way.
+# Runs the example, and fails if it imported any ROS module.
 RUN = """
 import sys
 from swarm_consensus.examples.dds_member import main
@@ -122,7 +122,7 @@ def test_one_who_comes_late_sees_what_was_decided(
     watching = member(processes, 'watch', '--seconds', '60')
     for robot in swarm.robots:
         watching.wait_for_output(f'/{robot} decided early: yes')
-    # One that dies takes nothing down, and what the others decide goes on being seen.
+    # Killing one robot does not affect the watcher, which still sees the others' decisions.
     swarm.kill('robot_3')
     assert member(processes, 'propose', '/robot_1', 'later', 'yes').wait() == 0
     watching.wait_for_output('/robot_2 decided later: yes')

@@ -1,4 +1,4 @@
-"""Real robots that are recorded while their leader is killed, and run again from that."""
+"""Recording and replay of real robots whose leader is killed."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from swarm_consensus.core.recording.replay import Replayed, replay
 
 
 def recordings(folder: Path, robot: str) -> list[Path]:
-    """Return the files of the boots of a robot, in their order."""
+    """Return a robot's recordings, one per boot, in order."""
     return sorted(folder.glob(f'{robot}-*.mcap'))
 
 
@@ -54,7 +54,7 @@ def test_a_run_in_which_the_leader_is_killed_gives_the_same_decisions_again(proc
         probe.forget([victim])
         probe.wait_until_ready()
         assert probe.proposed(probe.propose(victim, 'goal', 'away')).revision == 3
-        # The victim publishes again what it knew: its last decision is waited for, not how many.
+        # The victim republishes old decisions, so wait for the last decision instead of a count.
         probe.wait_for(
             lambda: all(
                 any(each.choice == 'away' for each in probe.published(robot, 'goal'))
@@ -70,7 +70,7 @@ def test_a_run_in_which_the_leader_is_killed_gives_the_same_decisions_again(proc
         files = recordings(folder, robot)
         boots = [again(path) for path in files]
         assert [found.whole for found in boots] == ([False, True] if robot == victim else [True])
-        # What the robot has published, with what it published again after its reboot.
+        # The replay matches what the robot published, including repeats after its reboot.
         decided = [
             (each.subject, each.choice, each.index) for found in boots for each in found.decisions
         ]

@@ -1,4 +1,4 @@
-"""Robots of an earlier release and of this one in one swarm, under load: updated, and back."""
+"""Rolling upgrade and downgrade between an earlier release and this one, under load."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 def test_robots_are_updated_one_by_one_and_go_back(
     processes, repository, tmp_path, figure, release, old_format
 ):
-    """Nothing is lost, and what is new is used once all are updated, not before."""
+    """No proposal is lost, and the new format is used only once all robots are updated."""
     old = sources_of(release, repository, tmp_path / 'old')
     swarm = RobotProcesses(processes, 3, {'name_probe': 0.5})
     for robot in swarm.names:

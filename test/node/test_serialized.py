@@ -1,4 +1,4 @@
-"""Frames and beliefs by the bytes of their messages: the same as the generated code has them."""
+"""Hand-written serialization of frames and beliefs matches the generated code."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ NAMES = ('', 'a', 'bo', 'cat', 'dora', 'robot_1', 'robot_12', 'küche', 'x' * 20
 
 
 def frames():
-    """Give frames with all alignments of their strings."""
+    """Yield frames that cover all string alignments."""
     random = Random(1)
     for sender in NAMES:
         for to in NAMES:
@@ -39,7 +39,7 @@ def frame_to_message(header: FrameHeader, batch: bytes, signature: bytes) -> Fra
 
 
 def zeroed(data: bytes, frame: Frame) -> bytes:
-    """Clear the padding, which the generated code leaves as it was in memory."""
+    """Zero the padding, which the generated code leaves uninitialized."""
     header, batch, signature = frame
     data = bytearray(data)
     data[6:12] = bytes(6)
@@ -107,7 +107,7 @@ def test_a_length_that_the_message_does_not_have_is_unreadable():
         data = whole[:at] + length.to_bytes(4, 'little') + whole[at + 4 :]
         assert frame_from_serialized(data) == FrameUnreadable(len(data))
     for length in (51 + 64 + 4, 2**32 - 1):
-        # Of the batch: 2 bytes of padding stand behind it.
+        # Overwrite the length of the batch, which is followed by 2 bytes of padding.
         data = whole[: at - 56] + length.to_bytes(4, 'little') + whole[at - 52 :]
         assert frame_from_serialized(data) == FrameUnreadable(len(data))
 
@@ -118,7 +118,7 @@ NOW_NS = 1_000_000_000_000
 
 
 def beliefs(random):
-    """Give beliefs with all alignments of their strings and sequences."""
+    """Yield beliefs that cover all alignments of strings and sequences."""
     for name in NAMES:
         for labels in ((), ('a',), ('bo', 'küche', ''), NAMES):
             message = Belief(robot=name, subject=random.choice(NAMES), labels=list(labels))

@@ -1,4 +1,4 @@
-"""Robots with keys, as real processes: they decide, and forged frames stop none of them."""
+"""Real robots with signing keys keep deciding despite forged frames."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ DROPS = (
     'not_for_us', 'foreign', 'stranger', 'oversize', 'malformed', 'replayed', 'impostor', 'forged',
 )  # fmt: skip
 ROBOTS = ['robot_1', 'robot_2', 'robot_3']
-# Has keys of the swarm, and nobody has seen it; the forger took them.
+# A robot that has swarm keys but never ran; the forger uses its keys.
 LOST = 'robot_4'
 
 
 @pytest.fixture
 def keys(tmp_path):
-    """Return a folder with the keys of the swarm."""
+    """Return a directory with the keys of the swarm."""
     write_keys(tmp_path / 'keys', deal(SWARM, [*ROBOTS, LOST], 1))
     return tmp_path / 'keys'
 
@@ -44,7 +44,7 @@ def start_forger(processes, repository, keys, seconds):
 
 
 def check_sums(probe):
-    """Every frame that arrived was accepted or dropped for one reason, in every status told."""
+    """Assert that every received frame was either accepted or dropped for one reason."""
     for status in probe.statuses.values():
         frames = status.frames
         dropped = sum(getattr(frames, name) for name in DROPS)
@@ -92,7 +92,7 @@ def test_forged_frames_are_counted_and_stop_nobody(processes, repository, keys):
                 for name in ('forged', 'stranger', 'impostor', 'malformed', 'foreign')
             )
 
-        # To the last frame, and no other: robots sign all that they say.
+        # The counts match exactly, because the robots sign all their own frames.
         probe.wait_for(counted)
         assert robots.running == robots.names, 'a robot died'
         for robot in robots.names:
@@ -102,12 +102,12 @@ def test_forged_frames_are_counted_and_stop_nobody(processes, repository, keys):
 
 
 def test_a_robot_comes_back_while_its_frames_are_forged(processes, repository, keys):
-    """It listens whether its name is free, and many say that it is not; none has its key."""
+    """Forged frames that claim a robot's name without its key do not block its restart."""
     robots = RobotProcesses(processes, 3, {'keys_folder': str(keys)})
     robots.start_all()
     with SwarmProbe(robots.names) as probe:
         probe.wait_until_ready()
-        # Until the end of this test, however long the robot needs; it is ended with it.
+        # The forger runs until the test ends, however long the robot needs.
         forger = start_forger(processes, repository, keys, 0)
         forger.wait_for_output('spraying')
         robots.kill(['robot_2'])
@@ -115,7 +115,7 @@ def test_a_robot_comes_back_while_its_frames_are_forged(processes, repository, k
         robots.start('robot_2')
         probe.wait_for(lambda: probe.statuses['robot_2'].incarnation > before)
         decides(probe, robots, 1)
-        # It was told of the forger's frames, and they go on.
+        # The restarted robot has counted forged frames, and the forger is still running.
         probe.wait_for(lambda: probe.statuses['robot_2'].frames.forged > 0)
         assert 'sprayed' not in forger.output, 'the forger was done before the robot was back'
         decides(probe, robots, 2)
@@ -131,14 +131,14 @@ def test_a_robot_without_keys_is_not_heard(processes, keys):
     with SwarmProbe(robots.names) as probe:
         probe.wait_for(lambda: all(robot in probe.statuses for robot in ROBOTS))
         probe.wait_for(lambda: all(probe.statuses[robot].frames.forged > 0 for robot in ROBOTS[:2]))
-        # It may not know yet who asks.
+        # The robot may not have discovered this client yet.
         probe.insist_on_reading('robot_1', linearizable=False)
         deadline = time.monotonic() + WAIT_S
         answer = probe.proposed(probe.propose('robot_1', 'goal', 'go'))
         while answer.status != DECIDED and time.monotonic() < deadline:
             answer = probe.proposed(probe.propose('robot_1', 'goal', 'go'))
         assert answer.status == DECIDED, answer.reason
-        # Its newest status may be from before it heard the other one.
+        # The newest status of robot_1 may predate its discovery of robot_2.
         probe.wait_for(lambda: 'robot_2' in probe.statuses['robot_1'].alive)
         assert list(probe.statuses['robot_1'].alive) == ROBOTS[:2]
 

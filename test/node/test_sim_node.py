@@ -1,4 +1,4 @@
-"""sim_node as a real process: it speaks as Gazebo's bridge would, and stands still when told."""
+"""sim_node as a real process: it has the topics of Gazebo's bridge, and can be paused."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from swarm_consensus.simulation.gazebo.bridge_config import RAW_CLOCK, expand
 
 pytestmark = pytest.mark.skipif(find_spec('mujoco') is None, reason='needs the extra `sim`')
 
-# Two robots that look along x, each with 2 m of room before it.
+# Two robots facing along x, each with 2 m of free space ahead.
 STARTS = [1.0, 1.0, 0.0, 7.0, 6.5, 0.0]
 
 
@@ -55,7 +55,7 @@ def test_it_has_the_topics_of_the_bridge_and_robots_that_drive_and_see(
         probe.wait_for_subscriber(drive)
         ahead = scans[-1].ranges[180]
         command = Twist()
-        # Slowly, so that it is far from the wall before it also where this process is held up.
+        # Drive slowly, so that the robot stays clear of the wall even if this process stalls.
         command.linear.x = 0.2
         drive.publish(command)
         probe.wait_for(lambda: odometry[-1].pose.pose.position.x > 0.5)
@@ -74,7 +74,7 @@ def test_it_has_the_topics_of_the_bridge_and_robots_that_drive_and_see(
         assert len(set(image.data)) > 10
         stamps = [each.clock.sec + each.clock.nanosec * 1e-9 for each in clock]
         assert stamps == sorted(stamps) and stamps[0] > 0.0
-        # What the bridge would have, and nothing else of the kind.
+        # sim_node publishes exactly the topics that the bridge would.
         template = (repository / 'launch' / 'gazebo_bridge.yaml').read_text()
         entries = expand(template, ['/a', '/team/b'], {})
         wanted = {
@@ -137,7 +137,7 @@ def test_time_stands_still_while_it_is_inactive_and_goes_as_fast_as_it_is_told(
             probe.turn(0.2)
             return len(clock) == heard
 
-        # What was under way is taken first.
+        # Drain the messages that are still in flight.
         probe.wait_for(quiet)
         seen, last = len(clock), clock[-1].clock
         probe.turn(0.5)
@@ -148,16 +148,16 @@ def test_time_stands_still_while_it_is_inactive_and_goes_as_fast_as_it_is_told(
         assert not refused.successful and 'seed cannot change' in refused.reason
         assert probe.change_state('/sim_node', Transition.TRANSITION_ACTIVATE)
         probe.wait_for(lambda: len(clock) > seen)
-        # It goes on from where it stood, and does not begin anew.
+        # The clock resumes where it stopped instead of restarting.
         first = clock[seen].clock
         assert (first.sec, first.nanosec) > (last.sec, last.nanosec)
         probe.wait_for(lambda: said() and float(said().split()[0]) > 2.5)
-        # Once more from the beginning.
+        # Cleanup and configure restart the clock from zero.
         before = probe.wait_for(lambda: max(0, clock[-1].clock.sec - 2))
         heard = len(clock)
         for transition in ('DEACTIVATE', 'CLEANUP', 'CONFIGURE', 'ACTIVATE'):
             assert probe.change_state('/sim_node', getattr(Transition, f'TRANSITION_{transition}'))
-        # It may be past that again before the answer to the last change is here.
+        # Check all messages: the clock may pass `before` again before the last transition returns.
         probe.wait_for(lambda: any(each.clock.sec < before for each in clock[heard:]))
 
 

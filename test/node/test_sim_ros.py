@@ -1,4 +1,4 @@
-"""`swarm sim FILE --ros`: a file's robots as nodes in a world, with its time, radio and cameras."""
+"""`swarm sim FILE --ros` runs a file's robots as nodes with simulated time, radio and cameras."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ def test_the_robots_of_a_file_decide_in_the_world_until_they_are_told_to_end(
         process.wait_for_output('ready after')
         probe.wait_until_ready()
         assert probe.proposed(probe.propose('robot_1', 'map', 'm1')).status == DECIDED
-        # What their cameras show, their networks take for something, and all of them are heard.
+        # Each robot classifies its camera image, and all of them contribute to the decision.
         probe.wait_for(lambda: probe.published('robot_3', 'thing'))
         assert sorted(probe.published('robot_3', 'thing')[-1].voters) == probe.robots
         probe.wait_for(lambda: links)
@@ -74,9 +74,9 @@ def test_the_robots_of_a_file_decide_in_the_world_until_they_are_told_to_end(
         assert probe.get_parameter('/sim_node', 'real_time_factor') == 2.0
         for name, value in (('use_sim_time', True), ('radio', '/radio_links')):
             assert probe.get_parameter('/robot_2/consensus_node', name) == value
-        # That time is the one of the world, which has just begun.
+        # The stamp is in simulation time, which has only just started.
         assert 0 < probe.statuses['robot_2'].stamp.sec < 1000
-    # It ends seven processes.
+    # The interrupt stops seven processes.
     assert process.interrupt() == 0
     assert 'all ended' in process.output
 

@@ -1,6 +1,6 @@
 """
-`swarm sim FILE --ros --tasks`: robots see objects, agree where they are, share out who drives to
-which, go there and work; and they do what else somebody asks for.
+`swarm sim FILE --ros --tasks`: robots detect and map objects, allocate visits, drive there and
+work. They also take tasks that a user adds.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from swarm_consensus.simulation.embedded.physics import missing
 pytestmark = pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')
 
 ROBOTS = ('robot_1', 'robot_2')
-# Each robot begins before one of the two things.
+# Each robot starts in front of one of the two objects.
 SEED, STARTS = 22, [(3.0, 1.0, 1.4), (6.5, 6.5, -1.6)]
 FILE = f"""\
 swarm: depot
@@ -41,14 +41,14 @@ simulation:
   image_height: 120
   radio_range: 100
 """
-# Half the width of a thing, and the deviation of a place by depth.
+# Half the width of an object, plus the error of a position from depth.
 NEAR_M = 0.35
-# Beyond the walls.
+# A position outside the walls.
 OUTSIDE = (12.0, 4.0)
 
 
 async def carried_out() -> TaskState:
-    """Wait until a thing is visited and rightly named; returns the task that nobody can do."""
+    """Wait until an object is visited and labelled correctly; return the unreachable task."""
     things = draw(SEED, ROBOTS, 2, STARTS).things
     async with SwarmClient.connect(ROBOTS) as swarm:
         added = await swarm.tasks.add('outside', *OUTSIDE, worth=9.0, attempts_max=1)
@@ -71,7 +71,7 @@ def place(thing: Thing) -> tuple[float, float]:
 
 
 def is_named(thing: Thing, objects: Sequence[MapObject]) -> bool:
-    """Return whether the map says what a thing is; at first it may take it for another."""
+    """Return whether the map has the object's correct label, which may be wrong at first."""
     near = [each for each in objects if math.dist(each.position[:2], place(thing)) < NEAR_M]
     return thing.label in [each.label for each in near]
 

@@ -1,4 +1,4 @@
-"""Robots that take their time from /clock: their timers go as it goes, and stand as it stands."""
+"""The timers of robots on simulated time run and pause with /clock."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarm_testing.swarm_probe import DECIDED, NO_QUORUM, SwarmProbe
 pytestmark = pytest.mark.skipif(find_spec('mujoco') is None, reason='needs the extra `sim`')
 
 FACTOR = 3.0
-# Long beside what a busy machine takes to hand a frame over, at three times real time.
+# The election timeout is far longer than frame delays on a busy machine at three times real time.
 PARAMETERS = {'use_sim_time': True, 'election_ticks': 60, 'name_probe': 0.3}
 
 
@@ -37,19 +37,19 @@ def test_robots_decide_by_the_time_of_a_world_and_elect_nobody_while_it_stands(
         probe.wait_until_ready()
         assert probe.proposed(probe.propose('robot_1', 'map', 'm1')).status == DECIDED
 
-        # The leader dies while time stands: nobody misses it until time goes on.
+        # Kill the leader while time is paused: no robot notices until time resumes.
         world_time.stop()
         leader = probe.leader()
         term = probe.statuses[leader].term
         left = [robot for robot in robots.names if robot != leader]
         robots.kill([leader])
         stood_s = world_time.now_s
-        # An election would be due after 0.8 s of the wall clock at that pace.
+        # At this speed, an election would be due after 0.8 s of wall time.
         probe.turn(2.5)
         assert {probe.statuses[robot].term for robot in left} == {term}
         assert {probe.statuses[robot].leader for robot in left} == {leader}
         assert world_time.now_s - stood_s < 0.5
-        # What needs no time is done meanwhile.
+        # Requests that need no timer still work while time is paused.
         answer = probe.read_result(probe.read(left[0], 'map', linearizable=False))
         assert [decision.choice for decision in answer.decisions] == ['m1']
         world_time.go_on()
@@ -57,7 +57,7 @@ def test_robots_decide_by_the_time_of_a_world_and_elect_nobody_while_it_stands(
         assert all(probe.statuses[robot].term > term for robot in left)
         assert probe.proposed(probe.propose(left[0], 'map', 'm2')).status == DECIDED
 
-        # A deadline is one of the world as well.
+        # Deadlines also use simulated time.
         robots.kill([left[1]])
         probe.wait_for(lambda: without_quorum(probe, left[0]))
         begun_s, wall_s = world_time.now_s, time.monotonic()
@@ -65,5 +65,5 @@ def test_robots_decide_by_the_time_of_a_world_and_elect_nobody_while_it_stands(
         probe.wait_for(proposal.done)
         assert proposal.result().decision.status == NO_QUORUM
         passed_s, waited_s = world_time.now_s - begun_s, time.monotonic() - wall_s
-        # By the wall clock it would have been 6 s here and 18 s there.
+        # A wall-clock timeout would have taken 6 s of wall time and 18 s of simulated time.
         assert 5.5 < passed_s < 6.0 * FACTOR - 3.0, (passed_s, waited_s)

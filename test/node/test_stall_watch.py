@@ -1,4 +1,4 @@
-"""Nodes whose process has stood still for longer than a lease of DDS."""
+"""Nodes whose process has stalled for longer than the DDS lease."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ sys.exit(main())
 
 @pytest.fixture
 def program(tmp_path, monkeypatch):
-    """Write a program whose watch is quick, and return the name of its module."""
+    """Return a function that writes a module with a fast stall watch and returns its name."""
     monkeypatch.chdir(tmp_path)
 
     def write(text: str) -> str:
@@ -82,12 +82,12 @@ def test_a_node_begins_anew_after_a_stall_unless_it_would_lose_something(process
 
 
 def has_begun_anew(robot: Process, since: int) -> bool:
-    """Whether it has done so and found its swarm, by its output behind so many characters."""
+    """Return whether the output after offset `since` shows a restart and then a quorum."""
     return 'in contact with a quorum' in robot.output[since:].partition('node restarts')[2]
 
 
 def test_robots_commit_again_after_each_stall_that_outlasts_the_lease(processes, program):
-    """Without the watch, Fast DDS loses a robot for good in some of these on a busy machine."""
+    """Robots recover from stalls, after which Fast DDS alone can lose them on a busy machine."""
     lease = '<leaseDuration><sec>1</sec><nanosec>0</nanosec></leaseDuration><leaseAnnouncement>'
     robots, random = RobotProcesses(processes, 3, {'status_period': 0.2}), Random(1)
     with SwarmProbe(robots.names) as probe:

@@ -1,4 +1,4 @@
-"""Robots as real processes over real DDS: what they decide together, tuned and managed."""
+"""Decisions, parameters and lifecycle of robots as real processes over real DDS."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def test_robots_that_disagree_commit_one_decision_and_hold_equal_logs(processes,
         for number in range(5):
             subject, right = f'animal/{number}', LABELS[number % 3]
             wrong = LABELS[(number + 1) % 3]
-            # One robot is quite sure of another answer than the rest.
+            # One robot is confident of a different answer than the rest.
             for robot in robots.names[:-1]:
                 probe.believe(robot, right, subject)
             probe.believe(robots.names[-1], wrong, subject)
@@ -54,7 +54,7 @@ def test_robots_that_disagree_commit_one_decision_and_hold_equal_logs(processes,
         assert index >= 5
         logs = [[(d.index, d.subject, d.choice) for d in probe.log(r)] for r in robots.names]
         assert all(log == logs[0] for log in logs)
-        # Nobody published a decision twice, or another one.
+        # No robot published a duplicate or an extra decision.
         for robot in robots.names:
             assert len(probe.decisions[robot]) == 5, probe.decisions[robot]
 
@@ -121,7 +121,7 @@ def test_the_weight_of_a_robot_can_be_tuned_while_it_runs(processes):
 
 
 def test_the_comparing_of_evidence_can_be_tuned_while_it_runs(processes):
-    # Evidence of one robot alone decides nothing here, so the subject stays open.
+    # Evidence from a single robot decides nothing here, so the subject stays open.
     robots = RobotProcesses(processes, 3, {'belief_resend': 60.0, 'subject.animal.deadline': 600.0,
                                            'subject.animal.evidence_age_max': 0.0})  # fmt: skip
     robots.start_all()
@@ -136,7 +136,7 @@ def test_the_comparing_of_evidence_can_be_tuned_while_it_runs(processes):
         def sent(robot: str) -> int:
             return sum(frame.sender == robot for frame in frames)
 
-        # The other compares what it holds with each sign of life only, ten times more seldom.
+        # robot_2 compares its evidence only with each heartbeat, ten times less often.
         probe.wait_for(lambda: sent('robot_1') >= max(40, 2 * sent('robot_2')))
         assert all(f.swarm == swarm_hash('test_swarm') for f in frames)
 
@@ -171,14 +171,14 @@ def test_a_robot_falls_silent_when_deactivated_and_takes_part_again(swarm, probe
     assert probe.state(node) == 'inactive'
     others = ['robot_1', 'robot_2']
     probe.wait_until_ready(others)
-    # Its last frames may still be on their way: here they wait behind those of the others.
+    # The last frames of robot_3 may still be in flight, queued behind those of the others.
     at_first = len(frames)
     probe.wait_for(lambda: all(sum(f.sender == r for f in frames[at_first:]) > 10 for r in others))
     frames.clear()
     probe.forget(['robot_3'])
     probe.diagnostics.clear()
     known = len(probe.decisions['robot_3'])
-    # The swarm goes on without it. Asked, it says that it is not active; it says nothing unasked.
+    # The swarm continues without robot_3, which refuses requests as inactive and publishes nothing.
     for number in range(3):
         decision = probe.proposed(probe.propose('robot_1', f'goal/{number}', 'go'))
         assert decision.status == DECIDED, decision.reason
@@ -188,12 +188,12 @@ def test_a_robot_falls_silent_when_deactivated_and_takes_part_again(swarm, probe
     assert (read.status, read.reason) == (Decision.STATUS_REFUSED, 'the node is not active')
     with pytest.raises(AssertionError, match='rejected'):
         probe.decide('robot_3', 'animal')
-    # Both others were heard many times meanwhile, so a frame of the third would be there too.
+    # Many frames of both other robots have arrived, so one from robot_3 would have too.
     probe.wait_for(lambda: all(sum(f.sender == r for f in frames) > 10 for r in others))
     assert not any(f.sender == 'robot_3' for f in frames)
     assert 'robot_3' not in probe.statuses and 'robot_3' not in probe.diagnostics
     assert len(probe.decisions['robot_3']) == known
-    # Back again, from the log that it kept, and told what it missed.
+    # Once reactivated, robot_3 resumes from its log and catches up.
     assert probe.change_state(node, Transition.TRANSITION_ACTIVATE)
     probe.wait_until_ready()
     probe.wait_for_decision('goal/2', ['robot_3'])
@@ -217,7 +217,7 @@ def test_a_robot_can_be_cleaned_up_changed_and_configured_again(swarm, probe):
         decision = probe.proposed(probe.propose(robot, f'goal/{robot}', 'go'))
         assert decision.status == DECIDED, decision.reason
     probe.wait_for_equal_logs()
-    # The entities were made once more, not twice: one decision is published once.
+    # Reconfiguring did not duplicate the publishers: each decision is published once.
     probe.wait_for_decision('goal/robot_3')
     assert len(probe.published('robot_3', 'goal/robot_3')) == 1
 

@@ -1,4 +1,4 @@
-"""`swarm up` with real nodes: ready, restarts, one robot, refusals, and no process left behind."""
+"""`swarm up` with real nodes: readiness, restarts, single robots, errors and cleanup."""
 
 from __future__ import annotations
 
@@ -36,17 +36,17 @@ def swarm_file(tmp_path: Path) -> Path:
 
 def up(processes: ProcessGroup, file: Path, *arguments: str) -> Process:
     command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'up', str(file), *arguments]
-    # Tests count who has ended by itself.
+    # Use a long stop timeout, because tests count the nodes that exit on their own.
     return processes.start([*command, '--stop-timeout', str(WAIT_S)], name='swarm up')
 
 
 def pids(process: Process) -> list[int]:
-    """Process ids of all nodes that it has started so far, in order."""
+    """Return the process IDs of all nodes started so far, in order."""
     return [int(pid) for pid in re.findall(r'started, process (\d+)', process.output)]
 
 
 def alive(pid: int) -> bool:
-    """Whether a process runs; one that waits to be reaped by init does not."""
+    """Return whether a process is running; a zombie does not count."""
     try:
         stat = Path(f'/proc/{pid}/stat').read_text()
     except (FileNotFoundError, ProcessLookupError):
@@ -82,7 +82,7 @@ def test_swarm_gets_ready_restarts_what_is_killed_and_ends_on_ctrl_c(
     died = 'alpha/consensus_node died (SIGKILL); restart in 0.5 s'
     swarm.wait_for_output(died)
     back = re.compile(r'alpha/consensus_node +\| \[INFO\] in contact with a quorum')
-    # On a busy machine it may have lost contact before, and have found it again.
+    # Search only after the kill: on a busy machine, it may have lost and regained contact earlier.
     assert until(lambda: back.search(swarm.output.partition(died)[2]))
     assert len(pids(swarm)) == 4
     assert swarm.interrupt() == 0
@@ -94,7 +94,7 @@ def test_swarm_gets_ready_restarts_what_is_killed_and_ends_on_ctrl_c(
 def test_by_default_robots_use_no_shared_memory_and_stay_on_their_host(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:
-    """There a process that is killed can make whoever sends to it spin for ever."""
+    """Shared memory is off by default, since a killed process can make senders spin forever."""
     swarm_file.write_text(FILE.replace('network: {transport: udp}\n', ''))
     assert processes.environment is not None
     processes.environment = {
@@ -103,14 +103,14 @@ def test_by_default_robots_use_no_shared_memory_and_stay_on_their_host(
         if name not in (*FASTDDS_PROFILES, 'ROS_AUTOMATIC_DISCOVERY_RANGE')
     }
     swarm = up(processes, swarm_file)
-    # It listens under LOCALHOST, as all commands do.
+    # `swarm up` listens with the LOCALHOST range, like all commands.
     assert '3 of 3 robots' in swarm.wait_for_output('ready after')
     for pid in pids(swarm):
         assert '/dev/shm/fast' not in Path(f'/proc/{pid}/maps').read_text()
         sockets = {os.readlink(each) for each in Path(f'/proc/{pid}/fd').glob('*') if each.exists()}
         table = [line.split() for line in Path(f'/proc/{pid}/net/udp').read_text().splitlines()]
         ports = {int(row[1][-4:], 16) for row in table[1:] if f'socket:[{row[9]}]' in sockets}
-        # That of multicast discovery, by the RTPS standard.
+        # The nodes do not open the RTPS multicast discovery port.
         assert ports and 7400 + 250 * int(processes.environment['ROS_DOMAIN_ID']) not in ports
     assert swarm.interrupt() == 0
 

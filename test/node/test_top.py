@@ -1,4 +1,4 @@
-"""`swarm top` and what it stands on, with real robots over DDS."""
+"""`swarm top` and its listener, with real robots over DDS."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ LATCHED = QoSProfile(depth=10, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 
 
 def until(listener: Listener, wanted: Callable[[SwarmView], object]) -> SwarmView:
-    """Return the picture as soon as it is as wanted."""
+    """Wait for a snapshot that satisfies `wanted`, and return it."""
     deadline = time.monotonic() + WAIT_S
     while not wanted(snapshot := listener.look()):
         assert time.monotonic() < deadline, snapshot
@@ -40,14 +40,14 @@ def until(listener: Listener, wanted: Callable[[SwarmView], object]) -> SwarmVie
 
 
 def test_the_picture_follows_the_swarm_through_a_kill(swarm, probe):
-    """Beliefs, a decision, a task, the death of the leader and its return."""
+    """The snapshot tracks beliefs, a decision, a task, and the leader's death and return."""
     with Listener() as listener:
         seen = until(listener, lambda s: s.parts == (tuple(swarm.names),) and s.leader)
         assert (seen.swarm, seen.has_quorum, seen.quorum_size) == ('test_swarm', True, 2)
         assert seen.leader == probe.leader()
 
         def believed(snapshot: SwarmView) -> bool:
-            # Until DDS has matched who looks on, beliefs are for the robots alone.
+            # Until DDS has matched the listener, only the robots receive the beliefs.
             for robot in swarm.names:
                 probe.believe(robot, 'dog', probability=0.7)
             found = snapshot.subjects
@@ -57,7 +57,7 @@ def test_the_picture_follows_the_swarm_through_a_kill(swarm, probe):
         (subject,) = seen.subjects
         assert (subject.subject, subject.answer.choice, subject.at_one) == ('animal', 'dog', True)
         assert [belief.choice for belief in subject.beliefs] == ['dog'] * 3
-        # As each of them says on /diagnostics.
+        # Each robot reports on /diagnostics that it can see.
         until(listener, lambda s: believed(s) and {row.sees for row in s.robots} == {'yes'})
         seen = until(listener, lambda s: len(s.decisions[-1].known_by) == 3)
         assert (seen.decisions[-1].choice, seen.decisions[-1].level) == ('dog', 'committed')
@@ -83,18 +83,18 @@ def test_the_picture_follows_the_swarm_through_a_kill(swarm, probe):
                 and s.has_quorum
             ),
         )
-        # The tasks are now asked of another robot.
+        # The listener now fetches the tasks from another robot.
         until(listener, lambda s: s.work.robot in rest and not s.work.problem and s.work.tasks)
         swarm.start(leader)
         seen = until(listener, lambda s: s.parts == (tuple(swarm.names),))
-        # What the robot published again at its boot is no further decision.
+        # Decisions that the robot republished at boot are not listed again.
         assert [line.subject for line in seen.decisions] == ['animal']
 
 
 def test_who_looks_on_turns_from_a_swarm_that_has_ended_to_one_that_runs(
     ros_environment, monkeypatch
 ):
-    """With what that one has decided meanwhile; unless a swarm was chosen."""
+    """A listener not bound to a swarm switches to a running one and shows its decisions."""
     monkeypatch.setattr(swarm_observer, 'ENDED_S', 2.0)
     robot = Swarm(1)
     robot.elect()
@@ -131,7 +131,7 @@ def test_the_command_prints_what_there_is(swarm, probe):
     probe.proposed(probe.propose('robot_2', 'goal', 'dock'))
     out = ''
     deadline = time.monotonic() + WAIT_S
-    # It listens for 10 s at most, in which a busy machine may not hand over all.
+    # Retry, because `swarm top` listens for at most 10 s, which may be too short on a busy machine.
     while not ('quorum of 2, 3 of 3 robots heard' in out and 'dock' in out):
         assert time.monotonic() < deadline, out
         code, out, error = top()
@@ -169,14 +169,14 @@ def test_in_a_terminal_it_goes_on_until_it_is_told_to_end(swarm, probe):
             process.send_signal(signal.SIGINT)
             while True:
                 try:
-                    # What it still prints must not block it.
+                    # Drain the output, so that the process does not block on it.
                     if not os.read(ours, 65_536):
                         break
                 except OSError:
-                    break  # Linux says so that nobody has the other end any more
+                    break  # Linux raises this once the other end is closed
             assert process.wait(WAIT_S) == 130
         finally:
             process.kill()
             os.close(ours)
-    # It has a screen of its own, and gives the old one back.
+    # The command uses the terminal's alternate screen.
     assert b'\x1b[?1049h' in seen

@@ -1,4 +1,4 @@
-"""Two swarms with the same names of robots on one network: no request is done by the wrong one."""
+"""No request is handled by the wrong swarm when two on one network share robot names."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ OTHER = {'swarm': 'other_team'}
 
 
 def ask_all(probe, robot):
-    """Ask all services of a robot something, and return what each says against it."""
+    """Call every service of a robot, and return each reason for refusal."""
     reasons = {}
     for name, (kind, *_) in probe.node.get_service_names_and_types():
         if name.startswith(f'/{robot}/') and kind.startswith('swarm_consensus/srv'):
@@ -46,7 +46,7 @@ def test_two_robots_of_one_name_refuse_all_requests_until_one_is_gone(processes,
         assert 'other_team' in goal.decision.reason
         probe.wait_for(lambda: probe.diagnostics['robot_1'].level == DiagnosticStatus.ERROR)
         assert 'other_team' in probe.diagnostics['robot_1'].message
-        # What one's own nodes say may be the other's as well.
+        # Beliefs are ignored too, because they may come from the other robot's nodes.
         probe.believe('robot_1', 'cat')
         probe.turn(1.0)
         assert not [d for d in probe.decisions['robot_1'] if d.subject == 'animal']

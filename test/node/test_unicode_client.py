@@ -32,7 +32,7 @@ from swarm_consensus.features.recall.store.sharing import stored_kind
 NEW = object()  # Replaced by a name that no earlier call has used.
 NUMBERS = count()
 Check = Callable[[Any, SimpleNamespace, Any], Awaitable[None]]
-# How a text goes into an argument that is not a plain string.
+# Converters that wrap a text for arguments that are not plain strings.
 SHAPES: dict[str, Callable[[str], object]] = {
     'Sequence[str]': lambda text: [text],
     'Iterable[str]': lambda text: [text],
@@ -139,7 +139,7 @@ async def mission_returns(swarm, mission, result):
 
 
 async def mission_begun(swarm, given, _):
-    # Any name of code is accepted, because another robot may have that code.
+    # Any mission code name is accepted, because another robot may have that code.
     (report,) = (await swarm.mission(given.mission)).missions
     assert report.name == given.name
     if given.name == 'echo':
@@ -173,7 +173,7 @@ def case(check: Check | None = None, **valid: object) -> tuple[Check | None, dic
 
 
 APPEND = {'stream': STREAM, 'data': 'd', 'key': ''}
-# A function as an argument creates something under a new name, which is then passed.
+# An argument that is a function creates an object under a new name, and that name is passed.
 CASES = {
     'swarm.propose': case(proposed, subject=NEW, choice='c', value='v'),
     'swarm.decide': case(subject='animal', timeout=0.02),
@@ -259,7 +259,7 @@ def robot(tmp_path_factory):
 
 
 async def outcome(name: str, result: Any, stack: AsyncExitStack, wait_s: float) -> Any:
-    """Drive what a method has returned until the text is in use; endless calls get `wait_s`."""
+    """Await or iterate a result until the text is used; endless calls get `wait_s`."""
     if name in ('swarm.log.of', 'swarm.log.shared'):
         return await result.read(STREAM)
     if inspect.isawaitable(result) and name != 'swarm.tasks.serve':
@@ -277,7 +277,7 @@ async def outcome(name: str, result: Any, stack: AsyncExitStack, wait_s: float) 
 
 
 def is_clear(error: Exception) -> bool:
-    """Return whether an error is a refusal in our words, and not one of a codec or of rclpy."""
+    """Return whether an error is one of our own refusals, not a codec or rclpy error."""
     if isinstance(error, NoAnswerError):
         return error.status is Status.REFUSED and bool(error.reason)
     return type(error) is ValueError and 'codec' not in str(error)
@@ -363,7 +363,7 @@ def test_an_invalid_name_to_connect_to_is_refused(robot, argument):
             pass
 
     random = Random(BASE)
-    # Cut at the NUL, the last one would be the name of the robot.
+    # Truncated at the NUL, the last text would be the robot's name.
     for text in (mixed_text(random), *invalid_texts(random), f'{ROBOT}\0'):
         with pytest.raises(ValueError, match='is not a valid'):
             asyncio.run(connect(text))

@@ -81,7 +81,8 @@ COMMANDS: dict[str, dict[str, str]] = {
     'transfer': {},
     'up': {'file': 'swarm.yaml'},
 }
-# With valid text these run for seconds or until Ctrl-C, or look up a host. They get invalid text.
+# These arguments get only invalid text: with valid text, the command runs for seconds or until
+# Ctrl-C, or looks up a host.
 ONLY_INVALID = {
     'dashboard': {'swarm', 'host'},
     'demo': {'output'},
@@ -99,13 +100,13 @@ STORED = {
     'state put': 'value',
     'tasks add': 'task',
 }
-# Words of codecs, of the operating system's interface and of rclpy are no explanation.
+# Raw messages from codecs, the operating system and rclpy do not count as an explanation.
 UNCLEAR = re.compile(r'codec|null byte|Traceback|incompatible|Invalid \w+ name')
 OBEYED_BY_TERMINALS = re.compile('[\x00-\x06\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]')
 
 
 def parsers(parser: argparse.ArgumentParser, name: str) -> Iterator[tuple[str, list]]:
-    """Give each command below a parser, with its arguments that take a value."""
+    """Yield each subcommand of a parser, with its arguments that take a value."""
     below = [each for each in parser._actions if isinstance(each, argparse._SubParsersAction)]
     if not below:
         yield name, [each for each in parser._actions if each.nargs != 0]
@@ -196,7 +197,7 @@ def test_no_verb_is_left_out(arguments):
 
 
 def texts_for(command: str, action: argparse.Action, seed: int) -> list[str]:
-    """Draw few texts, because each command that reaches the robot has to discover it first."""
+    """Draw only a few texts, because each command must first discover the robot."""
     random = Random(f'{seed} {command} {action.dest}')
     drawn = invalid_texts(random)
     if action.dest not in ONLY_INVALID.get(command, ()):

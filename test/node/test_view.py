@@ -1,4 +1,4 @@
-"""view_node beside a real swarm: what RViz and Foxglove get to show."""
+"""The markers that view_node publishes about a real swarm for RViz and Foxglove."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def start_view(processes: ProcessGroup, **parameters: Any) -> Process:
 
 
 class Screen:
-    """Shows what a viewer would: the newest array alone, as each is the whole picture."""
+    """A viewer that shows only the newest marker array, since each is a full snapshot."""
 
     def __init__(self, probe: SwarmProbe) -> None:
         self._arrays = probe.collect(MarkerArray, TOPIC, LATCHED)
@@ -55,14 +55,14 @@ class Screen:
         return [each.text for each in self.layer(layer)]
 
     def places(self) -> dict[str, tuple[float, float]]:
-        """Return where each robot stands; below its name."""
+        """Return the position of each robot, taken from its name label."""
         return {
             each.text.splitlines()[0]: (each.pose.position.x, each.pose.position.y)
             for each in self.layer('names')
         }
 
     def leader(self) -> str:
-        """Return the robot that the mark of the leader is at; '': none."""
+        """Return the robot at the leader marker, or '' if there is none."""
         for mark in self.layer('leader'):
             for robot, place in self.places().items():
                 if place == (mark.pose.position.x, mark.pose.position.y):
@@ -94,7 +94,7 @@ def test_robots_appear_where_they_are_and_the_mark_of_the_leader_moves_when_it_d
     )
     screen.wait_for(lambda: [len(each.points) for each in screen.layer('links')] == [6])
 
-    # What swarm.rviz shows is what the node publishes.
+    # The node publishes every topic that swarm.rviz displays.
     published = dict(probe.node.get_publisher_names_and_types_by_node('view_node', '/'))
     rviz = yaml.safe_load((repository / 'config' / 'swarm.rviz').read_text())
     for display in rviz['Visualization Manager']['Displays']:
@@ -104,7 +104,7 @@ def test_robots_appear_where_they_are_and_the_mark_of_the_leader_moves_when_it_d
 
     odometry = probe.publisher(Odometry, '/robot_2/odom')
     worker = probe.publisher(WorkerState, '/robot_3/worker')
-    # In a frame of its own it counts from where the robot began, and that is its place here.
+    # Odometry in the robot's own frame is drawn relative to its initial position in the view.
     moved = Odometry()
     moved.header.frame_id = 'robot_2/odom'
     moved.pose.pose.position.x, moved.pose.pose.position.y = 0.25, -0.5
@@ -156,7 +156,7 @@ def test_robots_appear_where_they_are_and_the_mark_of_the_leader_moves_when_it_d
     screen.wait_for(lambda: screen.leader() not in ('', leader))
     screen.wait_for(lambda: {'1 out of reach', '2 together, quorum'} <= set(screen.texts('parts')))
 
-    # What is no longer kept true is taken away.
+    # On shutdown, the node deletes its markers.
     assert view.interrupt() == 0
     screen.wait_for(lambda: not screen.layer('headline'))
 

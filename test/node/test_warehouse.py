@@ -1,5 +1,5 @@
 """
-The warehouse of the examples with real robots, while everything is killed in turn: each order is
+The warehouse example with real robots, while each process is killed in turn. Every order is
 delivered once, or its item is put back.
 """
 
@@ -39,7 +39,7 @@ consensus:
   activities: {[f'{EXAMPLES}.warehouse_robots:{step}' for step in STEPS]}
 """
 GUEST = 'robot_5'
-# A soak takes all of them.
+# A soak run uses all 50 orders.
 ORDERS = 50 if TIMES > 1 else 10
 LIMIT_S = 900.0 if TIMES > 1 else 400.0
 
@@ -48,7 +48,7 @@ class Shift:
     """
     One shift in the warehouse.
 
-    :ivar ends: how orders have ended, as far as anybody has said.
+    :ivar ends: final status of each order reported so far.
     """
 
     def __init__(self, processes: ProcessGroup, folder: Path) -> None:
@@ -65,14 +65,14 @@ class Shift:
         return self._processes.start(command, f'{program} {words[0]}')
 
     def begin(self) -> None:
-        """Start all."""
+        """Start the swarm, the robot programs and the supervisor."""
         self._swarm.start()
         self._swarm.wait_for_quorum()
         self._run('warehouse_robots', *self.robots)
         self.supervisor = self._run('warehouse', 'follow', *self.robots)
 
     async def play(self) -> None:
-        """Order, and let things happen as orders end, until all have."""
+        """Place the orders, and inject events as they finish, until all have ended."""
         async with SwarmClient.connect(self.robots) as client:
             ordering = asyncio.create_task(warehouse.place_orders(client, 1, ORDERS))
             events = iter(
@@ -84,7 +84,7 @@ class Shift:
                     self.ends[order.mission] = order.status
                 if len(self.ends) == ORDERS:
                     break
-                # Evenly over the shift, and never two at once.
+                # Spread the events evenly over the shift, one at a time.
                 if order.status.closed and len(self.ends) % (ORDERS // 6) == 0:
                     event = next(events, None)
                     if event is not None:
@@ -93,7 +93,7 @@ class Shift:
             assert next(events, None) is None
 
     async def _cancel(self, client: AsyncioSwarmClient, order: MissionReport) -> None:
-        """Cancel one order in ten once a robot is at it."""
+        """Cancel one order in ten once a robot is working on it."""
         if order.mission in self._unwanted and order.under_way:
             self._unwanted.discard(order.mission)
             while True:
@@ -102,7 +102,7 @@ class Shift:
                     break
                 await asyncio.sleep(0.5)
 
-    # -- what happens -----------------------------------------------------------------------------
+    # -- injected events ---------------------------------------------------------------------------
 
     def _kill(self, robots: Collection[str]) -> None:
         for robot in robots:
@@ -129,7 +129,7 @@ class Shift:
         self._run('warehouse_robots', GUEST)
 
     async def _change_shift(self, client: AsyncioSwarmClient) -> None:
-        """Kill the supervisor; who comes next finds the gate closed for a while."""
+        """Kill the supervisor, and start a new one while the gate is locked."""
         self.supervisor.kill()
         async with client.lock('gate', owner='keeper', ttl=warehouse_robots.LOCK_S):
             warehouse_robots.note('enter', who='keeper', where='gate')
@@ -142,7 +142,7 @@ class Shift:
 
 
 def shared_places(world: Path) -> list[dict[str, Any]]:
-    """Return who came to a place where another one still was."""
+    """Return the ledger entries for entering a place that was still occupied."""
     inside: dict[str, str] = {}
     found = []
     for line in (world / 'ledger.jsonl').read_text().splitlines():
@@ -179,6 +179,6 @@ def test_each_order_is_delivered_once_or_put_back(
     assert delivered == dict.fromkeys(done, 1)
     assert {where for _, where in stands} <= {HANDED_OVER, PUT_BACK}
     assert not shared_places(world)
-    # Whoever looks after it has seen how each order ended, though the one before was killed.
+    # The new supervisor has seen how each order ended, although its predecessor was killed.
     for name, end in shift.ends.items():
         shift.supervisor.wait_for_output(f'{name} {end.name}')

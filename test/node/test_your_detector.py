@@ -1,4 +1,4 @@
-"""docs/your-detector.md, followed as it stands: from a detector to what three robots know of."""
+"""Follows docs/your-detector.md verbatim, from a detector to a map on three robots."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ COMMAND = [sys.executable, '-m', 'swarm_consensus.cli.main']
 
 
 def take_picture(path: Path) -> None:
-    """Write a picture of a ball, as somebody has one of what the detector is for."""
+    """Write an image of a ball, standing for a user's sample image."""
     ball = Thing('ball', 2.0, 0.0, 0.0, (0.8, 0.2, 0.1))
     with Physics(Arena((), (ball,), {'camera': (0.0, 0.0, 0.0)}), (320, 240)) as physics:
         Image.fromarray(physics.look('camera')).save(path)

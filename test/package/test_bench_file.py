@@ -1,4 +1,4 @@
-"""build/bench.json keeps what other runs have measured."""
+"""build/bench.json keeps the results of earlier runs."""
 
 import importlib
 import json
@@ -29,7 +29,7 @@ def test_a_run_of_one_part_keeps_the_others(bench, tmp_path):
     bench.keep(file, 'raft_disk', part(1))
     bench.keep(file, 'agreed', part(2))
     bench.keep(file, 'raft_disk', part(3))
-    # In the order of running, the newest of each.
+    # The file has the newest result of each benchmark, in execution order.
     assert list(json.loads(file.read_text())['benches'].items()) == [
         ('agreed', part(2)),
         ('raft_disk', part(3)),

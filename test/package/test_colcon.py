@@ -1,8 +1,8 @@
 """
-`colcon build` of a clean copy, against the ROS 2 that this environment has.
+`colcon build` of a clean copy, against the ROS 2 of this environment.
 
-The result is looked at the way `ros2 run` and `ros2 launch` do: through the ament index and the
-folders lib/swarm_consensus and share/swarm_consensus of a sourced workspace.
+The tests locate the result as `ros2 run` and `ros2 launch` do: through the ament index and the
+directories lib/swarm_consensus and share/swarm_consensus of a sourced workspace.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ import pytest
 from swarm_testing.environment import process_environment, without_bootstrap
 from swarm_testing.source_tree import copy_source, parsed_interfaces
 
-# A compiler beside many robots.
+# Compiling is slow while other tests run many robots.
 pytestmark = pytest.mark.timeout(3600)
 
 EXECUTABLES = (
@@ -69,14 +69,14 @@ def sourced(workspace: Path, command: str, environment: dict[str, str]) -> str:
 
 @pytest.fixture(scope='module')
 def base_environment() -> dict[str, str]:
-    """What sourcing a ROS 2 installation would set, for the wheels of this environment."""
+    """The variables that sourcing ROS 2 would set, adapted to this environment's wheels."""
     environment = without_bootstrap()
     prefix = importlib.util.find_spec('rosidl_cmake').origin  # type: ignore[union-attr]
     home = str(Path(str(prefix)).parents[4])
     environment['PATH'] = f'{SCRIPTS}:/usr/bin:/bin'
     environment['AMENT_PREFIX_PATH'] = environment['CMAKE_PREFIX_PATH'] = home
     environment['LD_LIBRARY_PATH'] = f'{home}/lib'
-    # Else colcon has the compiler wait while the robots of other tests keep the load high.
+    # Otherwise colcon throttles the compiler while other tests' robots keep the load high.
     environment['MAKEFLAGS'] = f'-j{os.cpu_count()}'
     return environment
 
@@ -145,7 +145,7 @@ def test_the_version_and_the_commit_are_installed(
 
 
 def test_nodes_in_cpp_and_ros2_bag_find_what_they_need(workspace: Path) -> None:
-    """A wheel leaves it out (setup.py)."""
+    """colcon installs the C++ type support and headers, which a wheel omits (setup.py)."""
     home = workspace / 'install' / 'swarm_consensus'
     assert (home / 'lib' / 'libswarm_consensus__rosidl_typesupport_cpp.so').exists()
     assert list(home.glob('include/**/swarm_consensus/msg/decision.hpp'))

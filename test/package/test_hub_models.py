@@ -1,5 +1,5 @@
 """
-Real models give the results of their own libraries, with nothing but their path in swarm.yaml.
+Real models match their own libraries' results, given only their path in swarm.yaml.
 
 The test installs PyTorch into a temporary environment (6 GB), and downloads the models by name.
 SWARM_CONSENSUS_TORCH_PYTHON names an interpreter that already has `TOOLS`.
@@ -23,7 +23,7 @@ from swarm_consensus.core.settings.swarm_file import load_swarm
 
 pytestmark = [pytest.mark.network, pytest.mark.timeout(3600)]
 
-# torchvision only imports beside the torch that it was built for.
+# torchvision can be imported only with the torch version that it was built for.
 TOOLS = ('torch==2.14.1', 'torchvision==0.29.1', 'transformers', 'timm', 'onnx', 'scikit-image')
 DETECTION = re.compile(r'sees (\S+) (.+), pixels (\d+), (\d+) to (\d+), (\d+)')
 SCORE_TOLERANCE, BOX_TOLERANCE_PX = 0.03, 2.0

@@ -1,9 +1,9 @@
 """
-`pip install .` in a plain virtual environment, with everything fetched: what the manual promises.
+Tests of `pip install .` in a clean virtual environment, as the manual describes it.
 
-Nothing of this environment is used, so what the lists of requirements leave out is missed here. The
-wheel that pip builds on the way holds generated and own modules as one package. It takes over the
-interfaces that the set-up has compiled; as a long test it compiles them too.
+Nothing from the current environment is used, so a missing requirement fails here. The wheel that
+pip builds holds generated and handwritten modules in one package. It reuses the interfaces compiled
+during setup; the long test compiles them too.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from swarm_testing.source_tree import copy_source, parsed_interfaces
 
 pytestmark = [
     pytest.mark.network,
-    # A compiler beside many robots.
+    # The compiler shares the CPU with many robots.
     pytest.mark.timeout(3600),
 ]
 
@@ -38,7 +38,7 @@ EXECUTABLES = (
 
 
 def run(*command: object, **options: object) -> subprocess.CompletedProcess[str]:
-    """Run a command of another environment and return its code and all of its output."""
+    """Run a command in another environment and return its exit code and output."""
     options = {'env': without_bootstrap(), 'cwd': '/', **options}
     return subprocess.run(
         [str(part) for part in command],
@@ -50,7 +50,7 @@ def run(*command: object, **options: object) -> subprocess.CompletedProcess[str]
 
 
 def checked(*command: object, **options: object) -> str:
-    """Run a command and return its output; a failure shows all of it."""
+    """Run a command and return its output; show the full output on failure."""
     result = run(*command, **options)
     assert result.returncode == 0, f'{command} gave {result.returncode}:\n{result.stdout}'
     return result.stdout
@@ -58,13 +58,13 @@ def checked(*command: object, **options: object) -> str:
 
 @pytest.fixture(scope='module', params=['kept', 'compiled'])
 def interfaces(request: pytest.FixtureRequest) -> dict[str, str]:
-    """The variables that say where the build gets its interfaces from."""
+    """Environment variables that select where the build gets its interfaces."""
     record = Path(sys.prefix) / 'swarm_consensus_set_up.json'
     if request.param == 'kept' and record.exists():
         kept = json.loads(record.read_text())['kept']
         if Path(kept).is_dir():
             return {'SWARM_CONSENSUS_KEPT_BUILD': kept}
-    # Optimizing what the compiler makes takes longer than the tests.
+    # Compiling with optimization takes longer than the tests.
     return {'CMAKE_BUILD_TYPE': 'None'}
 
 
@@ -78,11 +78,11 @@ def source(
 
 @pytest.fixture(scope='module')
 def prefix(source: Path, repository: Path, interfaces: dict[str, str]) -> Path:
-    """A plain environment that has the package installed, and all it depends on."""
+    """A clean environment with the package and all its dependencies installed."""
     folder = source.parent / 'venv'
     inside = folder / 'bin' / 'python'
     if 'SWARM_CONSENSUS_KEPT_BUILD' in interfaces:
-        # The pip of the set-up is faster. The long test takes the one that comes with Python.
+        # The pip from the setup is faster. The long test uses the pip bundled with Python.
         checked(sys.executable, '-m', 'venv', '--without-pip', folder)
         pip = (sys.executable, '-m', 'pip', '--python', inside)
     else:
@@ -94,8 +94,8 @@ def prefix(source: Path, repository: Path, interfaces: dict[str, str]) -> Path:
     if reached.returncode:
         last = (reached.stdout.strip().splitlines() or [''])[-1]
         pytest.skip(f'the package index is not reachable: {last}')
-    # What is compiled ahead of its first import would hide what the wheel itself brings. As a
-    # variable, this also reaches the pip that installs the tools of the build.
+    # Precompiled bytecode would hide whether the wheel contains any. The environment variable also
+    # applies to the pip that installs the build tools.
     environment = without_bootstrap() | parsed_interfaces(repository) | interfaces
     checked(*pip, 'install', source, env=environment | {'PIP_COMPILE': '0'})
     checked(*pip, 'check')
@@ -104,7 +104,7 @@ def prefix(source: Path, repository: Path, interfaces: dict[str, str]) -> Path:
 
 @pytest.fixture
 def environment(prefix: Path, domain_id: int, tmp_path: Path) -> dict[str, str]:
-    """Variables for programs of that environment, as after its activation."""
+    """Environment variables of the activated virtual environment."""
     return {
         **process_environment(domain_id, tmp_path, without_bootstrap()),
         'PATH': f'{prefix / "bin"}:/usr/bin:/bin',

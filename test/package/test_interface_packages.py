@@ -1,4 +1,4 @@
-"""The interface packages that we generate are those of a ROS 2 installation on the wire."""
+"""The generated interface packages are wire-compatible with a ROS 2 installation."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ import pytest
 ROOT = Path(__file__).resolve().parents[2]
 NAMES = sorted(path.stem for path in (ROOT / 'build_support' / 'interfaces').glob('*.txt'))
 
-# As a build of the official packages has them. A hash covers the names, types and order of all
-# fields, those of nested messages too.
+# Type hashes from a build of the official packages. A hash covers the names, types and order of all
+# fields, including nested messages.
 OFFICIAL_HASHES = {
     'nav2_msgs/action/NavigateToPose': (
         'a56dba8a3234a1215e610180dc703ae25bbf406dded8b54887891c9732857eab'
@@ -35,7 +35,7 @@ OFFICIAL_HASHES = {
 
 @pytest.fixture(scope='module')
 def lists() -> ModuleType:
-    """build_support/interface_packages.py, which lies outside every package."""
+    """Load build_support/interface_packages.py, which is not part of any package."""
     path = ROOT / 'build_support' / 'interface_packages.py'
     spec = importlib.util.spec_from_file_location('interface_packages', path)
     assert spec is not None and spec.loader is not None
@@ -53,7 +53,7 @@ def share(name: str) -> Path:
 
 
 def fields(text: str, package: str) -> list[str]:
-    """Give the fields and constants without comments, and with the package of every message."""
+    """Return the fields and constants without comments or the package's own prefix."""
     lines = (' '.join(line.partition('#')[0].split()) for line in text.splitlines())
     return [re.sub(rf'^{package}/', '', line).replace(' = ', '=') for line in lines if line]
 

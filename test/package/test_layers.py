@@ -46,7 +46,7 @@ PACKAGES = {
     'examples': 'features inference simulation client missions',
     'cli': 'features inference simulation views client examples',
 }
-# These only keep released import paths working.
+# These packages only keep released import paths working.
 STUBS = frozenset('agents composition event_log live nodes protocols runtime sim workers'.split())
 # The released snapshot and command formats have fixed places for three features.
 CORE_WITH_FEATURES = frozenset({'core.state.commands', 'core.state.image', 'core.state.replicated'})
@@ -57,7 +57,7 @@ PROTOCOL = re.compile(r'core\.raft\b|.*\.protocol\b')
 PURE = re.compile(
     r'core\.(base|decisions|state\.replicated_type|runtime\.feature_values)\b|features\.\w+\.settings'
 )
-# The modules that may import ROS, or each other.
+# Modules that may import ROS or each other.
 WITH_ROS = re.compile(
     r'(cli|client|examples|views\.live|inference\.node|simulation\.(node|gazebo))\b'
     r'|core\.(ros|node|client|cli)\b'
@@ -76,24 +76,24 @@ WORLD = frozenset(
 
 @dataclass(frozen=True, slots=True)
 class Import:
-    """One imported module, as written, made absolute."""
+    """An imported module, with its absolute name."""
 
     place: str
     module: str
 
     @property
     def top(self) -> str:
-        """Give the distribution's top-level name."""
+        """Return the top-level package name."""
         return self.module.split('.')[0]
 
     @property
     def inner(self) -> str:
-        """Return the name below the package."""
+        """Return the module name relative to the package."""
         return self.module.removeprefix(f'{PACKAGE}.')
 
 
 def imports_of(text: str, path: Path) -> Iterator[Import]:
-    """Give every import of a module, those in functions and under TYPE_CHECKING too."""
+    """Yield all imports of a module, including local and TYPE_CHECKING imports."""
     file = path.relative_to(ROOT)
     parts = file.with_suffix('').parts
     for node in import_statements(text):
@@ -103,7 +103,7 @@ def imports_of(text: str, path: Path) -> Iterator[Import]:
         else:
             base = list(parts[: len(parts) - node.level]) if node.level else []
             module = '.'.join(base + ([node.module] if node.module else []))
-            # `from swarm_consensus.nodes import convert` names a module in its second part.
+            # In `from swarm_consensus.nodes import convert`, the imported name is a module.
             for name in node.names:
                 yield Import(f'{file}:{node.lineno}', f'{module}.{name.name}')
 
@@ -124,7 +124,7 @@ def sources() -> dict[Path, str]:
 
 
 def is_allowed(importer: str, imported: Import) -> bool:
-    """Return whether a module, named below the package, may have this import."""
+    """Return whether `importer`, named relative to the package, may use this import."""
     package, target = importer.split('.')[0], imported.inner.split('.')
     protocol = PROTOCOL.match(importer)
     if imported.top in ROS or (imported.top == PACKAGE and target[0] in GENERATED):
@@ -219,7 +219,7 @@ def test_a_public_class_name_is_defined_once() -> None:
         if path.name != '_dds_types.py':
             for name in re.findall(r'^class ([A-Z]\w*)', text, re.MULTILINE):
                 places[name].append(inner(path))
-    # Both classes of each of these names are released.
+    # Each of these names is shared by two released classes.
     released = {'ActivityCancelled', 'Decision'}
     assert {
         name: found for name, found in places.items() if found[1:] and name not in released
@@ -228,16 +228,16 @@ def test_a_public_class_name_is_defined_once() -> None:
 
 def circle(texts: dict[Path, str]) -> list[str]:
     """
-    Give modules that import each other in a circle, the first one again at the end; []: none do.
+    Return an import cycle, with the first module repeated at the end, or [] if there is none.
 
-    Imports in functions and under TYPE_CHECKING count: who reads one of the files needs all.
+    Local and TYPE_CHECKING imports count, because a reader still needs all the files.
     """
     names = {name_of(path) for path in texts}
     graph = {}
     for path, text in texts.items():
         graph[name_of(path)] = found = set()
         for each in imports_of(text, path):
-            # `from module import name`: the name may be a module, or be in one.
+            # In `from module import name`, the name is either a module or an attribute of one.
             found |= {each.module, each.module.rpartition('.')[0]} & names
             if each.module in names:
                 found.discard(each.module.rpartition('.')[0])
@@ -280,10 +280,10 @@ def test_the_package_itself_is_empty_because_generated_interfaces_share_it() -> 
 
 
 def world_access(text: str) -> list[str]:
-    """Give uses of the global random generator, and of what talks to files and terminals."""
+    """Return uses of the global random generator and of file or terminal I/O."""
     found = []
     nodes = list(ast.walk(ast.parse(text)))
-    # Else `random` is the generator that somebody was given.
+    # Without this import, `random` is a generator passed in by the caller.
     imported = any(
         name.name == 'random'
         for node in nodes
@@ -304,7 +304,7 @@ def world_access(text: str) -> list[str]:
         elif isinstance(node, ast.Call) and isinstance(node.func, ast.Name):
             if node.func.id in {'open', 'input', 'print'}:
                 found.append(f'{node.lineno}: {node.func.id}()')
-            # Without a seed it takes one from the operating system.
+            # An unseeded generator is seeded by the operating system.
             if node.func.id == 'Random' and not node.args:
                 found.append(f'{node.lineno}: Random()')
     return found

@@ -42,7 +42,7 @@ NOTES = (
 
 
 def llama_server(directory: Path) -> str | Path:
-    """Return the server program; install it into the directory if necessary."""
+    """Return the server executable; install it into the directory if necessary."""
     if program := shutil.which('llama-server'):
         return program
     tool = next(filter(shutil.which, ('micromamba', 'mamba', 'conda')), None)
@@ -69,7 +69,7 @@ def first_answer(endpoint: Endpoint, server: subprocess.Popen, log: Path) -> str
 
 @pytest.fixture
 def endpoint(repository: Path) -> Iterator[Endpoint]:
-    # pytest would keep tmp_path, with 1 GB in it.
+    # pytest would keep tmp_path, which would hold 1 GB.
     with tempfile.TemporaryDirectory() as name:
         directory = Path(name)
         program = llama_server(directory / 'llama')

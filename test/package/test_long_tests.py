@@ -1,4 +1,4 @@
-"""The list of long tests names tests that there are, and leaves out no others."""
+"""The list of long tests names only existing tests and matches no others."""
 
 from __future__ import annotations
 

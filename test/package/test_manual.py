@@ -1,8 +1,8 @@
 """
-README and docs are true: links, commands, options, names and examples are those of the package.
+The links, commands, options, names and examples in README and docs match the package.
 
-What the examples do is tested by test_manual_examples.py, and by test_getting_started.py and
-test_client_examples.py in test/node/.
+The behavior of the examples is tested by test_manual_examples.py, and by test_getting_started.py
+and test_client_examples.py in test/node/.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ PUBLIC = re.compile(
 LINK = re.compile(r'\[[^\]]*\]\(([^)\s]+)\)')
 SPAN = re.compile(r'`([^`\n]+)`')
 
-# Options that belong to ROS, and names that come from elsewhere or that an example makes up.
+# ROS options, and names that are external or invented for an example.
 OPTIONS_OF_OTHERS = {'--ros-args', '--disable-rosout-logs', '--clock'}
 MADE_UP = {'foxglove_bridge', 'my_package', 'red_team', 'robot_state_publisher', 'search_team'}
 
@@ -65,7 +65,7 @@ def prose(page: Path) -> str:
 
 
 def spans(page: Path) -> list[str]:
-    """Return what is set as code within sentences and tables."""
+    """Return the inline code spans in sentences and tables."""
     return [text.replace('\\|', '|') for text in SPAN.findall(prose(page))]
 
 
@@ -140,7 +140,7 @@ def actions_of(parser: argparse.ArgumentParser) -> set[str]:
 
 @pytest.mark.parametrize('page', PAGES, ids=name_of)
 def test_commands_are_understood(page: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Every line of a block that calls `swarm` has a verb, options and arguments that it takes."""
+    """Every `swarm` command in a code block has a valid verb, options and arguments."""
     for line in '\n'.join(examples(page, 'sh')).splitlines():
         if line.startswith('swarm '):
             arguments = shlex.split(line, comments=True)[1:]
@@ -218,7 +218,7 @@ def fill(message: object, fields: dict[str, Any]) -> None:
 def test_files_in_the_text_are_there(page: Path) -> None:
     folders = '|'.join(('bench', 'config', 'launch', 'swarm_consensus', 'test', 'worlds'))
     named = {each for each in spans(page) if re.fullmatch(rf'(?:{folders})/[\w./-]+', each)}
-    # Interfaces, keys of the store and the texts that hashes begin with look like paths, too.
+    # Interface names, store keys and hash prefixes also look like paths.
     named = {each for each in named if not re.match(r'swarm_consensus/(?!\w+/.*\.py$)', each)}
     assert {each for each in named if not (ROOT / each).exists()} == set()
 
@@ -233,7 +233,7 @@ def words_of_the_source() -> set[str]:
 
 
 def test_names_in_the_text_are_those_of_the_source() -> None:
-    """A parameter, field or counter that was renamed is renamed in the manual, too."""
+    """Parameter, field and counter names in the manual exist in the source."""
     known = words_of_the_source() | MADE_UP | benches()
     wrong = {
         f'{name_of(page)}: {word}'
@@ -263,7 +263,7 @@ def test_python_examples_compile_and_call_what_is_there(page: Path) -> None:
 
 
 def private_names(text: str) -> set[str]:
-    """Return the dotted names of this package in a text that are outside of its public modules."""
+    """Return the dotted names in a text that refer to private modules of this package."""
     named = re.findall(r'\bswarm_consensus\.([a-z]\w*(?:\.\w+)*)', text)
     for imported in re.findall(r'\bfrom swarm_consensus import ([\w, ]+)', text):
         named += [name.split()[0] for name in imported.split(',')]
@@ -289,12 +289,12 @@ def test_a_private_module_is_noticed(line: str) -> None:
 
 
 def check_call(call: ast.Call) -> None:
-    """Hold a call of the client against its signature."""
+    """Check a client call against the method's signature."""
     path = ast.unparse(call.func).split('.')
     if path[:2] == ['self', 'swarm']:
         inspect.signature(getattr(SwarmClient, path[2])).bind(None, *call.args)
     if path[0] != 'swarm' or path[1] in {'radio', 'world', 'listen', 'run_until_led', 'run'}:
-        return  # those of a simulation
+        return  # attributes of a simulated swarm
     method: Any = AsyncioSwarmClient('robot_1')
     for name in path[1:]:
         method = getattr(method, name)
@@ -303,7 +303,7 @@ def check_call(call: ast.Call) -> None:
 
 
 def check_examples(given: list[dict[str, Any]], text: str, folder: Path) -> None:
-    """Read a file of examples for agent_node."""
+    """Check that an examples file for agent_node can be read."""
     for picture in [each['picture'] for each in given if 'picture' in each]:
         (folder / picture).parent.mkdir(exist_ok=True)
         (folder / picture).touch()
@@ -314,7 +314,7 @@ def check_examples(given: list[dict[str, Any]], text: str, folder: Path) -> None
 
 @pytest.mark.parametrize('page', PAGES, ids=name_of)
 def test_yaml_examples_are_right(page: Path, tmp_path: Path) -> None:
-    """Each is a swarm.yaml, or the part of one that the text is about."""
+    """Each YAML example is a valid swarm.yaml or a valid fragment of one."""
     for text in examples(page, 'yaml'):
         given = yaml.safe_load(text)
         if isinstance(given, list):

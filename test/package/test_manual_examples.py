@@ -1,4 +1,4 @@
-"""The examples of docs that need no robots do what the text says."""
+"""The examples in docs that need no robots behave as documented."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarm_consensus.simulation.embedded import physics
 
 
 def run(text: str, **given: Any) -> dict[str, Any]:
-    """Run an example and return its names."""
+    """Run an example and return its namespace."""
     names = dict(given)
     exec(compile(text, 'example', 'exec'), names)
     return names

@@ -1,4 +1,4 @@
-"""What package.xml, CMakeLists.txt, requirements, change log, Makefile and README say agrees."""
+"""package.xml, CMakeLists.txt, requirements, changelog, Makefile and README are consistent."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ from swarm_testing.imports import import_statements
 ROOT = Path(__file__).resolve().parents[2]
 INTERFACES = ('msg', 'srv', 'action')
 
-# Interface packages that are generated with ours where ROS 2 comes as wheels.
+# Interface packages that are generated with ours when ROS 2 is installed from wheels.
 GENERATED = {path.stem for path in (ROOT / 'build_support' / 'interfaces').glob('*.txt')}
 
-# Where the name that is imported is not the name on PyPI.
+# Packages whose import name differs from their PyPI name.
 DISTRIBUTION_OF = {
     'PIL': 'pillow',
     'mcap_ros2': 'mcap-ros2-support',
@@ -43,7 +43,7 @@ def package() -> Package:
 
 @pytest.fixture(scope='module')
 def requirements() -> ModuleType:
-    """build_support/requirements.py, which lies outside every package."""
+    """Load build_support/requirements.py, which is not part of any package."""
     path = ROOT / 'build_support' / 'requirements.py'
     spec = importlib.util.spec_from_file_location('requirements', path)
     assert spec is not None and spec.loader is not None
@@ -76,7 +76,7 @@ def test_the_source_archive_has_all_that_the_set_up_runs() -> None:
 
 
 def test_what_is_advised_to_install_works_outside_the_checkout(requirements: ModuleType) -> None:
-    """Neither an extra of `.` nor one of a package that colcon has built."""
+    """Install hints name plain requirements, not extras of `.` or of a colcon-built package."""
     known = names(requirements.runtime('kilted') + sum(requirements.extras('kilted').values(), []))
     for path in (ROOT / 'swarm_consensus').rglob('*.py'):
         for advice in re.findall(r'pip install ([^`\'")\n]*)', path.read_text()):
@@ -89,7 +89,7 @@ def test_the_licence_is_the_one_that_is_named(package: Package) -> None:
 
 
 def test_every_message_is_generated_and_no_other() -> None:
-    """Services and actions are, whatever there is."""
+    """CMakeLists.txt lists every message; services and actions need no listing."""
     text = (ROOT / 'CMakeLists.txt').read_text()
     listed = set(re.findall(r'^\s+(msg/\w+\.\w+)$', text, re.MULTILINE))
     assert listed == {str(path.relative_to(ROOT)) for path in (ROOT / 'msg').glob('*.*')}
@@ -109,7 +109,7 @@ def test_message_packages_are_declared_where_interfaces_use_them(package: Packag
 
 
 def test_wheel_and_ros_package_have_one_version(package: Package) -> None:
-    # setup.py takes it from package.xml; this sees an installation that is out of date.
+    # setup.py reads the version from package.xml; this detects an outdated installation.
     assert version(package.name) == package.version
 
 
@@ -124,7 +124,7 @@ def test_forthcoming_changes_have_a_version_above_every_release(package: Package
     released = [name for name, _, _ in log.foreach_version()]
     newest = max(released, key=key, default=package.version)
     if '\nForthcoming\n' in (ROOT / 'CHANGELOG.rst').read_text():
-        # Else pip skips the update.
+        # Otherwise pip skips the update.
         assert key(package.version) > key(newest)
     else:
         assert package.version == newest
@@ -132,7 +132,7 @@ def test_forthcoming_changes_have_a_version_above_every_release(package: Package
 
 @cache
 def imported_packages(folder: Path) -> dict[str, str]:
-    """Give what is imported from outside the standard library, and one place of each."""
+    """Return the imports from outside the standard library, with one location each."""
     found: dict[str, str] = {}
     for path in folder.rglob('*.py'):
         for node in import_statements(path.read_text()):
@@ -150,7 +150,7 @@ def imported_packages(folder: Path) -> dict[str, str]:
 
 
 def needed(tops: dict[str, str]) -> dict[str, str]:
-    """Give what is imported under the names of PyPI."""
+    """Return the imports keyed by their PyPI names."""
     return {DISTRIBUTION_OF.get(top, top).lower(): place for top, place in tops.items()}
 
 
@@ -164,7 +164,7 @@ def test_every_import_of_the_package_is_a_requirement_of_the_wheel(
     optional += extras['agents'] + extras['feed'] + extras['recall']
     declared = names(requirements.runtime(ros) + optional + extras['kafka'])
     declared |= GENERATED
-    # Comes only with a ROS 2 installation; what imports it says so.
+    # Only available in a ROS 2 installation, as the importing modules state.
     declared |= {'launch', 'launch-ros'}
     missing = {
         name: place
@@ -181,16 +181,16 @@ def test_every_import_of_the_package_is_a_dependency_for_rosdep_or_in_the_pip_li
     by_pip = names([line for line in pip_list if line and not line.startswith('#')])
     keys = {each.name for each in package.exec_depends}
     key_of = {'pillow': 'python3-pil', 'pyyaml': 'python3-yaml'}
-    # Installed by a command of its own, unless the robot has a build with an accelerator.
+    # Installed separately, unless the robot has an accelerated build.
     by_pip.add('onnxruntime')
-    # For the demo, the simulation and the views only, which no robot runs; and for
-    # language models, which no robot needs.
+    # Only needed for the demo, simulation and views, which do not run on robots, and for the
+    # optional language models.
     extras = requirements.extras('kilted')
     demo = names(extras['demo'] + extras['sim'] + extras['view'])
     demo |= names(extras['agents'] + extras['recall'])
-    # `swarm feed` plays files at a desk.
+    # `swarm feed` plays back files on a workstation.
     demo |= names(extras['feed'])
-    # The export to Kafka runs at a site.
+    # The Kafka export runs on a site server.
     demo |= {name.replace('-', '_') for name in names(extras['kafka'])}
     missing = {
         name: place
@@ -203,7 +203,7 @@ def test_every_import_of_the_package_is_a_dependency_for_rosdep_or_in_the_pip_li
 def test_the_pip_list_for_ros_asks_for_what_the_wheel_asks_for(requirements: ModuleType) -> None:
     pip_list = (ROOT / 'requirements-ros.txt').read_text().splitlines()
     listed = {line for line in pip_list if line and not line.startswith('#')}
-    # What ROS 2 on Ubuntu 24.04 has from the system stays in force for its other packages.
+    # Keep the system numpy of Ubuntu 24.04, which other ROS 2 packages rely on.
     bound = "numpy < 2; python_version < '3.13'"
     assert bound in listed
     assert listed - {bound} <= set(requirements.runtime('kilted'))
@@ -249,10 +249,10 @@ def test_what_tests_and_figures_import_is_set_up_for_them(
     declared |= GENERATED
     local = {path.stem for path in (ROOT / folder).rglob('*.py')} | {'bench', 'detector_training'}
     local |= {path.name for path in (ROOT / folder).rglob('*') if path.is_dir()}
-    # Figures of failover are taken with the processes and checks of the tests.
+    # The failover benchmarks use the processes and checks of the tests.
     local |= {path.name for path in (ROOT / 'test' / 'support').iterdir()}
-    # Skipped with the reason where they are not installed; packaging comes with pytest, and xdist
-    # is what pytest-xdist brings.
+    # Tests are skipped with a reason if these are not installed. pytest depends on packaging, and
+    # pytest-xdist provides xdist.
     local |= {'launch', 'launch_ros', 'launch_testing', 'launch_testing_ros', 'packaging'}
     local.add('rosidl_parser')  # comes with the generated messages
     # export_hub_models.py and export_gguf.py run in environments that their tests create.
@@ -285,7 +285,7 @@ def test_wheels_of_one_distribution_never_mix_with_another(
         if ros == 'jazzy':
             assert each.name.startswith('ros-jazzy-')
         elif each.name not in {'ros-fastrtps-cmake-module', 'ros-python-cmake-module'}:
-            # Those two have the same version in both; nothing in them is compiled.
+            # The two exceptions have the same version in both distributions and no compiled code.
             assert any(part.operator == '<' for part in each.specifier), each
 
 
@@ -300,7 +300,7 @@ def test_make_knows_every_target_that_the_readme_names() -> None:
 
 
 def code_of(markdown: str) -> list[str]:
-    """Give what is set as code: fenced blocks and spans."""
+    """Return the fenced code blocks and inline code spans."""
     fence = re.compile(r'^```.*?^```', re.MULTILINE | re.DOTALL)
     return [*fence.findall(markdown), *re.findall(r'`[^`\n]+`', fence.sub('', markdown))]
 

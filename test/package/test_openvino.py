@@ -44,7 +44,7 @@ def python(tmp_path_factory: pytest.TempPathFactory) -> Path:
     ],
 )
 def test_options_reach_the_provider(python, repository, tmp_path, option, provider, reason):
-    """A device that is missing and a misspelt option both end in a reported fallback."""
+    """A missing device and a misspelled option both cause a reported fallback."""
     values = {
         'input': 'tensor',
         'model': str(linear_model(tmp_path / 'm.onnx', [1, 12], WEIGHTS)),
@@ -59,7 +59,7 @@ def test_options_reach_the_provider(python, repository, tmp_path, option, provid
         assert fallback.startswith(f'running on {CPU}: {OPENVINO} did not start{reason}')
     else:
         assert fallback == ''
-    # OpenVINO computes in bfloat16 on processors that have it.
+    # OpenVINO computes in bfloat16 on processors that support it.
     np.testing.assert_allclose(answer, WEIGHTS.sum(axis=0), atol=0.05)
 
 

@@ -1,4 +1,4 @@
-"""The runs of `make test`: one gives way to the others, and each failure counts."""
+"""Tests of `make test`: the background run has lower priority, and any failure counts."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import pytest
 
 PROGRAM = Path(__file__).resolve().parents[2] / 'build_support' / 'run_tests.py'
 NICENESS = 5
-# The niceness of the session of a process, where Linux has that.
+# Holds the niceness of the process's session, if Linux supports autogroups.
 GROUP = Path('/proc/self/autogroup')
 TESTS = f"""
 import os, pathlib
@@ -43,7 +43,7 @@ MORE = ['--', '-rP', '--tb=line', '-p', 'no:cacheprovider', 'test_it.py']
 
 
 def session_niceness() -> tuple[str, bool]:
-    """Return that of this session, and whether one can be given."""
+    """Return the niceness of this session and whether it can be set."""
     if not GROUP.exists():
         return '0', False
     own = GROUP.read_text().split()[-1]
@@ -70,7 +70,7 @@ def test_a_run_beside_others_gives_way_and_every_failure_counts(
         [sys.executable, PROGRAM, *runs, *MORE], cwd=tmp_path, capture_output=True, text=True
     )
     assert done.returncode == code, done.stdout + done.stderr
-    # What the one beside prints comes last.
+    # The output of the background run comes last.
     found = re.findall(
         r'^(?:E +AssertionError: )?((?:good|bad) at \d+ \d+)', done.stdout, re.MULTILINE
     )
@@ -87,7 +87,7 @@ def test_every_run_cleans_up_on_ctrl_c_and_on_its_end(
 ) -> None:
     (tmp_path / 'test_it.py').write_text(LASTING)
     marks = [tmp_path / 'test_beside', tmp_path / 'test_first']
-    # As a terminal does: all but the run beside is in one group, which gets the signal.
+    # As in a terminal, the signal goes to one process group, which excludes the background run.
     with subprocess.Popen(
         [sys.executable, PROGRAM, '--beside=-k beside', '-k first', *MORE],
         cwd=tmp_path,
@@ -102,6 +102,6 @@ def test_every_run_cleans_up_on_ctrl_c_and_on_its_end(
         os.killpg(running.pid, number)
         output, _ = running.communicate()
     assert running.returncode == 130, output
-    # What is asked to end at once, and not by Ctrl-C, does that.
+    # On SIGTERM, unlike Ctrl-C, the foreground run exits without cleanup.
     left = 'ended' if number == signal.SIGINT else 'begun'
     assert [mark.read_text() for mark in marks] == ['ended', left], output

@@ -1,4 +1,4 @@
-"""Where something is missing or set in a strange way, the set-up says what to do about it."""
+"""The setup explains how to fix a missing prerequisite or an unusual setting."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ SUPPORT = ROOT / 'build_support'
 
 
 def run(*command: object, **environment: str) -> subprocess.CompletedProcess[str]:
-    """Run a program with only these variables, besides what every program needs."""
+    """Run a program with only PATH, HOME and the given environment variables."""
     return subprocess.run(
         [str(part) for part in command],
         env={'PATH': os.environ['PATH'], 'HOME': os.environ.get('HOME', '/'), **environment},
@@ -27,7 +27,7 @@ def run(*command: object, **environment: str) -> subprocess.CompletedProcess[str
 
 @pytest.fixture
 def only_these_programs(tmp_path: Path):
-    """Make a folder for PATH, with a few programs and whatever the test adds."""
+    """Create a directory for PATH that holds only the given programs."""
 
     def make(**programs: str) -> str:
         folder = tmp_path / 'bin'
@@ -96,7 +96,7 @@ def test_a_changed_launch_file_is_copied_and_nothing_is_compiled(
     support = str(source / 'build_support')
     made = run(sys.executable, '-c', program, PYTHONPATH=support)
     assert made.returncode == 0, made.stderr
-    # Whatever is to be compiled fails here for want of a compiler.
+    # Any compilation fails here because there is no compiler.
     path = only_these_programs()
     result = run(sys.executable, '-E', source / 'build_support' / 'set_up.py', folder, PATH=path)
     assert result.returncode == 0, result.stderr

@@ -41,7 +41,7 @@ def resolve(uv: Path, lines: str, processor: str, python: str) -> set[str]:
 @pytest.mark.parametrize('python', PYTHONS)
 @pytest.mark.parametrize('processor', ['x86_64', 'aarch64'])
 def test_a_robot_compiles_no_requirement(uv: Path, processor: str, python: str) -> None:
-    # The README installs onnxruntime with a command of its own.
+    # The README installs onnxruntime with a separate command.
     lines = (ROOT / 'requirements-ros.txt').read_text() + 'onnxruntime\n'
     found = resolve(uv, lines, processor, python)
     assert {'msgspec', 'onnxruntime'} <= found

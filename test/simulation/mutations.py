@@ -1,7 +1,7 @@
 """
-Known mistakes of Raft and of agreements, each built in by replacing one method for one test.
+Known Raft and agreement bugs, each injected by replacing one method for one test.
 
-The seam is here and not in the product: nothing of swarm_consensus knows of it.
+They are applied by monkeypatching, so swarm_consensus needs no hooks for them.
 """
 
 from __future__ import annotations
@@ -36,12 +36,12 @@ from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
 
 Mutation = Callable[[pytest.MonkeyPatch], None]
 
-# Within so many seeds each must be caught.
+# Each mutation must be caught within this many seeds.
 SEEDS_MAX = 2_000
 
 
 def commit_by_counting_an_old_term(patch: pytest.MonkeyPatch) -> None:
-    """A leader commits what a quorum holds, of whatever term (Raft paper, figure 8)."""
+    """Commit entries of any term once a quorum has them (Raft paper, figure 8)."""
     original = LogReplicator._advance_commit
 
     def advance(replicator: LogReplicator) -> None:
@@ -53,7 +53,7 @@ def commit_by_counting_an_old_term(patch: pytest.MonkeyPatch) -> None:
 
 
 def vote_not_durable(patch: pytest.MonkeyPatch) -> None:
-    """The term goes to the disk, the vote does not."""
+    """Persist the term but not the vote."""
     original = RaftState._take_hard_state
 
     def take(state: RaftState) -> HardState:
@@ -63,7 +63,7 @@ def vote_not_durable(patch: pytest.MonkeyPatch) -> None:
 
 
 def truncation_without_conflict(patch: pytest.MonkeyPatch) -> None:
-    """An append that repeats what is there cuts off what follows it."""
+    """Truncate the log after an append that only repeats existing entries."""
 
     def merge(log: RaftLog, entries: tuple) -> int:
         first = entries[0].index
@@ -77,17 +77,17 @@ def truncation_without_conflict(patch: pytest.MonkeyPatch) -> None:
 
 
 def no_log_check_on_vote(patch: pytest.MonkeyPatch) -> None:
-    """A candidate gets votes whatever its log lacks."""
+    """Grant votes even if the candidate's log is out of date."""
     patch.setattr(RaftLog, 'up_to_date', lambda log, index, term: True)
 
 
 def stale_read_after_transfer(patch: pytest.MonkeyPatch) -> None:
-    """A leader answers reads by itself: whoever leads after a transfer knows more."""
+    """Serve reads without confirming leadership, so they are stale after a transfer."""
     patch.setattr(LogReplicator, 'confirmed_round', lambda replicator: replicator.round)
 
 
 def read_before_a_commit_of_the_term(patch: pytest.MonkeyPatch) -> None:
-    """A fresh leader answers reads before it knows what is committed."""
+    """Let a new leader serve reads before it knows the commit index."""
     original = ReadTracker.flush_leader
 
     def flush(reads: ReadTracker) -> None:
@@ -99,7 +99,7 @@ def read_before_a_commit_of_the_term(patch: pytest.MonkeyPatch) -> None:
 
 
 def acknowledgement_before_sync(patch: pytest.MonkeyPatch) -> None:
-    """A follower acknowledges entries that its disk does not have yet."""
+    """Let a follower acknowledge entries before it has persisted them."""
     original = Raft.take_effects
 
     def take(raft: Raft) -> Effects | None:
@@ -114,7 +114,7 @@ def acknowledgement_before_sync(patch: pytest.MonkeyPatch) -> None:
 
 
 def no_match_check_on_append(patch: pytest.MonkeyPatch) -> None:
-    """A follower appends behind an entry that is not the leader's."""
+    """Let a follower append after an entry that does not match the leader's."""
     original = LogFollower.on_append
 
     def on_append(follower: LogFollower, message: object) -> None:
@@ -126,7 +126,7 @@ def no_match_check_on_append(patch: pytest.MonkeyPatch) -> None:
 
 
 def two_votes_in_a_term(patch: pytest.MonkeyPatch) -> None:
-    """A robot forgets whom it voted for while it runs."""
+    """Make a running robot forget its vote in the current term."""
     original = Elector._would_vote
 
     def would_vote(elector: Elector, message: object) -> bool:
@@ -139,7 +139,7 @@ def two_votes_in_a_term(patch: pytest.MonkeyPatch) -> None:
 
 
 def heartbeat_commits_what_may_not_match(patch: pytest.MonkeyPatch) -> None:
-    """A follower takes the leader's commit index for its own log, matched or not."""
+    """Let a follower adopt the leader's commit index even if their logs do not match."""
 
     def follow_commit(follower: LogFollower) -> None:
         index = min(follower._leader_commit, follower._log.last_index)
@@ -150,7 +150,7 @@ def heartbeat_commits_what_may_not_match(patch: pytest.MonkeyPatch) -> None:
 
 
 def two_members_at_once(patch: pytest.MonkeyPatch) -> None:
-    """A change of several voters takes force in one step, without a joint phase."""
+    """Change several voters in one step, without joint consensus."""
 
     def begin_change(changes: Reconfigurer, voters: Iterable[str], learners: Iterable[str]) -> None:
         losses = [p.lost for p in changes._replicator.followers if p.lost]
@@ -161,7 +161,7 @@ def two_members_at_once(patch: pytest.MonkeyPatch) -> None:
 
 
 def session_table_left_out_of_the_snapshot(patch: pytest.MonkeyPatch) -> None:
-    """Who installs a snapshot, or boots from one, does not know what was applied before."""
+    """Omit the sessions from snapshots, so a restored robot forgets applied requests."""
     original = ReplicatedState.image
 
     def image(state: ReplicatedState) -> StateImage:
@@ -178,7 +178,7 @@ def requests_applied_again(patch: pytest.MonkeyPatch) -> None:
 
 
 def a_lost_robot_votes(patch: pytest.MonkeyPatch) -> None:
-    """A robot whose disk was damaged takes part as if it had never been there before."""
+    """Let a robot with a damaged disk vote as if it were new."""
     original = RobotRuntime.__init__
 
     def begin_anew(runtime: RobotRuntime, config: RuntimeConfig, **given: object) -> None:
@@ -190,12 +190,12 @@ def a_lost_robot_votes(patch: pytest.MonkeyPatch) -> None:
 
 
 def agreed_words_not_durable(patch: pytest.MonkeyPatch) -> None:
-    """What a robot says in an agreement leaves before it is on its disk, and never gets there."""
+    """Send agreement statements without ever persisting them."""
     patch.setattr(Instance, '_keep', lambda instance, pending: None)
 
 
 def agreed_proposal_put_in_again(patch: pytest.MonkeyPatch) -> None:
-    """A proposal whose epoch ended without its robot is put in once more, as if it had not been."""
+    """Resubmit a proposal whose epoch ended without its robot, as if it were new."""
 
     def missed(
         agreed: AgreedSubjects,
@@ -216,7 +216,7 @@ def agreed_proposal_put_in_again(patch: pytest.MonkeyPatch) -> None:
 
 
 def agreed_before_what_was_caught_up(patch: pytest.MonkeyPatch) -> None:
-    """An epoch that ends here is judged as if nothing had been caught up just before it."""
+    """Evaluate a decided epoch while ignoring the catch-up that preceded it."""
     original = AgreedSubjects.decided
     before: dict[AgreedSubjects, dict[str, EpochOutcome]] = {}
 

@@ -1,4 +1,4 @@
-"""A team of agents on virtual time: who is lost at its task is replaced, and the next one knows."""
+"""An agent team on virtual time: a lost robot's replacement gets its task history."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ def code(robot: str) -> Registry:
 
 class Hall(MissionSwarm):
     """
-    Four robots, all of which can visit something.
+    Four robots that all have the `visit` capability.
 
-    :ivar heard: what each agent was told last.
+    :ivar heard: the turns last sent to each agent.
     """
 
     def __init__(self) -> None:
@@ -60,7 +60,7 @@ def test_who_replaces_a_lost_robot_knows_how_far_it_was() -> None:
     hall.begin('r1', 'boxes', 'team', {'goal': 'Bring a robot to each red box.'})
 
     def arrived() -> list[str]:
-        """Return who has driven to its box, and neither leads the swarm nor the team."""
+        """Return the robots that reached their box and lead neither swarm nor team."""
         row = hall.row('boxes')
         leading = {hall.leader, '' if row is None else row.worker}
         return [

@@ -1,4 +1,4 @@
-"""The checker says of histories whether one order explains them: known ones, and against a twin."""
+"""Tests of the linearizability checker, on known histories and against a brute-force version."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ ANY = -1
 def write(
     choice: str, begun: int, ended: int, found: Register | None = None, expected: int = ANY
 ) -> TimedOperation[RegisterCall]:
-    """A write; `found` is how the answer shows the register, None: no answer came."""
+    """Return a write; `found` is the register in the response, or None without one."""
     done = found is not None and found[1] == choice
     call = RegisterCall(RegisterCallKind.WRITE, choice, expected, done, found or UNDECIDED)
     return TimedOperation(f'w{choice}', begun, NEVER if found is None else ended, call)
@@ -42,7 +42,7 @@ def read(begun: int, ended: int, found: Register) -> TimedOperation[RegisterCall
 
 
 def put(choice: str, begun: int, ended: int, version: int, expected: int, done: bool):  # noqa: ANN201
-    """A put on a key; a refusal tells the version alone."""
+    """Return a put on a key; a rejected put reports only the version."""
     call = RegisterCall(
         RegisterCallKind.PUT, choice, expected, done, (version, choice if done else '')
     )
@@ -151,7 +151,7 @@ def test_a_bad_history_has_none(name: str) -> None:
 
 
 def explained(history: History) -> bool:
-    """The slow obvious twin: try every order of every choice of the unknown operations."""
+    """Check by brute force: try every order of every subset of the unknown operations."""
     model = RegisterModel()
     for order in permutations(history):
         for length in range(len(order) + 1):
@@ -175,7 +175,7 @@ def explained(history: History) -> bool:
 
 
 def random_history(random: Random) -> History:
-    """A few operations at random times; half of the histories come from a real register."""
+    """Return a few operations at random times; half the histories use a real register."""
     history: History = []
     honest = random.random() < 0.5
     state: Register = UNDECIDED
@@ -216,7 +216,7 @@ def test_it_agrees_with_the_slow_obvious_twin() -> None:
 
 
 def test_a_long_history_with_many_at_once_is_decided_soon() -> None:
-    """A thousand operations of eight clients, a tenth of them unknown: no search goes wild."""
+    """The search stays bounded for 1000 operations of eight clients, a tenth unknown."""
     random = Random(1)
     state: Register = UNDECIDED
     history: History = []
@@ -235,7 +235,7 @@ def test_a_long_history_with_many_at_once_is_decided_soon() -> None:
 
 
 def test_many_writes_of_unknown_outcome_are_decided_soon() -> None:
-    """Thirty clients give up at once, and a third of what they wanted took effect."""
+    """Thirty concurrent writes time out, and a third of them take effect."""
     history = [write(f'u{n}', n, n, expected=ANY if n % 3 else 2) for n in range(1, 31)]
     history += [read(40, 41, (0, '')), read(42, 43, (10, 'u7')), read(44, 45, (14, 'u5'))]
     assert check(RegisterModel(), blur(history), steps_max=20_000).linearizable

@@ -1,7 +1,7 @@
 """
-Storms in which robots come back with an older copy of their disk, again and again.
+Storms in which robots repeatedly restart with an older copy of their disk.
 
-Few storms of `swarm simulate` get so far: a copy is put back only while all robots run.
+This is rare in `swarm simulate`, because a disk is rolled back only while all robots are up.
 """
 
 from __future__ import annotations
@@ -16,12 +16,12 @@ from swarm_consensus.simulation.plan import Plan, draw
 from swarm_consensus.simulation.storm import Storm
 from swarm_consensus.simulation.trace import Trace
 
-# Plans that one seed here may look through; one in ten will do.
+# Number of plans that each seed may search; about one in ten is suitable.
 PLANS = 1_000
 
 
 def plan_of(seed: int) -> Plan:
-    """Return a plan that lets disks be put back, without the faults that keep robots down."""
+    """Return a plan with disk rollbacks and without faults that keep robots down."""
     plans = map(draw, count(seed * PLANS))
     plan = next(x for x in plans if 'Rollbacks' not in x.absent and len(x.configs) >= 3)
     absent = plan.absent | {'Blackouts', 'Crashes', 'Flickers', 'FullDisks', 'Stalls'}

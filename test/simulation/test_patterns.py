@@ -1,4 +1,4 @@
-"""The missions to start from do what they say on virtual time, also where robots fall."""
+"""The template missions work as documented on virtual time, even when robots crash."""
 
 from __future__ import annotations
 
@@ -33,9 +33,9 @@ class Team(MissionSwarm):
     """
     Robots that drive, look and run out of battery.
 
-    :ivar places: where each robot is.
-    :ivar seen: how often each place was looked at.
-    :ivar charge: of each battery.
+    :ivar places: position of each robot.
+    :ivar seen: number of times each place was inspected.
+    :ivar charge: battery charge of each robot.
     """
 
     def __init__(self) -> None:
@@ -77,12 +77,12 @@ class Team(MissionSwarm):
         return left
 
     def at_work(self) -> str:
-        """Return a robot that drives for the mission and does not run it, and does not lead."""
+        """Return a robot that drives for the mission but is not its worker or the leader."""
         free = [r for r in self.robots if r in self.places and r not in (self.leader, 'r1')]
         return free[0]
 
     def result(self, mission: str) -> Any:
-        """Return what came of a mission that has ended well."""
+        """Wait for a mission to complete and return its result."""
         assert self.finish(mission, 300) is MissionStatus.COMPLETED, self.row(mission)
         last = self.events(mission)[-1]
         assert isinstance(last, MissionCompleted)

@@ -1,7 +1,7 @@
 """
-Random swarms under mixed faults hold every invariant, and are of use again once all is healed.
+Random swarms keep every invariant under mixed faults, and recover once the faults end.
 
-Everything comes from the seed; a failure prints the command that replays it.
+The seed determines the whole run; a failure prints the command that replays it.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ SEEDS = 60
 
 @lru_cache
 def weathered(seed: int) -> StormReport | None:
-    """Run a seed, once in a process that looks at it twice; fails the test where it breaks."""
+    """Run a seed and cache the report; fail the test if the run fails."""
     report, error, _ = run_seed(seed)
     if error is not None:
         pytest.fail(failure_text(seed, error), pytrace=False)
@@ -37,7 +37,7 @@ def test_a_storm_breaks_nothing(seed: int) -> None:
 
 
 def test_storms_are_storms() -> None:
-    """What the seeds draw does happen, or the invariants would hold for want of trouble."""
+    """The drawn faults really occur, so the invariants do not hold trivially."""
     reports: list[StormReport] = []
     for seed in range(SEEDS):
         report = weathered(seed)
@@ -62,7 +62,7 @@ def test_storms_are_storms() -> None:
 
 
 def test_two_runs_of_a_seed_are_equal_to_the_last_byte() -> None:
-    """In one process, and in others that hash strings differently."""
+    """A seed gives the same digest in processes with different string hashing."""
     program = (
         'from swarm_consensus.simulation.storm import run_seed\n'
         'for seed in (11, 22, 24, 28):\n'

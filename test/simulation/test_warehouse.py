@@ -1,4 +1,4 @@
-"""The orders of the warehouse on virtual time, while robots fall: each once, or put back."""
+"""Each warehouse order is delivered once or put back while robots crash (virtual time)."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from swarm_consensus.missions import Registry
 
 ORDERS = 50
 STEPS = ('drive', 'pick', 'hand_over', 'put_back')
-# With the half minute of the example most of a run would be waiting.
+# With the example's 30 s timeout, a run would mostly be waiting.
 PATIENCE_S = 5.0
 
 
@@ -32,9 +32,9 @@ def code(robot: str) -> Registry:
 
 class Warehouse(MissionSwarm):
     """
-    Robots with places and hands.
+    Simulated robots that have positions and carry items.
 
-    :ivar on_board: (robot, order) of each item under way.
+    :ivar on_board: (robot, order) for each item in transit.
     :ivar picked: net number of items taken from each shelf.
     """
 
@@ -61,13 +61,13 @@ class Warehouse(MissionSwarm):
         return [robot for robot in self.robots if self.world.up(robot)]
 
     def join(self, robot: str) -> None:
-        """Have one robot more join, which no file names."""
+        """Add a robot that is not listed in the swarm file."""
         self.world.add(replace(self.world.config('r1'), robot=robot))
         self.robots = (*self.robots, robot)
         self._let_in(robot)
 
     def _let_in(self, robot: str) -> None:
-        """Ask until it is in; robots crash meanwhile."""
+        """Retry the membership change until the robot has joined, despite crashes."""
         for asked in self.robots[:5]:
             runtime = self.world.runtime(asked)
             membership = None if runtime is None else runtime._raft.membership
@@ -78,7 +78,7 @@ class Warehouse(MissionSwarm):
         self.world.at(self.world.now_ns + 3 * SECOND, lambda: self._let_in(robot))
 
     def order(self, order: dict[str, Any], random: Random, asked: int = 0) -> None:
-        """Ask until the order is taken, as the example does: a crash may swallow a request."""
+        """Retry the order until it is accepted, like the example: a crash may lose a request."""
         if not self.taken(asked):
             key = self.begin(random.choice(self.up), order['id'], 'deliver', order)
             self.world.at(self.world.now_ns + 3 * SECOND, lambda: self.order(order, random, key))
@@ -135,7 +135,7 @@ def test_every_order_is_delivered_once_or_put_back(
         if number % 5 == 4:
             victim = swarm.leader if number % 2 else random.choice(swarm.robots)
             swarm.world.crash(victim)
-            # Some come back to their mission, others are given up.
+            # Some robots restart in time to resume their mission; others time out.
             swarm.run(random.choice((0.5, 3.0, 2.6 * PATIENCE_S)))
             swarm.world.start(victim)
     for robot in swarm.robots:

@@ -1,5 +1,5 @@
 """
-Exports models of the Hugging Face hub to ONNX, and records their own libraries' results on photos.
+Exports Hugging Face models to ONNX and records reference results from their own libraries.
 
 test_hub_models.py runs it in an environment with PyTorch: `python export_hub_models.py DIRECTORY`.
 Each model gets a subdirectory with model.onnx, the hub's JSON files unchanged, and expected.json.
@@ -19,13 +19,13 @@ import timm
 import torch
 import transformers
 
-# They come with scikit-image, and have three different aspect ratios.
+# Photos that ship with scikit-image, in three different aspect ratios.
 PHOTOS = ('astronaut.png', 'chelsea.png', 'coffee.png', 'motorcycle_left.png', 'rocket.jpg')
 SCORE_MIN = 0.2
 
 
 class Outputs(torch.nn.Module):
-    """Returns named outputs of a transformers model as a tuple."""
+    """Wrapper that returns the named outputs of a transformers model as a tuple."""
 
     def __init__(self, model, names):
         super().__init__()

@@ -30,7 +30,7 @@ SEEDS_APART, TEST_SEEDS = 1_000_000, 600_000
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Run the training; returns the exit code."""
+    """Run the training and return the exit code."""
     parser = argparse.ArgumentParser(description=(__doc__ or '').partition('\n\n')[0])
     parser.add_argument('--views', type=int, default=12000, help='for training (12000)')
     parser.add_argument('--steps', type=int, default=16000, help='of training (16000)')

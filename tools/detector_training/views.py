@@ -45,7 +45,7 @@ class Views:
     """
     Images and their annotations.
 
-    :param pictures: shape (n, HEIGHT, WIDTH, 3), 0..255.
+    :param pictures: RGB images, shape (n, HEIGHT, WIDTH, 3), 0..255.
     :param boxes: x_min, y_min, x_max, y_max in pixels, shape (n, BOXES_MAX, 4); the first pixel
         spans 0 to 1.
     :param labels: indices into LABELS, shape (n, BOXES_MAX); IGNORED if too little is visible,

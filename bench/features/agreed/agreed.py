@@ -1,8 +1,9 @@
 """
 The level AGREED over DDS between processes, signed: latency, pipelined throughput, and bytes.
 
-Four robots with keys, one of which may lie. Beliefs go to all robots; a decision counts when all of
-them have published it. Beside it, in the same run, a bare ping-pong of two processes.
+Four robots have keys, and one faulty robot is tolerated. Beliefs go to all robots; a decision
+counts once all have published it. The baseline is a plain ping-pong between two processes in the
+same run.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ ROBOTS = 4
 SUBJECTS = 200
 IN_FLIGHT = 32
 PIPELINED = 1500
-# Bytes: sizes of the swarm, and of the value that one robot proposes.
+# Swarm sizes and proposed value size for the traffic measurement.
 SIZES = (4, 7, 10)
 VALUE_BYTES = 1024
 PROPOSALS = 20
@@ -79,7 +80,7 @@ def rows() -> list[dict[str, Any]]:
 
 
 def _parameters(folder: Path, robots: int) -> dict[str, str]:
-    """Return the parameters of a swarm with keys, which are dealt into the folder."""
+    """Write keys into `folder` and return the parameters of a swarm that uses them."""
     keys = Path(tempfile.mkdtemp(prefix='keys_', dir=folder)) / 'keys'
     names = [f'robot_{number + 1}' for number in range(robots)]
     write_keys(keys, deal('bench', names, (robots - 1) // 3))
@@ -95,7 +96,7 @@ def _parameters(folder: Path, robots: int) -> dict[str, str]:
 
 
 def pipelined(probe: Probe) -> tuple[float, list[float]]:
-    """Keep IN_FLIGHT subjects open; return decisions a second, and the latency of each in ms."""
+    """Keep IN_FLIGHT subjects open; return decisions per second and latencies in ms."""
     began: dict[str, float] = {}
     latencies: list[float] = []
     number = 0
@@ -114,13 +115,13 @@ def pipelined(probe: Probe) -> tuple[float, list[float]]:
 
 
 class _Counter(Observer):
-    """Counts the bytes of the frames of this level, as DDS is given them."""
+    """Counts the serialized bytes of agreement frames passed to DDS."""
 
     def __init__(self) -> None:
         self.bytes = 0
 
     def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
-        """Count frames; those of the other levels go on beside."""
+        """Count agreement frames and ignore other traffic classes."""
         for frame in frames:
             if frame.header.traffic_class == TrafficClass.AGREEMENT:
                 self.bytes += len(frame_to_serialized(*frame))
@@ -130,8 +131,8 @@ def value_bytes(robots: int) -> list[dict[str, Any]]:
     """
     Return the bytes on the wire of a decision on a value that one robot proposes.
 
-    By the real runtime on virtual time, signed, without loss. On a network that multicasts a frame
-    is sent once; where each receiver gets its own copy, it is sent n - 1 times.
+    This uses the real runtime on virtual time, signed and without loss. A frame is sent once with
+    multicast, and n - 1 times with unicast.
     """
     names = tuple(f'robot_{number + 1}' for number in range(robots))
     faults = (robots - 1) // 3

@@ -1,13 +1,13 @@
 """
-What a leaderless decision costs: rounds, messages and bytes, for each strategy of the liars.
+Cost of a leaderless decision in rounds, messages and bytes, for each liar strategy.
 
-The robots of the simulation's adversary (simulation/adversary), f = (n - 1) / 3 of them liars, on a
-network that delivers in random order; and beside them the adversary that follows the coin. Bytes
-are those of the codec, without the headers of frames. A robot of the simulation speaks at every
-message that it hears; a real one puts what it says within some milliseconds into one statement.
+The robots come from simulation/adversary, with f = (n - 1) / 3 liars, on a network that delivers in
+random order. The coin-following adversary is measured too. Byte counts exclude frame headers. A
+simulated robot responds to every message; a real one batches several milliseconds of output into
+one statement.
 
-What is sent counts once however many hear it, as DDS multicasts; what is received counts at each.
-The plot is build/agreement_rounds.png.
+A sent message counts once, as with DDS multicast; a received message counts at each receiver. The
+plot is build/agreement_rounds.png.
 """
 
 from __future__ import annotations
@@ -35,22 +35,22 @@ from swarm_consensus.simulation.adversary.words import CODEC, words
 PLOT = Path('build/agreement_rounds.png')
 NONE = 'none lies'
 STRATEGIES = (NONE, *LIARS, COIN_FOLLOWER)
-# Runs of each strategy for a size: spreads are small where robots are many.
+# Runs per strategy, by swarm size; larger swarms vary less and need fewer runs.
 SIZES = {4: 20, 7: 10, 10: 5, 13: 3}
 BALLOT_BYTES = 100
-# Old words are replayed in the epochs after the first one.
+# Replaying old messages requires more than one epoch.
 EPOCHS = {'replaying': 3}
 KILOBYTE = 1000
 LARGE_SIZES = (4, 7, 10)
-# Echo, ready, support, aux and end: what a robot says about each of n values where all goes well.
+# A robot sends echo, ready, support, aux and end for each of n values in the best case.
 WORDS_MIN = 5
-# One round in three is random, and one in two of those leaves the robots with one side whatever the
-# adversary does: 2 x 3 rounds on average. Of the next two, whose coins are 1 and 0, one decides.
+# One round in three has a random coin, and half of those make the robots converge regardless of the
+# adversary: 2 x 3 rounds on average. One of the next two rounds, with coins 1 and 0, decides.
 ROUNDS_EXPECTED = 2 * len(FIXED) + 2
 
 
 class Meter(PropertyCheck):
-    """Counts what honest robots say."""
+    """Counts the messages that honest robots send."""
 
     def __init__(self, swarm: CheckedSwarm) -> None:
         super().__init__(swarm)
@@ -73,11 +73,11 @@ class Meter(PropertyCheck):
 @dataclass(slots=True)
 class Cost:
     """
-    Means of one decision.
+    Mean cost of one decision.
 
-    :param messages: that one honest robot sends.
-    :param received: by all robots together.
-    :param words: the same, were each word a message.
+    :param messages: messages sent by one honest robot.
+    :param received: messages received by all robots together.
+    :param words: value of `received` if each word were a separate message.
     """
 
     rounds: float = 0.0
@@ -119,7 +119,7 @@ def rows() -> list[dict[str, Any]]:
 
 
 def cost(robots: int, strategy: str, value_bytes: int, runs: int) -> Cost:
-    """Return the means over some runs."""
+    """Return the mean cost over `runs` runs."""
     total = Cost()
     faults = (robots - 1) // 3
     for seed in range(1, runs + 1):
@@ -141,7 +141,7 @@ def cost(robots: int, strategy: str, value_bytes: int, runs: int) -> Cost:
 
 
 def plan_of(robots: int, strategy: str, value_bytes: int) -> AdversaryPlan:
-    """Return a run with nothing but one strategy in it."""
+    """Return a plan that uses only one strategy."""
     faults = (robots - 1) // 3
     follows = strategy == COIN_FOLLOWER
     name = 'silent' if follows else strategy
@@ -167,7 +167,7 @@ def plan_of(robots: int, strategy: str, value_bytes: int) -> AdversaryPlan:
 
 
 def draw(costs: dict[tuple[str, int], Cost], large: dict[int, Cost]) -> None:
-    """Draw all of it beside the theory."""
+    """Plot the measured costs against the theoretical ones."""
     import matplotlib
 
     matplotlib.use('Agg')
@@ -227,7 +227,7 @@ def draw(costs: dict[tuple[str, int], Cost], large: dict[int, Cost]) -> None:
 
 
 def _once(robots: int, value_bytes: int) -> float:
-    """Return the kB of all values, and of an echo and a ready of every robot for each of them."""
+    """Return the kB of all values plus one echo and one ready per robot and value."""
     return (robots * value_bytes + 2 * robots**2 * DIGEST_BYTES) / 1e3
 
 

@@ -1,9 +1,8 @@
 """
-Streams of the event log on one disk, beside plain appends to SQLite and plain MCAP writing.
+Event log streams on one disk, compared with plain SQLite appends and MCAP writes.
 
-All write the same records with the same syncs, in turn, in this process. Robots that catch up with
-the copies that they hold are simulated, with a byte budget.
-Real robots are in event_log_robots.py.
+All three write the same records with the same syncs, in turn, in this process. Replica catch-up is
+simulated with a byte budget. event_log_robots.py measures real robots.
 """
 
 from __future__ import annotations
@@ -29,20 +28,20 @@ from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store.stream import Stream
 
 ROUNDS = 5
-# Bytes of a record, how many are written together, and how many times.
+# Record size in bytes, records per batch, and number of batches.
 SINGLE, SMALL, LARGE = (100, 1, 200), (100, 500, 100), (10_000, 10, 100)
 GOAL_RATE, GOAL_MS, GOAL_SHARE = 20_000, 3.0, 0.8
-# Bytes a second that each robot may send, and for how many seconds there is something to copy: an
-# hour of five records of 1 kB a second.
+# Send budget per robot in bytes per second, and seconds needed to copy the backlog: one hour of
+# five 1 kB records per second.
 BUDGET, COPYING_S = 100_000, 180
 ELECTIONS = 15
 
-# Writes so many records of a size, with one sync.
+# Writes `count` records of `size` bytes with one sync.
 Write = Callable[[int, int], object]
 
 
 def ours(folder: Path) -> Write:
-    """Return what writes to a stream."""
+    """Return a function that writes to a stream."""
     stream = Stream(Folder(folder), 'bench', StreamSettings(bytes_max=1 << 30))
     channel = Channel('/bench')
     number = 0
@@ -57,7 +56,7 @@ def ours(folder: Path) -> Write:
 
 
 def sqlite(folder: Path) -> Write:
-    """Return what writes to a table."""
+    """Return a function that writes to an SQLite table."""
     database = sqlite3.connect(folder / 'bench.sqlite', isolation_level=None)
     database.execute('PRAGMA journal_mode = WAL')
     database.execute('PRAGMA synchronous = FULL')
@@ -74,7 +73,7 @@ def sqlite(folder: Path) -> Write:
 
 
 def plain_mcap(folder: Path) -> Write:
-    """Return what writes to one MCAP file, a chunk for each sync."""
+    """Return a function that writes to an MCAP file, one chunk per sync."""
     file = open(folder / 'bench.mcap', 'wb')
     writer = Writer(file, compression=CompressionType.NONE)
     writer.start()
@@ -93,7 +92,7 @@ def plain_mcap(folder: Path) -> Write:
 def rows() -> list[dict[str, Any]]:
     """Measure and return the rows."""
     ways = {'ours': ours, 'SQLite': sqlite, 'mcap': plain_mcap}
-    # s of each write, by way and load.
+    # Duration of each write in seconds, by backend and load.
     times: dict[tuple[str, tuple[int, int, int]], list[float]] = defaultdict(list)
     for _ in range(ROUNDS):
         for name, way in ways.items():

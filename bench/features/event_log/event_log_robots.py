@@ -1,8 +1,8 @@
 """
-The event log of real robots over DDS: appends that two of them acknowledge, and captured topics.
+Event log of real robots over DDS: appends acknowledged by two robots, and topic capture.
 
-Beside it Redis Streams with a replica, both with a sync for each write. WAIT of Redis does not wait
-for the sync of the replica, as our answer does; from Redis 7.2 on WAITAOF does, and is used.
+The comparison is Redis Streams with a replica, both syncing each write. Unlike our acknowledgment,
+WAIT does not wait for the replica to sync; WAITAOF does, and is used with Redis 7.2 or later.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from swarm_testing.processes import ProcessGroup
 
 ROUNDS, RECORD_BYTES = 3, 100
-# How many records are written together, and how many times in a round.
+# Records per batch, and batches per round.
 SINGLE, BATCHES = (1, 300), (1_000, 30)
 GOAL_RATE, GOAL_MS, GOAL_PERCENT = 20_000, 3.0, 5.0
 TOPICS, RATE_HZ, CAPTURE_S = 10, 100, 10
@@ -43,7 +43,7 @@ Write = Callable[[list[bytes]], Awaitable[None]]
 
 
 def _redis_server(group: ProcessGroup, folder: Path, ready: str, *options: str) -> int:
-    """Start a server, and return its port when it has said something."""
+    """Start a Redis server, and return its port once it prints `ready`."""
     folder.mkdir()
     with socket.create_server(('127.0.0.1', 0)) as free:
         port = int(free.getsockname()[1])
@@ -77,7 +77,7 @@ async def _ours(client: AsyncioSwarmClient) -> Write:
     async def write(records: list[bytes]) -> None:
         (await client.log.append('bench', records, timeout=WAIT_S)).raise_for_status()
 
-    # Copies begin when the robots have found each other.
+    # Replication starts once the robots have discovered each other.
     async with asyncio.timeout(WAIT_S):
         while not (await client.log.append('bench', b'')).done:
             await asyncio.sleep(0.1)
@@ -95,7 +95,7 @@ async def _appends(group: ProcessGroup, folder: Path) -> list[dict[str, Any]]:
         for name, write in [*ways.items()] * ROUNDS:
             for count, writes in (SINGLE, BATCHES):
                 for _ in range(writes):
-                    # Random, so that nothing is gained by compression.
+                    # Use random data, so that compression has no effect.
                     records = [os.urandom(RECORD_BYTES) for _ in range(count)]
                     begun_s = time.perf_counter()
                     await write(records)
@@ -115,7 +115,7 @@ async def _appends(group: ProcessGroup, folder: Path) -> list[dict[str, Any]]:
 
 
 def append_rows() -> list[dict[str, Any]]:
-    """Measure what a program waits for until two robots have its records on their disks."""
+    """Measure the latency of appends until two robots have persisted the records."""
     with tempfile.TemporaryDirectory(prefix='swarm_bench_') as folder, process_group() as group:
         from swarm_testing.robot_processes import RobotProcesses
 
@@ -125,7 +125,7 @@ def append_rows() -> list[dict[str, Any]]:
 
 
 def _publish(publishers: list[Any], seconds: int) -> None:
-    """Publish on each topic at its own moment, as sensors do."""
+    """Publish on the topics at staggered times, as sensors do."""
     message, begun_s = String(data='x' * RECORD_BYTES), time.monotonic()
     for number in range(seconds * RATE_HZ * TOPICS):
         time.sleep(max(0.0, begun_s + number / (RATE_HZ * TOPICS) - time.monotonic()))
@@ -140,7 +140,7 @@ async def _wait_for_records(streams: list[str], count: int) -> None:
 
 
 def capture_row() -> dict[str, Any]:
-    """Measure the CPU time that capturing adds to that of an idle robot."""
+    """Measure the CPU time that topic capture adds to an idle robot."""
     streams = [f'topic_{number}' for number in range(TOPICS)]
     with process_group() as group:
         from swarm_testing.robot_processes import RobotProcesses
@@ -163,6 +163,6 @@ def capture_row() -> dict[str, Any]:
             probe.wait_for(lambda: all(each.get_subscription_count() for each in publishers))
             _publish(publishers, 2)
             busy = percent(lambda: _publish(publishers, CAPTURE_S))
-            # The figure counts only if nothing was left out.
+            # The figure is valid only if every message was captured.
             asyncio.run(_wait_for_records(streams, (2 + CAPTURE_S) * RATE_HZ))
     return row('capturing ten topics at 100 Hz', busy - idle, '% of a core', goal=GOAL_PERCENT)

@@ -1,4 +1,4 @@
-"""The missions and activities of the bench."""
+"""Missions and activities for the benchmarks."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from swarm_consensus.missions import Delivery, Mission
 
 
 async def steps(mission: Mission, goal: Any) -> object:
-    """Steps that do nothing, one after the other."""
+    """Run no-op steps sequentially."""
     for number in range(goal['count']):
         await mission.activity(
             'tick', {'number': number, 'file': goal['file']}, delivery=Delivery.IDEMPOTENT
@@ -19,7 +19,7 @@ async def steps(mission: Mission, goal: Any) -> object:
 
 
 def tick(context: Any, given: Any) -> object:
-    """Say when it was."""
+    """Append the current time to the given file, if any."""
     if given['file']:
         with Path(given['file']).open('a') as file:
             file.write(f'{time.monotonic_ns()}\n')

@@ -1,9 +1,9 @@
 """
-What missions cost: replay of a long history, many at once, and a step over DDS in commits' worth.
+Mission benchmarks: long replay, concurrent missions, and step latency over DDS.
 
-A step is an activity that does nothing, on the worker: from when one begins to when the next one
-does. The commits beside it are those of the same robots, three consensus_nodes with their logs on
-disk, sequential, proposed in the leader's process; the mission runs on its leader, too.
+A step is a no-op activity on the worker, timed from its start to the start of the next. The
+baseline is sequential commits, proposed in the leader's process, on three consensus_nodes with logs
+on disk. The mission also runs on the leader.
 """
 
 from __future__ import annotations
@@ -88,7 +88,7 @@ def rows() -> list[dict[str, Any]]:
 
 
 def long_history(events: int) -> list[Recorded]:
-    """Return a history of three events for each step."""
+    """Return a history with three events per step."""
     goal = {'count': events // 3, 'file': ''}
     history = [Recorded(0, MissionStarted('steps', pack(goal, 'the input'), 1))]
     worker = Interpreter(steps, 'm')
@@ -105,7 +105,7 @@ def long_history(events: int) -> list[Recorded]:
 
 
 def replay(history: list[Recorded]) -> float:
-    """Return how long a replay takes, s."""
+    """Return the duration of a replay in seconds."""
     worker = Interpreter(steps, 'm')
     began = time.perf_counter()
     worker.advance(history)
@@ -116,7 +116,7 @@ def replay(history: list[Recorded]) -> float:
 
 
 def many(missions: int) -> float:
-    """Return the CPU time of three robots that run missions at once on virtual time, s."""
+    """Return the CPU seconds of three robots running concurrent missions on virtual time."""
     robots = ('r1', 'r2', 'r3')
 
     def listener(time_ns: int, robot: str, output: Output) -> None:
@@ -146,16 +146,17 @@ def many(missions: int) -> float:
 
 
 def over_dds() -> list[float]:
-    """Return how long each step of a mission takes, ms."""
+    """Return the duration of each mission step in ms."""
     with Robots(3, CODE) as robots:
         return asyncio.run(_measured(robots.names))
 
 
 def many_over_dds(missions: int) -> tuple[float, float]:
     """
-    Return how long real robots take for missions at once, s, and the CPU time of all of them, s.
+    Return the wall time and total CPU time of concurrent missions on real robots, in s.
 
-    From the first begin until all have ended at each robot; each step has been done once.
+    Timing runs from the first start until every robot sees all missions finished. Each step runs
+    once.
     """
     with Robots(3, CODE) as robots:
         return asyncio.run(_many_measured(robots, missions))
@@ -169,7 +170,7 @@ async def _many_measured(robots: Robots, missions: int) -> tuple[float, float]:
             await stack.enter_async_context(SwarmClient.connect(name)) for name in robots.names
         ]
         for number, client in enumerate(clients):
-            # A robot that has run one has all that it needs in memory, and the others know of it.
+            # Warm up: after one mission, the robot has loaded its code and its peers know it.
             await _until(lambda: _begin(client, f'warm {number}', 5, ''))  # noqa: B023
             await _until(lambda: _ended(client, f'warm {number}'))  # noqa: B023
         before = [cpu_seconds(pid) for pid in robots.pids]
@@ -202,7 +203,7 @@ async def _measured(names: list[str]) -> list[float]:
         await _until(lambda: _ended(client, 'warm'))
         leader = (await client.status()).leader
     async with SwarmClient.connect(leader) as client:
-        # Begun while this robot holds a lease, it is the worker itself.
+        # This robot holds a lease when it starts the mission, so it becomes the worker.
         await _until(lambda: _begin(client, 'measured', STEPS_DDS, str(file.absolute())))
         await _until(lambda: _ended(client, 'measured'))
     times = [int(line) for line in file.read_text().split()]

@@ -1,8 +1,8 @@
 """
-Model exchange: what robots with two classes each come to, what a poisoned one costs, and the work.
+Model exchange: accuracy with two classes per robot, effect of poisoning, and CPU cost.
 
-The accuracies are means over seeds of the same experiment as the test's, through the protocols of
-the exchange (test/support/swarm_testing/digit_shares.py).
+Accuracies are means over several seeds of the experiment that the tests run through the exchange
+protocols (test/support/swarm_testing/digit_shares.py).
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ def rows() -> list[dict[str, Any]]:
 
 
 def _accuracies() -> list[dict[str, Any]]:
-    # The robots of the tests.
+    # Use the same simulated robots as the tests.
     from swarm_testing.digit_shares import ALONE, SHARED, TRIMMED, Digits, alone, central, exchange
     from threadpoolctl import threadpool_limits
 

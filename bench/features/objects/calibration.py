@@ -1,5 +1,5 @@
 """
-Whether the probabilities in the map of objects are true, now and in the second release.
+Calibration of the object map's probabilities, in this release and the second release.
 
     python -m bench.features.objects.calibration [docs/calibration.png]
 
@@ -33,7 +33,7 @@ WITHOUT_GOALS = 'overconfident'
 @dataclass(frozen=True, slots=True)
 class Sample:
     """
-    Objects of maps.
+    Objects sampled from maps.
 
     :param right: 1 for each object that is real and has the right label, else 0.
     :param real: how many objects a perfect map would have had.
@@ -53,7 +53,7 @@ class Sample:
         return counts[used], stated[used] / counts[used], right[used] / counts[used]
 
     def figures(self) -> tuple[float, float, float]:
-        """Return the percentage of sure objects that are right, the ECE, and the recall."""
+        """Return the precision of high-confidence objects in percent, the ECE and the recall."""
         counts, stated, right = self.bins()
         return (
             100.0 * float(self.right[self.probabilities >= SURE].mean()),

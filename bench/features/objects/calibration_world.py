@@ -3,8 +3,8 @@ Three robots map a room with a simulated detector whose mistakes repeat.
 
     python -m bench.features.objects.calibration_world QUALITY
 
-prints, as JSON, the probability that the map gives each object, and whether it is right. It uses
-only what the second release has as well, so that it runs on both.
+The command prints, as JSON, the probability of each mapped object and whether it is correct. It
+uses only APIs that the second release also has, so that it runs on both.
 
 The room has spots that are an object of one of four labels, or nothing. The detector sees each
 spot as a feature vector: the spot's class, plus Gaussian noise. Of the noise's variance, 30 % is
@@ -34,12 +34,12 @@ from swarm_consensus.features.objects.runtime.sharing import MapSharing
 
 Floats = NDArray[np.float64]
 
-# How far the classes are apart, in standard deviations, and the factor on the logits.
+# Class separation in standard deviations, and the logit scale factor.
 QUALITIES = {'poor': (1.5, 1.0), 'fair': (2.25, 1.0), 'good': (3.0, 1.0),
              'overconfident': (2.25, 1.5)}  # fmt: skip
 ROBOTS = ('robot_1', 'robot_2', 'robot_3')
 LABELS = ('crate', 'barrel', 'ball', 'cone')
-# The last class is nothing: a shadow or a stain, which can become a phantom.
+# The last class is background: a shadow or stain that can become a false object.
 PRIOR = np.array([0.1, 0.1, 0.1, 0.1, 0.6])
 FIXED, BY_DIRECTION, BY_IMAGE = 0.3, 0.55, 0.15
 HARMONICS = np.arange(1, 4)
@@ -53,7 +53,7 @@ FOUND_M = 0.4
 
 
 class Room:
-    """The spots, and how they look to the detector."""
+    """Simulated room: its spots and their appearance to the detector."""
 
     def __init__(self, random: np.random.Generator, quality: str) -> None:
         self._random = random
@@ -69,7 +69,7 @@ class Room:
         self._waves = random.normal(0.0, deviation, (*shape, 2 * len(HARMONICS)))
 
     def look(self, view: FieldOfView, stamp_ns: int) -> Detections:
-        """Return what the detector finds in one image."""
+        """Return the detections in one image."""
         spots = np.flatnonzero(view.contains(self.places))
         x, y, _ = (view.position - self.places[spots]).T
         angles = np.arctan2(y, x)[:, None] * HARMONICS
@@ -90,7 +90,7 @@ class Room:
         )
 
     def judge(self, objects: LikelyObjects) -> list[tuple[float, bool]]:
-        """Return the probability of each object's first label, and whether that is right."""
+        """Return the probability of each object's top label and whether it is correct."""
         labels = objects.beliefs[:, :-1].argmax(axis=1)
         apart = np.linalg.norm(objects.positions[:, None] - self.places, axis=2)
         pairs = [
@@ -119,7 +119,7 @@ def views(random: np.random.Generator) -> Iterator[FieldOfView]:
 
 
 def run(quality: str, seed: int) -> tuple[list[tuple[float, bool]], int]:
-    """Return the judged objects of the map at regular times, and how many real ones there were."""
+    """Return the scored map objects at regular intervals, and the number of real ones."""
     random = np.random.default_rng(seed)
     room = Room(random, quality)
     maps = {name: MapSharing(MapSettings(name, ROBOTS)) for name in ROBOTS}
@@ -131,7 +131,7 @@ def run(quality: str, seed: int) -> tuple[list[tuple[float, bool]], int]:
             view = next(route)
             tracker.update(room.look(view, now_ns), now_ns)
             tracks = tracker.tracks(now_ns, PERSISTENCE_MIN)
-            # Without a subject for labels, the only input is the update of the pages.
+            # Without a label subject, `share` returns only page updates.
             for update in maps[name].share(tracks, now_ns, now_ns, view):
                 for (number, page), other in itertools.product(update.pages, maps.keys() - {name}):
                     maps[other].receive(ObjectPageNotification(name, 1, number, page), now_ns)

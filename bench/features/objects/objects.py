@@ -1,8 +1,8 @@
 """
-One map of objects: what five real robots make of a recording (DATA=FILE), beside one robot alone.
+Shared object map of five real robots from a recording (DATA=FILE), versus one robot.
 
-Barcodes are hidden from the robots: of each landmark they are told one of three classes, wrongly
-one time in ten. A landmark is found where an object of its class is nearer than to its neighbours.
+Barcodes are hidden from the robots: each landmark is reported as one of three classes, wrong one
+time in ten. A landmark is found if an object of its class is closer to it than to its neighbours.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from swarm_consensus.features.objects.map.object_map import LikelyObjects
 from swarm_consensus.features.objects.perception.assignment import assign
 
 SEED = 1
-# A third of the run in two groups, and all of it with and without loss.
+# The scenarios are no loss, loss, and a partition for a third of the run.
 SPLIT = (1.0 / 3.0, 2.0 / 3.0)
 RADIOS = {'no loss': Radio(), '30 % loss': Radio(loss=0.3), 'split': Radio(loss=0.1, split=SPLIT)}
 FOUND_M = 0.25
@@ -37,11 +37,11 @@ PROCESSES = 2
 @dataclass(frozen=True, slots=True)
 class Score:
     """
-    How well a map fits to the landmarks.
+    Accuracy of a map against the true landmarks.
 
-    :param found: landmarks that are there, once and with their class.
-    :param ghosts: objects that are none of these.
-    :param error_cm: root of the mean square distance of those found.
+    :param found: number of landmarks matched to one object of the right class.
+    :param ghosts: number of objects that match no landmark.
+    :param error_cm: RMS position error of the landmarks found.
     """
 
     found: int
@@ -50,7 +50,7 @@ class Score:
 
 
 def score(places: Floats, classes: Sequence[str], recording: Recording) -> Score:
-    """Return how well some objects fit to the landmarks, each to one at most."""
+    """Score objects against the landmarks, matching them one to one."""
     subjects = sorted(recording.landmarks)
     truth = np.array([recording.landmarks[subject] for subject in subjects])
     apart = np.linalg.norm(places[:, None, :2] - truth, axis=2)
@@ -73,7 +73,7 @@ def _of_map(objects: LikelyObjects | None, recording: Recording) -> Score:
 
 
 def _alone(known: list[Moment], recording: Recording) -> Score:
-    """Return how well the tracks of one robot fit that has nobody to ask."""
+    """Score the tracks of a single robot without peers."""
     tracks = known[-1].tracks
     sure = tracks.existence >= 0.5
     best = tracks.log_beliefs[sure].argmax(axis=1)
@@ -83,7 +83,7 @@ def _alone(known: list[Moment], recording: Recording) -> Score:
 def _shared(
     recording: Recording, known: dict[int, list[Moment]], name: str
 ) -> list[dict[str, Any]]:
-    """Return the figures of a run with one kind of radio."""
+    """Return the rows of a run with one radio model."""
     apart: list[Score] = []
 
     def watch(share: float, robots: list[Robot]) -> None:
@@ -106,7 +106,7 @@ def _shared(
 
 
 def _figures(name: str, scores: Sequence[Score], goals: bool) -> list[dict[str, Any]]:
-    """Return the figures of the worst of some maps."""
+    """Return the rows for the worst of the given scores."""
     found, ghosts = min(each.found for each in scores), max(each.ghosts for each in scores)
     error = max(each.error_cm for each in scores)
     return [
@@ -117,7 +117,7 @@ def _figures(name: str, scores: Sequence[Score], goals: bool) -> list[dict[str, 
 
 
 def rows() -> list[dict[str, Any]]:
-    """Return what a map costs, and the figures of the recordings that DATA names, by commas."""
+    """Return the cost of the map and results for the recordings in DATA (comma-separated)."""
     archives = [Path(name) for name in os.environ.get('DATA', '').split(',') if name]
     recordings = [read(archive) for archive in archives]
     found = objects_cost.rows() + objects_latency.rows()
@@ -130,7 +130,7 @@ def rows() -> list[dict[str, Any]]:
 
 
 def _by_odometry(recording: Recording) -> list[dict[str, Any]]:
-    """Return the figures without true poses: of the whole recording, and of its variations."""
+    """Return the odometry-only results for the recording and its variations."""
     variations = [each for each in (*EXAMINED, *HELD_OUT) if each.fits(recording)]
     with ProcessPoolExecutor(PROCESSES) as pool:
         whole = pool.submit(objects_odometry.rows, recording, SEED)

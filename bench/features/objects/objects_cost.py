@@ -1,9 +1,9 @@
 """
-What the shared map costs a robot: CPU time and bytes, with five robots around fifty objects.
+CPU time and traffic of the shared map per robot, with five robots and fifty objects.
 
-All of them look ten times a second and see the same. Measured is one of them: what it takes in from
-the others, finds to be one object, and tells them. Its own tracking is `make bench ONLY=tracking`.
-More robots and objects may cost more in proportion to the tracks of all robots together.
+All robots see the same objects at 10 Hz. One robot is measured while it receives tracks, merges
+them into objects and publishes its own. For local tracking, see `make bench ONLY=tracking`. The
+cost may grow in proportion to the total number of tracks.
 """
 
 from __future__ import annotations
@@ -25,14 +25,14 @@ SECONDS, SETTLED_S = 30.0, 5.0
 ROOM_M, DEVIATION_M, SPEED = 10.0, 0.03, 0.5
 CPU_GOAL_PERCENT = 3.0
 BYTES_GOALS = {0: 3_000.0, 10: 10_000.0}
-# Robots and objects; the first is the measure for the others.
+# Pairs of robot and object counts; the first pair is the baseline.
 CROWDS = ((5, 10), (5, 50), (5, 250), (20, 50), (100, 50))
 ROUNDS = 5
 SECOND = 1_000_000_000
 
 
 def rows() -> list[dict[str, Any]]:
-    """Return CPU time and bytes, with still objects and with some that move."""
+    """Return CPU time and traffic, with static and with moving objects."""
     found = []
     for moving, goal in BYTES_GOALS.items():
         share, said = _measured(moving)
@@ -43,12 +43,12 @@ def rows() -> list[dict[str, Any]]:
 
 
 def _crowds() -> list[dict[str, Any]]:
-    """Return what it takes one robot to hear of all tracks anew, and to find the objects."""
+    """Return the time one robot needs to receive all tracks and merge them into objects."""
     found = []
     share = 0.0
     for robots, objects in CROWDS:
         cost_ms = _anew(robots, objects)
-        # The first one sets the cost of a track.
+        # The first case sets the baseline cost per track.
         goal = share * robots * objects or None
         share = share or cost_ms / (robots * objects)
         name = f'{robots} robots, {objects} objects, all told anew'
@@ -57,11 +57,11 @@ def _crowds() -> list[dict[str, Any]]:
 
 
 def _anew(robots: int, objects: int) -> float:
-    """Return the CPU time for it, in ms: the least of some rounds."""
+    """Return the CPU time of a full map update in ms, as the best of several rounds."""
     random = np.random.default_rng(1)
     names = tuple(f'robot_{number + 1}' for number in range(robots))
     known = ObjectMap(MapSettings(names[0], names), 1)
-    # As crowded as with fifty.
+    # Keep the same density as with fifty objects.
     side = ROOM_M * math.sqrt(objects / OBJECTS)
     places = (random.random((objects, 3)) - 0.5) * [side, side, 1.0]
     ids = [(number + 1,) for number in range(objects)]
@@ -87,7 +87,7 @@ def _anew(robots: int, objects: int) -> float:
 
 
 def _measured(moving: int) -> tuple[float, float]:
-    """Return the share of a core and the bytes in a second of one robot."""
+    """Return the CPU share and bytes per second of one robot."""
     random = np.random.default_rng(1)
     names = tuple(f'robot_{number + 1}' for number in range(ROBOTS))
     maps = [ObjectMap(MapSettings(name, names), 1) for name in names]
@@ -131,11 +131,11 @@ def _measured(moving: int) -> tuple[float, float]:
 def _tracks(
     random: np.random.Generator, places: np.ndarray[Any, Any], velocities: Any, stamp_ns: int
 ) -> Tracks:
-    """Return what a robot knows by itself of things that it sees all the time."""
+    """Return a robot's local tracks of objects that are always in view."""
     count = len(places)
     spread = np.repeat(np.diag([DEVIATION_M**2] * 3 + [0.01] * 3)[None], count, axis=0)
     states = np.concatenate((places, velocities), axis=1)
-    # An error that lasts is what remains of those of many looks.
+    # After many observations, mostly a constant bias remains.
     states[:, :3] += DEVIATION_M * np.sin(np.arange(count * 3).reshape(count, 3))
     states[:, :3] += random.normal(0.0, DEVIATION_M / 10.0, (count, 3))
     labels = ('cup', 'chair', 'box')

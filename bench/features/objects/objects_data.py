@@ -2,8 +2,8 @@
 A recording of real robots: UTIAS Multi-Robot Cooperative Localization and Mapping data.
 
 K. Y. K. Leung, Y. Halpern, T. D. Barfoot and H. H. T. Liu, "The UTIAS multi-robot cooperative
-localization and mapping dataset", International Journal of Robotics Research, 2011. The archive has
-the files of one set; all say their columns in their first lines.
+localization and mapping dataset", International Journal of Robotics Research, 2011. The archive
+holds one dataset; each file's header lists its columns.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ ROBOTS = (1, 2, 3, 4, 5)
 @dataclass(frozen=True, slots=True)
 class Recording:
     """
-    One set.
+    One MRCLAM dataset.
 
     :param landmarks: subject -> x, y in m.
     :param measurements: robot -> rows of time in s, subject (0: unknown), range in m, bearing.
     :param odometry: robot -> rows of time, forward velocity in m/s, angular velocity in rad/s.
-    :param truth: robot -> rows of time, x, y, heading (continuous); empty where there is none.
+    :param truth: robot -> rows of time, x, y, heading (continuous); empty without ground truth.
     """
 
     landmarks: dict[int, Floats]
@@ -37,7 +37,7 @@ class Recording:
     truth: dict[int, Floats]
 
     def pose(self, robot: int, times: Floats) -> Floats:
-        """Return x, y and heading by the truth, [times, 3]."""
+        """Return the ground-truth x, y and heading, with shape [times, 3]."""
         truth = self.truth[robot]
         columns = [np.interp(times, truth[:, 0], truth[:, column]) for column in (1, 2, 3)]
         return np.stack(columns, axis=-1)
@@ -45,9 +45,9 @@ class Recording:
 
 def read(archive: Path) -> Recording:
     """
-    Read a set.
+    Read a dataset from an archive.
 
-    :raises SystemExit: it is not there, or no such set.
+    :raises SystemExit: the archive is missing or is not an MRCLAM dataset.
     """
     try:
         with tarfile.open(archive) as files:

@@ -1,10 +1,9 @@
 """
-From the detections of a picture at one robot to the new object in the map of all, over DDS.
+Latency from a detection at one robot to the new object in all maps, over DDS.
 
-The camera takes ten pictures a second. Now and then one thing more is in them, until there are
-fifty. A robot believes in a thing after some pictures (`tracks_existence_min`), so there are two
-times: from the picture that convinces it, and from the first one. Neither has that of the model.
-In a second run the robots believe the first picture.
+The camera runs at 10 Hz, and objects are added one at a time up to fifty. A robot confirms an
+object after several images (`tracks_existence_min`), so latency is measured from both the first and
+the confirming image, excluding inference. In a second run, the first image confirms the object.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.inference.node.detection_messages import Things, things_to_serialized
 
 ROBOTS, OBJECTS = 5, 50
-# No multiple of the period of any timer in the robots, so that each phase occurs.
+# The period is not a multiple of any robot timer period, so that all phases occur.
 PERIOD_S = 0.103
 PICTURES_BETWEEN = 3
 DEVIATION_M = 0.03
@@ -47,11 +46,11 @@ def rows() -> list[dict[str, Any]]:
 
 
 def _times(parameters: dict[str, str]) -> tuple[list[float], list[float]]:
-    """Return for each object the ms from the first picture, and from the confirming one."""
+    """Return each object's latency in ms from the first and from the confirming image."""
     with loopback(robots=ROBOTS), Robots(ROBOTS, {'objects': 'true', **parameters}) as swarm:
         camera = Camera(swarm.names)
         try:
-            # The first one waits for the robots to start.
+            # Drop the first measurement, which includes robot startup.
             times = [camera.measure(count) for count in range(1, OBJECTS + 1)][1:]
         finally:
             camera.close()
@@ -60,7 +59,7 @@ def _times(parameters: dict[str, str]) -> tuple[list[float], list[float]]:
 
 
 def _stamp_and_count(data: bytes) -> tuple[float, int]:
-    """Return the stamp of a Detection3DArray in s, and how many things it has."""
+    """Return the stamp in seconds and the detection count of a Detection3DArray."""
     reader = CdrReader(data, ORDERS[data[:2]])
     stamp_ns = reader.stamp_ns()
     reader.text()
@@ -68,7 +67,7 @@ def _stamp_and_count(data: bytes) -> tuple[float, int]:
 
 
 class Camera:
-    """Publishes detections at the first robot, and reads the maps of all."""
+    """Publishes detections at the first robot and subscribes to all robots' maps."""
 
     def __init__(self, names: list[str]) -> None:
         from geometry_msgs.msg import TransformStamped
@@ -87,12 +86,12 @@ class Camera:
         self._transforms = TFMessage(transforms=[self._pose])
         self._tf = node.create_publisher(TFMessage, '/tf', 10)
         self._detections = node.create_publisher(Detection3DArray, f'/{names[0]}/detections_3d', 10)
-        # By the number of objects: when each robot first had so many.
+        # Time at which each robot first reached each object count.
         self._known: dict[int, dict[str, float]] = {}
         for name in names:
             on_map = partial(self._on_map, name)
             node.create_subscription(Detection3DArray, f'/{name}/objects', on_map, 10, raw=True)
-        # By the number of tracks: the stamp of the picture that made them so many.
+        # Stamp of the image that first produced each track count.
         self._confirmed: dict[int, float] = {}
         tracks = f'/{names[0]}/tracks'
         node.create_subscription(Detection3DArray, tracks, self._on_tracks, 10, raw=True)
@@ -105,7 +104,7 @@ class Camera:
         self._known.setdefault(_stamp_and_count(data)[1], {}).setdefault(robot, time.time())
 
     def measure(self, count: int) -> tuple[float, float]:
-        """Show so many things; returns the s from the first and from the confirming picture."""
+        """Show `count` objects; return seconds from the first and from the confirming image."""
         begun = time.time()
         while len(self._known.get(count, ())) < ROBOTS:
             if time.time() - begun > READY_S:
@@ -117,7 +116,7 @@ class Camera:
         return done - begun, done - self._confirmed[count]
 
     def _picture(self, count: int) -> None:
-        """Publish what one picture has, and listen until the next one is due."""
+        """Publish the detections of one image, and spin until the next is due."""
         due = time.monotonic() + PERIOD_S
         now = self._node.get_clock().now()
         self._pose.header.stamp = now.to_msg()
@@ -136,7 +135,7 @@ class Camera:
             self._executor.spin_once(timeout_sec=left)
 
     def close(self) -> None:
-        """Leave the domain."""
+        """Shut down the node and its context."""
         self._executor.shutdown()
         destroy_last_node(self._node)
         self._context.try_shutdown()

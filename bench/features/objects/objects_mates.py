@@ -1,11 +1,10 @@
 """
-Five real robots that see each other drive, as things that nobody knows.
+Tracking of five real robots that observe each other as unknown moving objects.
 
-What the map of the swarm says of them is compared with the truth, beside one tracker that has the
-detections of all robots, and beside robots that have only their own. The scores are those of
-trackeval: Bernardin and Stiefelhagen, "Evaluating multiple object tracking performance: the CLEAR
-MOT metrics", 2008, and Ristani and others, "Performance measures and a data set for multi-target,
-multi-camera tracking", 2016.
+The shared map is scored against ground truth, and compared with a central tracker that gets all
+detections and with single robots. The metrics come from trackeval: Bernardin and Stiefelhagen,
+"Evaluating multiple object tracking performance: the CLEAR MOT metrics", 2008, and Ristani et al.,
+"Performance measures and a data set for multi-target, multi-camera tracking", 2016.
 """
 
 from __future__ import annotations
@@ -35,25 +34,25 @@ from swarm_consensus.features.objects.perception.motion import MotionModel
 from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings, Tracks
 
 Flags = NDArray[np.bool_]
-# They nearly always drive, at 0.07 m/s.
+# The robots move almost all the time, at 0.07 m/s.
 MOTION = MotionModel(speed=0.05, steady_s=10.0, moves_off_s=10.0, stops_s=60.0, lasting_s=1.0)
 TRACKER = TrackerSettings(motion=MOTION, detection_probability=DETECTED, late_max_s=10.0)
-# A track is that of a robot up to this distance; trackeval wants a likeness of one half there.
+# Maximum distance at which a track matches a robot; it maps to trackeval's similarity of 0.5.
 NEAR_M = 0.5
-# Where a robot is that nobody has seen for longer is not asked for, and what is said of it counts
-# neither way.
+# A robot that has not been seen for longer than this is excluded from scoring.
 SEEN_S = 3.0
-# A place is said only by who claims to know it at least so well.
+# Maximum standard deviation of a reported position.
 KNOWN_M = 0.25
 WORSE_MAX = 2.0
-# With five things one mix-up moves IDF1 by several points, for any tracker: scores are means.
+# With five objects, one ID switch moves any tracker's IDF1 by several points, so scores are
+# averaged.
 SEEDS = 6
 PEER = 'one tracker with all'
 
 
 @dataclass(frozen=True, slots=True)
 class Said:
-    """What somebody says at one moment: numbers of things, and where they are, [things, 2]."""
+    """Tracker output at one time: object IDs and their positions, [objects, 2]."""
 
     numbers: tuple[int, ...]
     places: Floats
@@ -61,13 +60,13 @@ class Said:
 
 @dataclass(frozen=True, slots=True)
 class Truth:
-    """Where the robots are at one moment, [robots, 2], and whether that is asked for."""
+    """True robot positions at one time, [robots, 2], and which of them are scored."""
 
     places: Floats
     asked: Flags
 
     def counts(self, said: Said) -> Said:
-        """Return what was said without that of robots that are not asked for."""
+        """Return the estimates, without those of robots that are not scored."""
         if not len(said.places):
             return said
         apart = np.linalg.norm(said.places[:, None] - self.places, axis=2)
@@ -79,10 +78,10 @@ class Truth:
 @dataclass(frozen=True, slots=True)
 class Score:
     """
-    How well somebody follows the robots.
+    Tracking accuracy of one tracker or map.
 
-    :param mota: in percent, like `idf1`.
-    :param error_cm: root of the mean square distance of those found.
+    :param mota: multiple object tracking accuracy in percent, like `idf1`.
+    :param error_cm: RMS position error of the robots found.
     """
 
     mota: float
@@ -92,7 +91,7 @@ class Score:
 
 @dataclass(frozen=True, slots=True)
 class Scores:
-    """Of one tracker with all detections, of the map on each robot, and of each robot alone."""
+    """Scores of the central tracker, of each robot's map, and of each robot alone."""
 
     centre: Score
     swarm: list[Score]
@@ -121,7 +120,7 @@ def rows(recording: Recording, seed: int, pool: Executor) -> list[dict[str, Any]
 
 
 def _scores(recording: Recording, seed: int) -> Scores:
-    """Return the scores of one run; the seed says which labels are wrong."""
+    """Return the scores of one run; the seed determines which labels are wrong."""
     seen = replace(
         recording,
         measurements={
@@ -129,7 +128,7 @@ def _scores(recording: Recording, seed: int) -> Scores:
             for robot, table in recording.measurements.items()
         },
     )
-    # Who says where it is, is no object.
+    # Omit the poses, because a robot that reports its pose is not mapped as an object.
     known = {
         robot: [replace(each, pose=()) for each in moments(seen, robot, seed, TRACKER)]
         for robot in ROBOTS
@@ -151,7 +150,7 @@ def _scores(recording: Recording, seed: int) -> Scores:
 
 
 def _truth(recording: Recording, stamps: Sequence[int]) -> list[Truth]:
-    """Return where robots were, and which of them anybody had just seen."""
+    """Return the true robot positions, and which robots were seen recently."""
     times = np.array(stamps) / SECOND
     looks = np.concatenate([table[:, :2] for table in recording.measurements.values()])
     poses = np.stack([recording.pose(robot, times)[:, :2] for robot in ROBOTS], axis=1)
@@ -163,7 +162,7 @@ def _truth(recording: Recording, stamps: Sequence[int]) -> list[Truth]:
 
 
 def _centre(recording: Recording, stamps: Sequence[int], seed: int) -> list[Said]:
-    """Return what one tracker says that gets the detections of all robots at once."""
+    """Return the output of a central tracker that gets all detections without delay."""
     random = np.random.default_rng(seed)
     tracker = Tracker(TRACKER)
     looks = []
@@ -196,15 +195,15 @@ def _of_map(robot: Robot) -> Said:
 
 
 def _said(numbers: Sequence[int], places: Floats, covariances: Floats) -> Said:
-    """Return the things whose place is known."""
+    """Return the objects whose position is known precisely enough."""
     deviations = np.sqrt(np.trace(covariances[:, :2, :2], axis1=1, axis2=2) / 2.0)
     which = np.flatnonzero(deviations <= KNOWN_M)
     return Said(tuple(numbers[each] for each in which.tolist()), places[which, :2])
 
 
 def score(truth: Sequence[Truth], told: Sequence[Said]) -> Score:
-    """Return how well what was said at each moment fits to the truth."""
-    # Needed by no other bench, and large: an extra of its own.
+    """Score the estimates of each time step against the ground truth."""
+    # trackeval is large and needed only here, so it is a separate extra.
     from trackeval.metrics import CLEAR, Identity
 
     told = [true.counts(each) for true, each in zip(truth, told, strict=True)]

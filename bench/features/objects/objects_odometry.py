@@ -1,11 +1,11 @@
 """
-Five real robots that have odometry and no common frame, and what they map together.
+Shared mapping by five real robots with odometry and no common frame.
 
-Each robot does what consensus_node does with `map_from_objects`: it finds out by itself where it
-is, aligns its map with those of the others, and tells them where it is in the common frame.
+Each robot works like consensus_node with `map_from_objects`: it localizes itself, aligns its map
+with those of its peers, and reports its pose in the common frame.
 
-Odometry is what the robots were told to do. They did it 0.3 s later: so the bearings of landmarks
-fit to the turns.
+The recorded odometry is the commanded motion. The robots executed it 0.3 s later; with this delay,
+landmark bearings match the turns.
 """
 
 from __future__ import annotations
@@ -50,22 +50,22 @@ from swarm_consensus.features.objects.map.object_map import MapSettings
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
 
 RANGE_M = 4.0
-# Odometry is ahead of the robot by so much.
+# Time by which the odometry leads the actual motion.
 AHEAD_S = 0.3
-# In m at no distance, and what is added per m2, or per m3 to the sides.
+# Error in m at zero range, and its growth per m2 (range) or per m3 (lateral).
 RANGE_ERROR, RANGE_ERROR_GROWTH = 0.05, 0.01
 SIDE_ERROR, SIDE_ERROR_GROWTH = 0.04, 0.0015
-# As often as consensus_node aligns.
+# Same alignment period as in consensus_node.
 LOOK_S = 1.0
 NOTHING = LandmarkSlam(SlamSettings()).tracks(0)
-# Frames can be aligned by so many landmarks that two robots have seen.
+# Minimum number of shared landmarks needed to align the frames of two robots.
 COMMON_MIN = 5
 FOUND_M = 1.0
 ERROR_GOAL_CM, ALIGNED_GOAL_S, GHOSTS_GOAL = 25.0, 60.0, 2
 
 
 class Wanderer:
-    """One robot with what was recorded of it, and where it is by that."""
+    """One robot that replays its recording and localizes itself from it."""
 
     def __init__(self, recording: Recording, robot: int, seed: int) -> None:
         self._random = np.random.default_rng((seed, robot))
@@ -79,12 +79,12 @@ class Wanderer:
             NAMES[robot], SlamSettings(range_m=RANGE_M), AlignmentSettings()
         )
         self.view = FieldOfView(np.zeros(3), np.eye(3), 0.0, 0.0, 0.0)
-        # By odometry alone: the pose, and where each subject was last seen.
+        # Odometry-only estimates: the pose, and the last position of each subject.
         self._plain = np.zeros(3)
         self.plain: dict[int, Floats] = {}
 
     def until(self, time_s: float) -> bool:
-        """Go on to a time, and return whether the robot has looked meanwhile."""
+        """Advance to `time_s`, and return whether there was a new observation."""
         done = self._done
         while self._done < len(self._looks) and self._looks[self._done][0] <= time_s:
             at_s, rows = self._looks[self._done]
@@ -95,7 +95,7 @@ class Wanderer:
         return self._done > done
 
     def _go(self, time_s: float) -> None:
-        """Follow the odometry up to a time."""
+        """Integrate the odometry up to `time_s`."""
         ahead = left = turn = 0.0
         while self._time_s < time_s:
             last = self._moved + 1 >= len(self._odometry)
@@ -147,12 +147,12 @@ class Wanderer:
 
 
 def map_settings(robot: str) -> MapSettings:
-    """Return what a robot knows of itself and its surroundings."""
+    """Return the map settings of a robot."""
     return MapSettings(robot, tuple(NAMES.values()), sight=Visibility(DETECTED))
 
 
 def step(robot: Robot, wanderer: Wanderer, time_s: float) -> LocalizationResult | None:
-    """Let one robot go on to a time, look, and tell the others what is new."""
+    """Advance one robot to `time_s`, process its observations and share the updates."""
     looked = wanderer.until(time_s)
     wanderer.localization.align(robot.map.told())
     located = wanderer.localization.located()
@@ -168,7 +168,7 @@ def step(robot: Robot, wanderer: Wanderer, time_s: float) -> LocalizationResult 
 
 
 def rows(recording: Recording, seed: int) -> list[dict[str, Any]]:
-    """Return how well all robots know the landmarks in the end, and how soon they came together."""
+    """Return the final landmark accuracy of all robots and their time to alignment."""
     numbers = sorted(recording.measurements)
     robots = [Robot(number, seed, map_settings(NAMES[number])) for number in numbers]
     wanderers = [Wanderer(recording, number, seed) for number in numbers]
@@ -229,7 +229,7 @@ def _fit(objects: LikelyObjects | None, recording: Recording) -> tuple[int, floa
         if CLASSES[subject % len(CLASSES)] in objects.labels:
             beliefs[place, objects.labels.index(CLASSES[subject % len(CLASSES)])] = 1.0
     truth = np.array([recording.landmarks[subject] for subject in subjects])
-    # Whatever fits best, likely or not.
+    # Accept the best fit, however unlikely it is.
     settings = AlignmentSettings(
         error=FOUND_M / 5.0, evidence_min=-math.inf, lead_min=-math.inf, matches_min=3
     )
@@ -247,7 +247,7 @@ def _fit(objects: LikelyObjects | None, recording: Recording) -> tuple[int, floa
 
 
 def _plain(wanderer: Wanderer, recording: Recording) -> float:
-    """Return the error in cm of landmarks by odometry alone, whose barcodes are known."""
+    """Return the landmark error in cm with odometry alone and known barcodes."""
     subjects = sorted(wanderer.plain.keys() & recording.landmarks.keys())
     places = np.array([wanderer.plain[subject] for subject in subjects])
     truth = np.array([recording.landmarks[subject] for subject in subjects])

@@ -1,8 +1,8 @@
 """
-Five robots that share a map of what was recorded: real trackers, maps and relay, simulated radio.
+Five robots that map a recording with real trackers, maps and relay over a simulated radio.
 
-What a robot sees does not depend on what it hears. So it is tracked once, and the radio alone is
-another one in each run.
+A robot's observations do not depend on the messages it receives, so tracking runs once and only the
+radio differs between runs.
 """
 
 from __future__ import annotations
@@ -30,9 +30,10 @@ from swarm_consensus.features.objects.runtime.sharing import MapSharing
 SECOND = 1_000_000_000
 NAMES = {robot: f'robot_{robot}' for robot in ROBOTS}
 CLASSES = ('cone', 'crate', 'barrel')
-# How often a robot is told a wrong class.
+# Probability that a detection has the wrong class.
 WRONG = 0.1
-# The camera: half of what is in view is read at all, and ranges are by the size of the barcode.
+# Camera model: only half of the barcodes in view are read, and range is estimated from barcode
+# size.
 FIELD_OF_VIEW, RANGE_M, DETECTED = 1.05, 6.0, 0.3
 RANGE_ERROR, RANGE_ERROR_GROWTH = 0.03, 0.01
 BEARING_ERROR, SIDE_ERROR, HEIGHT_ERROR = 0.01, 0.01, 0.05
@@ -43,14 +44,14 @@ TICK_S = 0.1
 
 
 def settings(robot: str) -> MapSettings:
-    """Return what a robot knows of itself and its surroundings."""
+    """Return the map settings of a robot."""
     sight = Visibility(DETECTED, MOTION.lasting_s)
     return MapSettings(robot, tuple(NAMES.values()), sight=sight)
 
 
 @dataclass(frozen=True, slots=True)
 class Moment:
-    """What a robot knows by itself at a time; `view` of its last look, if there was a new one."""
+    """Local state of a robot at one time; `view` is None without a new observation."""
 
     stamp_ns: int
     tracks: Tracks
@@ -62,9 +63,9 @@ def detections(
     rows: Floats, pose: Floats, random: np.random.Generator, stamp_ns: int
 ) -> Detections:
     """
-    Return what a robot saw at one moment, as a detector would say it: no barcode, but a class.
+    Convert the measurements of one instant to detections, with classes instead of barcodes.
 
-    :param rows: of the measurements.
+    :param rows: rows of the measurement table.
     :param pose: x, y and heading of the robot.
     """
     far, angles = rows[:, 2], pose[2] + rows[:, 3]
@@ -97,7 +98,7 @@ def detections(
 def moments(
     recording: Recording, robot: int, seed: int, settings: TrackerSettings = TRACKER
 ) -> list[Moment]:
-    """Return what a robot knows by itself, at each step; its poses are true."""
+    """Return a robot's local state at each step, using ground-truth poses."""
     random = np.random.default_rng((seed, robot))
     tracker = Tracker(settings)
     rows = recording.measurements[robot]
@@ -123,7 +124,7 @@ def moments(
 
 
 class Robot:
-    """One robot: its map, and the relay that takes its pages to the others."""
+    """One robot: its map and the relay that sends its pages to its peers."""
 
     def __init__(self, robot: int, seed: int, known: MapSettings) -> None:
         self.name = NAMES[robot]
@@ -141,7 +142,7 @@ class Robot:
         return FOR_EVER if self.sharing.receive(sent, self._now_ns) else KNOWN
 
     def step(self, moment: Moment) -> None:
-        """Share the tracks of a moment."""
+        """Share the tracks of one time step."""
         self.sharing.pose, now_ns = moment.pose, moment.stamp_ns
         self.send(self.sharing.share(moment.tracks, now_ns, now_ns, moment.view), now_ns)
 
@@ -158,11 +159,11 @@ class Robot:
 @dataclass(frozen=True, slots=True)
 class Radio:
     """
-    What becomes of messages.
+    Loss and partition model of the simulated radio.
 
-    :param loss: share that is lost, at each receiver by itself.
-    :param split: between which shares of the time the first robots hear nothing of the others.
-    :param apart: how many robots are on the first side.
+    :param loss: fraction of messages lost, independently at each receiver.
+    :param split: start and end of the partition, as fractions of the run.
+    :param apart: number of robots on the first side of the partition.
     """
 
     loss: float = 0.0
@@ -177,9 +178,9 @@ def run(
     watch: Callable[[float, list[Robot]], None] = lambda share, robots: None,
 ) -> list[Robot]:
     """
-    Let the robots share what they know, from the beginning to the end.
+    Run the robots through the whole recording, sharing their tracks.
 
-    :param watch: is called after each step, with the share of the time that has passed.
+    :param watch: callback after each step, given the elapsed fraction of the run.
     """
     random = Random(seed)
     robots = [Robot(robot, seed, settings(NAMES[robot])) for robot in ROBOTS]
@@ -194,7 +195,7 @@ def run(
 
 
 def exchange(robots: list[Robot], radio: Radio, random: Random, cut: bool) -> None:
-    """Let the messages of one step through."""
+    """Deliver the messages of one step."""
     for _ in range(round(STEP_S / TICK_S)):
         for sender, receiver, message in _messages(robots):
             if cut and (sender < radio.apart) != (receiver < radio.apart):
@@ -204,7 +205,7 @@ def exchange(robots: list[Robot], radio: Radio, random: Random, cut: bool) -> No
 
 
 def _messages(robots: list[Robot]) -> Iterator[tuple[int, int, object]]:
-    """Yield what leaves within one tick: sender, receiver and message."""
+    """Yield sender, receiver and message for everything sent in one tick."""
     sent = []
     for place, robot in enumerate(robots):
         robot.relay.pass_time(1)

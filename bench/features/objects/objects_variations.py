@@ -1,8 +1,8 @@
 """
 Variations of a recording, so that a result does not depend on one start, one team or one odometry.
 
-Use `EXAMINED` to find the causes of errors. `HELD_OUT` only checks the result: do not choose
-constants by it. Robots that a variation leaves out are still detected, as unknown things that move.
+Use `EXAMINED` to find the causes of errors. `HELD_OUT` only checks the result: do not tune
+constants on it. Robots that a variation leaves out are still detected, as unknown moving objects.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ class Variation:
     """
     A part of a recording, in which the robots start without any knowledge.
 
-    :param start_s: after the start of the recording.
+    :param start_s: offset from the start of the recording.
     :param drift: added to the heading of the odometry, in rad per m; the sign alternates by robot.
     """
 

@@ -1,9 +1,9 @@
 """
-What it costs a robot to follow fifty things that it sees ten times a second.
+CPU cost of tracking fifty objects at 10 Hz.
 
-By the CPU time of one look from the bytes of a Detection3DArray to those of the tracks, with the
-transforms that come meanwhile: what consensus_node does for `tracks`, without DDS. The things stand
-and move as in the tests of the tracker, some are missed, and some detections are false.
+The benchmark times one update from a serialized Detection3DArray to serialized tracks, including
+transforms, as consensus_node does for `tracks` but without DDS. Objects behave as in the tracker
+tests; some are missed, and some detections are false.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ def rows() -> list[dict[str, Any]]:
 
 
 def measure() -> tuple[list[float], list[float]]:
-    """Return the seconds of CPU that each look took, and of that without messages."""
+    """Return the CPU seconds of each update, with and without message handling."""
     random = np.random.default_rng(1)
     tracking = Tracking(TrackingSettings(existence_min=0.8, range_m=100.0))
     add = tracking.transforms.add

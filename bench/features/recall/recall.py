@@ -1,11 +1,11 @@
 """
-What five robots remember together, beside one index of everything, and how soon they answer.
+Accuracy and latency of recall on five robots, compared with one central index.
 
-DATA names a file with `picture#number`, a tab and a caption in each line, as `Flickr8k.token.txt`
-of Hodosh, Young and Hockenmaier, "Framing image description as a ranking task" (2013). Each picture
-gets a random place, and each robot has the captions of one strip of the area. Captions that no
-robot has are the questions. Vectors are kept in build/. Without DATA only the time is measured,
-with made-up texts.
+DATA names a file with `picture#number`, a tab and a caption on each line, like `Flickr8k.token.txt`
+from Hodosh, Young and Hockenmaier, "Framing image description as a ranking task" (2013). Each image
+gets a random position, and each robot stores the captions of one strip of the area. Held-out
+captions are the queries. Vectors are cached in build/. Without DATA, only latency is measured, on
+synthetic texts.
 """
 
 from __future__ import annotations
@@ -49,26 +49,26 @@ MODEL = 'Xenova/all-MiniLM-L6-v2'
 CACHE = Path('build/recall')
 NAMES = tuple(f'robot_{n + 1}' for n in range(5))
 QUESTIONS = 200
-# Each robot has a square of this side; questions for a place look so far.
+# Side of each robot's square area, and radius of queries by position.
 STRIP_M, NEAR_M = 20.0, 5.0
-# For the figure of speed, at each robot.
+# Memories per robot and number of timed queries for the latency measurement.
 MEMORIES, TIMED = 100_000, 100
 GOAL_RECALL, GOAL_BYTES, GOAL_MS = 0.98, 0.5, 300.0
 WORDS = 'red blue box shelf door gate pallet oil floor robot aisle dock crate barrel open'.split()
 READY_S = 300.0
-# A question that no sketch lets through by chance.
+# A query that no sketch matches by chance.
 NOTHING = {'kinds': ['none'], 'about': 'nothing', 'text': '"qqq xxx"'}
-# A time and a number of a question that take as many bytes as real ones.
+# Timestamp and query number that serialize to a realistic size.
 TIME_NS, NUMBER = 1_800_000_000 * 10**9, 2**62
 
 
 class CachedEmbedder:
-    """The language model, with the vectors of some texts from a file where it has them."""
+    """Embedding model with a file cache for the vectors of the given texts."""
 
     def __init__(self, texts: Sequence[str]) -> None:
         self._embedder = Embedder(model_folder(MODEL))
         self.size = self._embedder.size
-        # Texts of one length need no padding.
+        # Sort by length, because texts of equal length need no padding.
         texts = sorted(set(texts), key=lambda text: (len(text), text))
         name = blake2b('\n'.join([MODEL, *texts]).encode(), digest_size=8).hexdigest()
         file = CACHE / f'{name}.npy'
@@ -90,13 +90,13 @@ class CachedEmbedder:
 
 
 class Traffic(Observer):
-    """Counts the bytes of all messages about memories, sketches too."""
+    """Counts the bytes of all recall messages, including sketches."""
 
     def __init__(self) -> None:
         self.bytes = 0
 
     def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
-        """Count what a robot sends."""
+        """Count the recall bytes that a robot sends."""
         for frame in frames:
             for item in MESSAGES.inspect_batch(frame.batch):
                 if isinstance(item.message, Message):
@@ -128,7 +128,7 @@ def rows() -> list[dict[str, Any]]:
 
 
 def _captions(file: Path) -> list[list[str]]:
-    """Return the texts of each picture; no text twice."""
+    """Return the captions of each image, without duplicates."""
     picture_of = {}
     for line in file.read_text(encoding='utf-8').splitlines():
         picture, _, text = line.rpartition('\t')
@@ -154,7 +154,7 @@ def _best(store: MemoryStore, query: Query) -> list[Memory]:
 def _known(
     folder: Path, embedder: Any, shares: dict[str, list[Memory]], near: Sequence[Query]
 ) -> list[dict[str, Any]]:
-    """Return how much of what one index of everything finds the team finds, and for what."""
+    """Return the team's recall relative to a central index, and its traffic cost."""
     anywhere = [replace(each, near=()) for each in near]
     stores = {name: _store(folder / name, embedder, share) for name, share in shares.items()}
     rest = [each for name in NAMES[:-1] for each in shares[name]]
@@ -203,7 +203,7 @@ def _recall(answers: Sequence[Any], best: Sequence[list[Memory]]) -> float:
 
 
 def _bytes_in_full(stores: dict[str, MemoryStore], query: Query) -> int:
-    """Return the bytes of a question that each robot answers with its best memories, no scores."""
+    """Return the bytes of a query if each robot returns its best memories, without scores."""
     return len(MESSAGES.encode(RecallQuestion(NUMBER, query))) + sum(
         _bytes_of(memory) for name in NAMES[1:] for memory in _best(stores[name], query)
     )
@@ -216,7 +216,7 @@ def _bytes_of(memory: Memory) -> int:
 def _soon(
     embedder: Any, shares: dict[str, list[Memory]], texts: Sequence[str]
 ) -> list[dict[str, Any]]:
-    """Return how long a program waits for real robots, each with its texts over and over."""
+    """Return the query latency on real robots, each filled with repeats of its texts."""
     with loopback(robots=len(NAMES)) as folder:
         for name, share in shares.items():
             place = folder / 'state' / 'swarm_consensus' / 'bench' / name
@@ -237,7 +237,7 @@ def _soon(
 
 
 async def _timed(texts: Sequence[str], last_pid: int) -> tuple[list[float], list[float]]:
-    """Return how long each question took, with all robots and without the last, ms."""
+    """Return the latency of each query in ms, with all robots and without the last one."""
     from swarm_consensus.client.swarm_client import SwarmClient
 
     async with SwarmClient.connect(NAMES[0], timeout=READY_S) as swarm:
@@ -250,7 +250,7 @@ async def _timed(texts: Sequence[str], last_pid: int) -> tuple[list[float], list
             return (time.perf_counter() - began) * 1e3
 
         async with asyncio.timeout(READY_S):
-            # Robots have read their memories and made their sketches once they are skipped.
+            # Once robots are skipped, they have loaded their memories and built their sketches.
             while (await swarm.memory.recall(**NOTHING, timeout=30.0)).skipped != NAMES[1:]:
                 await asyncio.sleep(0.5)
         whole = [await timed(text, NAMES) for text in texts[:TIMED]]

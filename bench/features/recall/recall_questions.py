@@ -1,9 +1,9 @@
 """
-Questions about a search, made from its truth alone, each with what makes an answer right.
+Questions about a search, generated from ground truth, each with a check of the answer.
 
-The truth has no ids, so a question names a thing by its place, and the robots are asked for the id
-first. Whether a camera has seen a thing has no sharp answer: a right one has all that was clearly
-in view, and nothing that was not possibly in view.
+The ground truth has no IDs, so a question names an object by position and first asks the robots for
+its ID. Visibility is ambiguous: a correct answer includes everything clearly in view and nothing
+that cannot have been in view.
 """
 
 from __future__ import annotations
@@ -21,9 +21,9 @@ from swarm_consensus.simulation.embedded.arena import HEIGHT_M, LABELS, WIDTH_M
 
 KINDS = ('what', 'where', 'when', 'how many', 'who', 'two steps')
 PLACE_M, TIME_S = 0.5, 3.0
-# A robot must have seen what was clearly in so many of its pictures.
+# A robot must have seen an object that was clearly visible in this many images.
 LOOKS_MIN = 3
-# The search itself takes objects for real from this probability on.
+# Minimum probability at which the search treats an object as real.
 CONFIDENCE = 0.8
 CORNERS = tuple(itertools.product((0.0, WIDTH_M), (0.0, HEIGHT_M)))
 
@@ -33,7 +33,7 @@ Place = tuple[float, ...]
 
 @dataclass(eq=False)
 class TrueThing:
-    """A thing of the simulation, and when each robot had it in view, s."""
+    """A simulated object, and the times in seconds at which each robot had it in view."""
 
     label: str
     place: Place
@@ -45,7 +45,7 @@ class TrueThing:
 
     @property
     def witnesses(self) -> set[str]:
-        """Return the robots that must have seen it."""
+        """Return the robots that must have seen the object."""
         return {robot for robot, times in self.clearly.items() if len(times) >= LOOKS_MIN}
 
 
@@ -53,7 +53,7 @@ Things = Sequence[TrueThing]
 
 
 def questions(things: Things) -> list[tuple[str, str, Callable[[Ask], bool]]]:
-    """Return for each question its kind, its words, and what asks and scores it; 50 for eight."""
+    """Return the kind, text and checker of each question; eight objects give 50."""
     found = [('how many', 'how many things are there', partial(_how_many, things, '', ()))]
     for label in LABELS:
         found += [
@@ -75,7 +75,7 @@ def questions(things: Things) -> list[tuple[str, str, Callable[[Ask], bool]]]:
             ('when', f'when was {thing} last seen', partial(_when, thing)),
             ('who', f'who has seen {thing}', partial(_who, thing)),
         ]
-    # Near means so far that each thing has a neighbour, and none is on the rim.
+    # Choose the radius so that each object has a neighbour and none is on the boundary.
     pairs = sorted(math.dist(a.place, b.place) for a, b in itertools.combinations(things, 2))
     least = max(min(math.dist(a.place, b.place) for b in things if b is not a) for a in things)
     near_m = _widest_gap([each for each in pairs if each >= least][:4])

@@ -1,4 +1,4 @@
-"""Memories for the robots of a swarm in this process, served as consensus_node serves them."""
+"""Recall for an in-process swarm, served in the same way as by consensus_node."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ STEP_S = 0.01
 
 
 def remembering_swarm(robots: int, observer: Observer | None = None) -> InProcessSwarm:
-    """Return a swarm whose robots have found each other; its frames are not compressed."""
+    """Return a swarm whose robots have discovered each other, with compression off."""
     text = f'swarm: recall\nrobots: {robots}\nconsensus: {{memory: true, name_probe: 0.2}}\n'
     settings = [
         replace(each, config=replace(each.config, compress_min_bytes=1 << 20))
@@ -36,7 +36,7 @@ def remembering_swarm(robots: int, observer: Observer | None = None) -> InProces
 
 
 class RememberingRobots:
-    """A swarm with a store for each robot; time begins in 1970."""
+    """A swarm with a memory store per robot; its clock starts in 1970."""
 
     def __init__(self, swarm: InProcessSwarm, stores: Mapping[str, MemoryStore]) -> None:
         self.swarm = swarm
@@ -60,9 +60,9 @@ class RememberingRobots:
 
     def ask(self, robot: str, question: Question, timeout_s: float = 4.0) -> RecallResponse:
         """
-        Return the answer of the team.
+        Ask the team a question and return the response.
 
-        :raises TimeoutError: the robot does not keep its own time limit.
+        :raises TimeoutError: the robot did not respond within its own timeout.
         """
         question = replace(question, stems=word_stems(question.query.text))
         self.swarm.put(robot, RecallRequest(1, question, round(timeout_s * SECOND)))

@@ -1,8 +1,8 @@
 """
-Fifty questions to the robots after the search of four rooms (`swarm sim`), scored by the truth.
+Fifty questions asked after the four-room search (`swarm sim`), scored against ground truth.
 
-The robots remember what their detectors and their map give them, and answer over the simulated
-radio. A robot alone answers from its own memories, which still have the ids and labels of the team.
+The robots store memories from their detectors and maps, and answer over the simulated radio. A
+single robot answers from its own memories, which still use the team's IDs and labels.
 """
 
 from __future__ import annotations
@@ -37,13 +37,13 @@ RUNS = {
     'the demonstration': SearchOptions(memory=True),
     'other rooms': SearchOptions(memory=True, seed=2),
 }
-# A thing is clearly in view if it is so much inside the range, and no border of the picture cuts
-# it; it is possibly in view if it is so much beyond, with any pixel.
+# An object is clearly in view if it is this far inside the range and not cut off by the image
+# border. It is possibly in view if any pixel shows it, up to this far beyond the range.
 MARGIN_M = 0.5
 
 
 class Witness:
-    """Has the robots of a search remember, and notes what their cameras really show."""
+    """Stores the robots' memories during a search and records what their cameras show."""
 
     def __init__(self, search: Search, robots: RememberingRobots) -> None:
         self._search = search
@@ -52,7 +52,7 @@ class Witness:
         self.things: list[TrueThing] = []
 
     def step(self, physics: Physics, now_s: float) -> None:
-        """Follow a step of the search."""
+        """Process one step of the search."""
         if not self.things:
             self.things = [TrueThing(t.label, (t.x_m, t.y_m)) for t in physics.arena.things]
         step, now_ns = round(now_s / STEP_S), round(now_s * SECOND)
@@ -74,7 +74,7 @@ class Witness:
 
 
 def rows() -> list[dict[str, Any]]:
-    """Return how many questions are answered rightly."""
+    """Return the number of correct answers."""
     model_folder(MODEL)
     with ProcessPoolExecutor(len(RUNS)) as pool:
         return [figure for figures in pool.map(_run, RUNS) for figure in figures]

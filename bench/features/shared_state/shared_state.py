@@ -1,9 +1,9 @@
 """
-How fast a replica merges what others wrote into its map, beside pycrdt (yrs, in Rust).
+Merge rate of remote writes into a replica, compared with pycrdt (yrs, in Rust).
 
-Both get the bytes as they come from the wire, made by another replica that writes registers under a
-thousand keys in turn; with deltas of 1,000 operations and with deltas of one. Ours are decoded,
-checked and joined, and what changed is handed out as for the disk and the watches.
+Both receive serialized deltas from another replica that writes registers under a thousand keys in
+turn, with 1,000 operations per delta and with one. Our time includes decoding, validating, merging
+and emitting the changes for storage and watches.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from swarm_consensus.features.shared_state.protocol.replica import Replica
 KEYS = 1_000
 VALUE = b'x' * 16
 ROUNDS = 5
-# Operations in a delta, and deltas in a round.
+# Operations per delta, and deltas per round.
 CASES = ((1, 20_000), (1_000, 100))
 
 
@@ -49,7 +49,7 @@ def rows() -> list[dict[str, Any]]:
 
 
 def measure_ours(random: Random, size: int, count: int) -> float:
-    """Return operations a second of our replica."""
+    """Return the operations per second that our replica merges."""
     writer = Replica(ReplicaConfig('writer', listen_ticks=1), 1, random)
     deltas = []
     for number in range(count):
@@ -72,7 +72,7 @@ def measure_ours(random: Random, size: int, count: int) -> float:
 
 
 def measure_pycrdt(size: int, count: int) -> float:
-    """Return operations a second of pycrdt."""
+    """Return the operations per second that pycrdt merges."""
     writer: Any = Doc()
     writer['map'] = entries = Map()
     updates: list[bytes] = [writer.get_update()]

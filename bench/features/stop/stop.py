@@ -1,8 +1,8 @@
 """
-How soon all robots stand: from the call of a stop to zero velocity at the last of five gates.
+Fleet stop latency, from the service call to zero velocity at the last of five gates.
 
-Each robot has a network namespace of its own, its consensus_node, its velocity_gate and a
-controller that always drives. What arrives at a base counts, not what a robot says.
+Each robot has its own network namespace, consensus_node, velocity_gate and a controller that always
+drives. Velocity is measured at the base, not taken from the robot's report.
 """
 
 from __future__ import annotations
@@ -25,14 +25,14 @@ ROBOTS = 5
 STOPS = 100
 P99_GOAL_S, LOSSY_P99_GOAL_S = 0.1, 0.3
 LOSS = 0.3
-# The default of velocity_gate, and what heartbeats and ticks may add.
+# Default timeout of velocity_gate, and the goal, which allows for heartbeats and ticks.
 SILENCE_S, SILENCE_GOAL_S = 1.0, 1.5
 START_S = 240.0
 SETTLE_S = 5.0
 
 
 class Fleet:
-    """Robots that drive, each on a host of its own."""
+    """Driving robots, each on its own host."""
 
     def __init__(self, processes: ProcessGroup, hosts: Hosts) -> None:
         from swarm_testing.robot_processes import RobotProcesses
@@ -59,7 +59,7 @@ class Fleet:
         return self._processes.start(command, ' '.join(map(str, words)))
 
     def wait_until_ready(self) -> None:
-        """Wait until all drive, and know that all know what a stop is."""
+        """Wait until all robots are driving and know that their peers support stops."""
         from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 
         for robot in self.robots.names:
@@ -71,9 +71,9 @@ class Fleet:
 
     def stop(self, count: int) -> tuple[list[float], list[list[str]]]:
         """
-        Have somebody at the first robot stop all robots so many times.
+        Request a fleet stop `count` times at the first robot.
 
-        :returns: when, and whom that robot had not heard then.
+        :returns: the call times, and the robots that were not heard after each call.
         """
         with self.hosts.entered(0):
             person = self._start('stop', self.robots.names[0], count)
@@ -83,7 +83,7 @@ class Fleet:
         return calls, [words[1:] for words in lines if words[0] == 'unheard']
 
     def changes(self) -> dict[str, list[tuple[float, bool]]]:
-        """Return when each robot began to move or was halted."""
+        """Return the times at which each robot started moving or halted."""
         return {
             robot: [
                 (float(line.split()[1]), line.startswith('moves'))
@@ -98,7 +98,7 @@ def halted_after(
     changes: Mapping[str, Sequence[tuple[float, bool]]], called: float
 ) -> float | None:
     """
-    Return how long after a call the last robot was halted; None: one did not move then.
+    Return the delay until the last robot halted, or None if one was not moving at the call.
 
     :raises ValueError: a robot was never halted.
     """
@@ -116,9 +116,9 @@ def halted_after(
 @contextmanager
 def fleet_on(hosts: Hosts, processes: ProcessGroup) -> Iterator[Fleet]:
     """
-    Have robots drive on hosts.
+    Start driving robots on the given hosts.
 
-    :raises NamespacesUnavailable: not on this machine.
+    :raises NamespacesUnavailable: this machine does not allow network namespaces.
     """
     from swarm_testing.fleet import beyond_loopback
 
@@ -128,12 +128,12 @@ def fleet_on(hosts: Hosts, processes: ProcessGroup) -> Iterator[Fleet]:
             fleet.wait_until_ready()
             yield fleet
         finally:
-            # A namespace is gone only when nothing lives in it any more.
+            # A namespace is removed only after all its processes have exited.
             processes.end()
 
 
 def measure(fleet: Fleet, name: str, goal: float, count: int) -> list[dict[str, Any]]:
-    """Stop the robots so many times and return the rows."""
+    """Stop the robots `count` times and return the rows."""
     calls, _ = fleet.stop(count)
     changes = fleet.changes()
     took = [found for called in calls if (found := halted_after(changes, called)) is not None]
@@ -145,7 +145,7 @@ def measure(fleet: Fleet, name: str, goal: float, count: int) -> list[dict[str, 
 
 
 def cut_off(fleet: Fleet) -> list[dict[str, Any]]:
-    """Cut a robot off that drives, stop the others, and return the rows."""
+    """Disconnect a driving robot, stop the others, and return the rows."""
     from swarm_testing.namespaces import Namespaces
 
     assert isinstance(fleet.hosts, Namespaces)
@@ -166,7 +166,7 @@ def cut_off(fleet: Fleet) -> list[dict[str, Any]]:
 
 
 def rows(count: int = STOPS) -> list[dict[str, Any]]:
-    """Measure and return the rows; none where this machine allows no network namespaces."""
+    """Measure and return the rows, or no rows if network namespaces are unavailable."""
     result: list[dict[str, Any]] = []
     with process_group():
         from swarm_testing.namespaces import Namespaces, NamespacesUnavailable
@@ -178,7 +178,7 @@ def rows(count: int = STOPS) -> list[dict[str, Any]]:
                 result += measure(fleet, '', P99_GOAL_S, count) + cut_off(fleet)
             with ProcessGroup() as group, fleet_on(Radio(ROBOTS, LOSS, 0.0), group) as fleet:
                 result += measure(fleet, f' at {LOSS:.0%} loss', LOSSY_P99_GOAL_S, count)
-            # The first and the last robot do not hear each other.
+            # The first and the last robot are out of each other's range.
             line = Radio(ROBOTS, 0.0, 0.0, reach=ROBOTS - 2)
             with ProcessGroup() as group, fleet_on(line, group) as fleet:
                 result += measure(fleet, ', one link missing', P99_GOAL_S, count)

@@ -1,10 +1,10 @@
 """
-What a bench of the fleet stop needs at a robot, as a program of its own.
+Helper program that runs at a robot in the fleet stop benchmark.
 
-`python -m bench.features.stop.stop_base drive ROBOT` is a controller that always drives, and the
-base behind its velocity_gate: it prints when it is halted and when it moves. `... stop ROBOT N` is
-somebody at that robot who stops all robots N times, and releases them. Times are seconds on the
-clock that all processes of the machine share.
+`python -m bench.features.stop.stop_base drive ROBOT` runs a controller that always drives and the
+base behind its velocity_gate, and prints when the base halts or moves. `... stop ROBOT N` acts as
+an operator who stops and releases all robots N times. Times are seconds on the clock shared by all
+processes of the machine.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def _print(*words: object) -> None:
 
 
 class Member:
-    """A node at a robot, and the executor that it runs on."""
+    """A node in a robot's namespace, and its executor."""
 
     def __init__(self, robot: str, name: str) -> None:
         self.node = rclpy.create_node(name, namespace=f'/{robot}')
@@ -43,7 +43,7 @@ class Member:
         self._executor.add_node(self.node)
 
     def turn(self, seconds: float, done: Callable[[], Any] = lambda: False) -> bool:
-        """Turn for so long, or until something is true; returns whether it is."""
+        """Spin for `seconds` or until `done()` is true, and return `done()`."""
         until = time.monotonic() + seconds
         while not done() and (left := until - time.monotonic()) > 0:
             self._executor.spin_once(timeout_sec=min(left, 0.1))
@@ -51,7 +51,7 @@ class Member:
 
 
 def drive(robot: str) -> None:
-    """Drive for ever."""
+    """Drive forever."""
     member = Member(robot, 'base')
     kind = TwistStamped if STAMPED else Twist
     controller = member.node.create_publisher(kind, 'cmd_vel_in', 1)
@@ -74,13 +74,13 @@ def drive(robot: str) -> None:
 
 
 def stop(robot: str, count: int) -> None:
-    """Stop all robots so many times, and release them."""
+    """Stop and release all robots `count` times."""
     member = Member(robot, 'person')
     stops = member.node.create_client(Stop, 'stop')
     releases = member.node.create_client(ReleaseStop, 'release_stop')
     if not member.turn(ANSWER_S, lambda: stops.service_is_ready() and releases.service_is_ready()):
         raise SystemExit(f'{robot} does not offer its services')
-    # Not in step with the robots.
+    # Add jitter, so that the calls are not synchronized with the robots.
     random = Random(1)
     for _ in range(count):
         member.turn(DRIVING_S + random.random() * CONTROL_S)
@@ -100,7 +100,7 @@ def stop(robot: str, count: int) -> None:
 
 
 def main() -> None:
-    """Run as the command line says."""
+    """Run the command given on the command line."""
     rclpy.init()
     what, robot, *count = sys.argv[1:]
     if what == 'drive':

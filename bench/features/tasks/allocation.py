@@ -1,13 +1,13 @@
 """
-What it takes to find out who does what.
+Cost of task allocation.
 
-CBBA with 50 robots and 300 tasks until no two robots hold the same one: CPU time, messages and
-bytes of a robot, beside a plain Python CBBA from the paper's pseudocode
-(bench/features/tasks/cbba_plain.py) on the same instances. Then 10, 30 and 50 robots by 100, 200
-and 300 tasks: rounds and messages to the end. Robots hear those within 500 m of a square of 1000 m,
-which are hops to the others.
+CBBA runs with 50 robots and 300 tasks until it is conflict-free. CPU time, messages and bytes per
+robot are compared with a plain Python CBBA from the paper's pseudocode
+(bench/features/tasks/cbba_plain.py) on the same instances. A sweep over 10, 30 and 50 robots and
+100, 200 and 300 tasks counts rounds and messages to convergence. The radio range is 500 m in a 1000
+m square, so some robots are several hops apart.
 
-What comes of it on a field is bench/features/tasks/allocation_scenario.py.
+bench/features/tasks/allocation_scenario.py measures the results in a field scenario.
 """
 
 from __future__ import annotations
@@ -37,10 +37,10 @@ SWEEP_ROBOTS, SWEEP_TASKS = (10, 30, 50), (100, 200, 300)
 @dataclass(frozen=True, slots=True)
 class Effort:
     """
-    What one allocation took.
+    Cost of one allocation.
 
-    :param cpu_s: of all robots.
-    :param messages: that were sent; each is heard by all in reach.
+    :param cpu_s: total CPU time of all robots.
+    :param messages: number of messages sent; each reaches all robots in range.
     """
 
     rounds: int
@@ -53,7 +53,7 @@ class Effort:
 def instance(
     seed: int, robots: int, tasks: int
 ) -> tuple[list[Worker], list[Task], dict[str, set[str]]]:
-    """Return robots, tasks and who hears whom, which connects all."""
+    """Return robots, tasks and a connected radio graph."""
     for attempt in range(1_000):
         random = Random(f'{seed}/{attempt}/{robots}/{tasks}')
         workers = [
@@ -90,10 +90,10 @@ def instance(
 
 
 def allocate(seed: int, robots: int, tasks: int) -> Effort:
-    """Let our bidders allocate in rounds until nobody has anything to say."""
+    """Run our bidders in rounds until none sends a message."""
     workers, jobs, near = instance(seed, robots, tasks)
     scoring = RuleScoring(ScoringSetting(discount=DISCOUNT))
-    # Without comparisons all is passed on: there is a robot that only the fourth of those reaches.
+    # With comparisons off, relay everything: some robot is reached only by the fourth relay.
     settings = {'relay_ticks': 0, 'relay_heard': 0, 'compare_ticks': 0, 'patience_ticks': 0}
     bidders = {
         worker.robot: Bidder(
@@ -135,7 +135,7 @@ def allocate(seed: int, robots: int, tasks: int) -> Effort:
 
 
 def plain(seed: int) -> tuple[float, int]:
-    """Return CPU time of all robots in s, and rounds, of the baseline."""
+    """Return the baseline's total CPU time in seconds and its number of rounds."""
     workers, jobs, near = instance(seed, ROBOTS, TASKS)
     robots, rounds = run_plain(workers, jobs, near, BUNDLE, DISCOUNT, ROUNDS_MAX)
     held = [task for robot in robots for task in robot.bundle]
@@ -145,7 +145,7 @@ def plain(seed: int) -> tuple[float, int]:
 
 
 def speed_rows() -> list[dict[str, Any]]:
-    """Return what an allocation costs, beside the baseline."""
+    """Return the cost of an allocation, compared with the baseline."""
     ours = [allocate(seed, ROBOTS, TASKS) for seed in range(INSTANCES)]
     theirs = [plain(seed) for seed in range(INSTANCES)]
     name = f'CBBA, {ROBOTS} robots, {TASKS} tasks: '
@@ -168,7 +168,7 @@ def speed_rows() -> list[dict[str, Any]]:
 
 
 def sweep_rows() -> list[dict[str, Any]]:
-    """Return rounds and messages by robots and tasks."""
+    """Return rounds and messages for each number of robots and tasks."""
     rows = []
     for robots in SWEEP_ROBOTS:
         for tasks in SWEEP_TASKS:

@@ -1,15 +1,15 @@
 """
-The standard scenario of allocation: robots that find tasks, agree, drive and work.
+Standard allocation scenario: robots discover tasks, allocate them, drive and work.
 
-By CBBA, sequential greedy and nearest-first over 30 seeds: time and distance, medians with the
-middle half. It takes an hour of two cores. Published single runs on such a field: CBBA 11,322 s and
-21,153 m, nearest-first 13,413 s and 26,419 m.
+CBBA, sequential greedy and nearest-first are compared over 30 seeds by the median and interquartile
+range of time and distance. This takes an hour on two cores. Published single runs on such a field:
+CBBA 11,322 s and 21,153 m, nearest-first 13,413 s and 26,419 m.
 
-10 robots in 1400 x 1000 m, 100 tasks and 25 more each 2000 s, three times; 6 to 60 of work each, at
-a rate of 1; at most 0.25 m/s, 0.05 m/s^2 and 0.25 rad/s; a robot sees tasks within 500 m and hears
-robots within 500 m; it slows down within 50 m and works from within 10 m; one decision a second. A
-robot that knows of no task drives to a random place. What it has seen it remembers, and what it
-knows to be done it tells whom it hears.
+The field is 1400 x 1000 m with 10 robots and 100 tasks; 25 more are added every 2000 s, three
+times. A task needs 6 to 60 units of work at a rate of 1. Robots are limited to 0.25 m/s, 0.05 m/s^2
+and 0.25 rad/s, have 500 m of sensor and radio range, slow down within 50 m, work within 10 m, and
+decide once per second. A robot with no known task drives to a random position. It remembers the
+tasks it has seen and reports completed ones to robots in range.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ ROBOTS, TASKS, MORE, WAVES, WAVE_S = 10, 100, 25, 3, 2000
 SPEED_MPS, ACCELERATION, TURN = 0.25, 0.05, 0.25
 RADIUS_M, APPROACH_M, ARRIVAL_M = 500.0, 50.0, 10.0
 BUNDLE, DISCOUNT, RESET_S = 5, 0.999, 500
-# Greedy plans, and all bids, are made anew from where the robots are so often.
+# Periods for recomputing greedy plans and all bids from the current positions.
 REPLAN_S, REBID_S = 20, 40
 SECONDS_MAX = 60_000
 
@@ -47,10 +47,10 @@ SCORING = RuleScoring(ScoringSetting(discount=DISCOUNT))
 @dataclass(frozen=True, slots=True)
 class Outcome:
     """
-    How a run ended.
+    Result of a run.
 
-    :param seconds: until the last task was done.
-    :param metres: that all robots have driven.
+    :param seconds: time until the last task was completed.
+    :param metres: total distance driven by all robots.
     """
 
     seconds: int
@@ -71,7 +71,7 @@ class Robot:
         self._somewhere = (self.x, self.y)
 
     def worker(self) -> Worker:
-        """Return the robot as it is now."""
+        """Return the robot's current state as a `Worker`."""
         return Worker(self.name, self.x, self.y, speed_mps=SPEED_MPS)
 
     def drive(self, left: dict[str, float]) -> None:
@@ -101,7 +101,7 @@ class Robot:
 
 class Scenario:
     """
-    One run.
+    One run of the scenario.
 
     :param method: 'cbba', 'greedy' or 'nearest'.
     """
@@ -150,9 +150,9 @@ class Scenario:
 
     def run(self) -> Outcome:
         """
-        Run until all is done.
+        Run until all tasks are completed.
 
-        :raises RuntimeError: it never is.
+        :raises RuntimeError: tasks remain after `SECONDS_MAX`.
         """
         for second in range(SECONDS_MAX):
             if second % WAVE_S == 0 and second // WAVE_S <= WAVES:
@@ -180,7 +180,7 @@ class Scenario:
         raise RuntimeError(f'{len(self._left)} tasks are not done after {SECONDS_MAX} s')
 
     def _look(self) -> None:
-        """Let robots see what lies, and what was done, around them."""
+        """Let each robot observe the open and completed tasks within its range."""
         for robot in self._robots:
             for name, task in self._all.items():
                 if name in robot.known and name in robot.done:
@@ -223,7 +223,7 @@ class Scenario:
                 self._empty_since[robot.name] = second
                 bidder.set_absent(frozenset())
             elif second - self._empty_since[robot.name] >= RESET_S:
-                # Of robots out of reach nothing new will come: their bids do not count any more.
+                # Ignore the bids of robots out of range, because they send no updates.
                 near = {other.name for other in heard[robot.name]}
                 bidder.set_absent(frozenset(each.name for each in self._robots) - near)
                 self._empty_since[robot.name] = second
@@ -236,10 +236,10 @@ class Scenario:
                     if not send.to or other.name in send.to:
                         self._bidders[other.name].receive(robot.name, send.message)
 
-    # -- the others -------------------------------------------------------------------------------
+    # -- baseline methods --------------------------------------------------------------------------
 
     def _plan(self, second: int, heard: dict[str, list[Robot]]) -> None:
-        """Let each group of robots that hear each other be planned at one place."""
+        """Plan centrally for each connected group of robots."""
         if second % REPLAN_S and all(robot.target for robot in self._robots):
             return
         left = set(range(ROBOTS))
@@ -253,7 +253,7 @@ class Scenario:
                     edge += [index[o.name] for o in heard[self._robots[number].name]]
             left -= group
             robots = [self._robots[number] for number in sorted(group)]
-            # A robot that is at its work stays.
+            # A robot that is working keeps its task.
             fixed = {r.target for r in robots if r.target and r.speed == 0.0}
             free = [r for r in robots if not (r.target and r.speed == 0.0)]
             if second % REPLAN_S and all(robot.target for robot in free):
@@ -271,7 +271,7 @@ class Scenario:
                 robot.target = path[0] if path else None
 
     def _claim(self, second: int, heard: dict[str, list[Robot]]) -> None:
-        """Let each robot without a task claim the nearest one that nobody in reach has claimed."""
+        """Let each idle robot claim the nearest task that no robot in range has claimed."""
         for robot in self._robots:
             if robot.target:
                 continue
@@ -309,7 +309,7 @@ def rows() -> list[dict[str, Any]]:
     for (method, what), median in medians.items():
         word, unit = WORDS[what]
         name = f'{NAMES[method]}, standard scenario: {word}'
-        # It must lead nearest-first in the same run.
+        # CBBA must beat nearest-first in the same run.
         goal = medians['nearest', what] if method == 'cbba' else None
         found.append(row(name, median, unit, goal=goal))
         found.append(row(f'{name}, middle half', halves[method, what], unit))

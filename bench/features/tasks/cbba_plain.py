@@ -2,9 +2,9 @@
 CBBA in plain Python, written straight from the paper: the baseline of
 bench/features/tasks/allocation.py.
 
-Choi, Brunet, How 2009: bundle construction (algorithm 3), conflict resolution by table I with
-winning bids y, winners z and time stamps s, in rounds. Scores are the time-discounted ones, with
-the same bend of bids as ours, since the insertion of tasks does not always diminish gains.
+Choi, Brunet, How 2009: bundle construction (algorithm 3) and conflict resolution (table I) with
+winning bids y, winners z and timestamps s, in rounds. Scores are time-discounted, and bids are
+warped like ours, because inserting tasks does not always give diminishing gains.
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task, Work
 
 class PlainRobot:
     """
-    One robot of the paper.
+    One CBBA agent as described in the paper.
 
-    :ivar winners: z, who wins each task as far as it knows; None: nobody.
-    :ivar bids: y, with which bid.
-    :ivar news: s, the round of its newest news of each robot.
+    :ivar winners: z, the known winner of each task, or None if there is none.
+    :ivar bids: y, the winning bid for each task.
+    :ivar news: s, the round of the latest information from each robot.
     """
 
     def __init__(
@@ -51,7 +51,7 @@ class PlainRobot:
         return score
 
     def build(self) -> None:
-        """Take tasks until the bundle is full (algorithm 3)."""
+        """Add tasks until the bundle is full (algorithm 3)."""
         while len(self.bundle) < self._bundle_max:
             before = self._score(self.path)
             best: tuple[float, str, int] | None = None
@@ -79,7 +79,7 @@ class PlainRobot:
         return bid > held or (bid == held > 0 and winner is not None and self.name < winner)
 
     def told(self) -> tuple[dict[str, str | None], dict[str, float], dict[str, int]]:
-        """Return what it says to its neighbours: z, y and s."""
+        """Return the message for the neighbours: z, y and s."""
         return dict(self.winners), dict(self.bids), dict(self.news)
 
     def hear(
@@ -90,7 +90,7 @@ class PlainRobot:
         news: Mapping[str, int],
         number: int,
     ) -> bool:
-        """Resolve conflicts with what a neighbour says (table I); returns whether any was."""
+        """Resolve conflicts with a neighbour's message (table I); return True on any change."""
         changed = False
         for name in self._tasks:
             told, held = winners[name], self.winners[name]
@@ -164,7 +164,7 @@ def run_plain(
     discount: float,
     rounds_max: int,
 ) -> tuple[list[PlainRobot], int]:
-    """Run rounds until nothing changes; returns the robots and how many rounds it took."""
+    """Run rounds until nothing changes; return the robots and the number of rounds."""
     robots = [PlainRobot(worker, tasks, bundle_max, discount) for worker in workers]
     by_name = {robot.name: robot for robot in robots}
     quiet = 0
@@ -184,7 +184,7 @@ def run_plain(
                 changed |= robot.hear(other, *told[by_name[other].name], number)
             robot.cpu_s += time.process_time() - began
         quiet = 0 if changed else quiet + 1
-        # News takes the diameter to arrive; so long nothing must have changed.
+        # Updates need up to the graph diameter to arrive, so wait that many quiet rounds.
         if quiet > 2:
             return robots, number - quiet
     raise RuntimeError(f'no end after {rounds_max} rounds')

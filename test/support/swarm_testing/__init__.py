@@ -1,5 +1,5 @@
 """
-What tests of every room share: domain ids, environments on loopback, processes that end.
+Helpers shared by all tests: domain IDs, loopback environments and process cleanup.
 
-Nothing here imports ROS, so that tests of the rooms below nodes/ run where there is none.
+This module does not import ROS, so tests of the ROS-free layers run without it.
 """

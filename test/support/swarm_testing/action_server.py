@@ -1,8 +1,8 @@
 """
-A server of the ROS action `work` whose goals say what becomes of them, and which writes that down.
+Test server for the ROS action `work`; each goal selects its outcome, which is logged to a file.
 
-The type is that of RunMission, which has fields enough: `name` is what is to be done, `mission` the
-file, `timeout` how long it takes, and `input` how often it does so before it succeeds.
+It reuses the RunMission type: `name` is the behavior, `mission` the log file, `timeout` the
+duration, and `input` how often the behavior repeats before the goal succeeds.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ from swarm_consensus.action import RunMission
 from swarm_consensus.msg import MissionState
 
 PERIOD_S = 0.1
-# How long it needs to come to an end.
+# Time that the server takes to stop a cancelled goal.
 BRAKE_S = 6.0
 
 
 class Work:
-    """What is done."""
+    """The action server and its callbacks."""
 
     def __init__(self) -> None:
         self.node = rclpy.create_node('work')
@@ -44,25 +44,25 @@ class Work:
         )
 
     def take(self, goal: RunMission.Goal) -> GoalResponse:
-        """Say whether a goal is taken."""
+        """Accept or reject a goal."""
         if goal.name == 'rejected' and self.before(goal, 'rejected'):
             self.say(goal, 'rejected')
             return GoalResponse.REJECT
         return GoalResponse.ACCEPT
 
     def before(self, goal: RunMission.Goal, word: str) -> bool:
-        """Return whether that has still to happen some times."""
+        """Return whether `word` has been logged fewer times than the goal requests."""
         file = Path(goal.mission)
         happened = file.read_text().split().count(word) if file.exists() else 0
         return happened < int(goal.input or 0)
 
     def say(self, goal: RunMission.Goal, word: str) -> None:
-        """Write down what happens."""
+        """Append an event to the goal's log file."""
         with Path(goal.mission).open('a') as file:
             file.write(f'{word}\n')
 
     def run(self, handle: ServerGoalHandle) -> RunMission.Result:
-        """Do what a goal says."""
+        """Execute a goal."""
         goal = handle.request
         self.say(goal, 'begun')
         if goal.name == 'token':
@@ -91,7 +91,7 @@ class Work:
         return RunMission.Result(begun=True, state=MissionState(reason='well'))
 
     def brake(self, handle: ServerGoalHandle) -> RunMission.Result:
-        """Need a while to come to an end."""
+        """Stop a cancelled goal after a delay of BRAKE_S."""
         until = time.monotonic() + BRAKE_S
         while time.monotonic() < until:
             handle.publish_feedback(RunMission.Feedback(state=MissionState(reason='braking')))
@@ -106,7 +106,7 @@ class Work:
 
 
 def main() -> None:
-    """Serve until the end."""
+    """Serve goals until shutdown."""
     rclpy.init(args=sys.argv)
     work = Work()
     executor = MultiThreadedExecutor(8)

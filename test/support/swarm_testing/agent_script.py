@@ -10,7 +10,7 @@ from typing import Any
 from swarm_consensus.examples.agents.models import Reply, thinking
 from swarm_consensus.examples.agents.team import NOT_KNOWN
 
-# As many as there are.
+# Total number of boxes in the scene.
 BOXES = 3
 TOKENS = 10
 REPORT = re.compile(r'\w+: object_\d+ is \w+')
@@ -23,13 +23,13 @@ def call(name: str, **arguments: object) -> Call:
 
 
 def results(turns: Sequence[dict[str, Any]], name: str) -> list[str]:
-    """Return what has come of all calls of a tool, as far as that is known."""
+    """Return the known results of all calls to a tool."""
     calls = [each for turn in turns for each in turn.get('calls', ()) if each['name'] == name]
     return [each['result'] for each in calls if each['result'] != NOT_KNOWN]
 
 
 def lead(turns: Sequence[dict[str, Any]]) -> list[Call]:
-    """Have a robot visit each box on the map, until all are visited; say which are red."""
+    """Assign a robot to each unvisited box on the map, then report the red ones."""
     reports = [text for text in results(turns, 'assign') if REPORT.fullmatch(text)]
     if len(set(reports)) >= BOXES:
         red = sorted({text.split()[1] for text in reports if text.endswith('is red')})
@@ -51,7 +51,7 @@ def lead(turns: Sequence[dict[str, Any]]) -> list[Call]:
 
 
 def visit(turns: Sequence[dict[str, Any]]) -> list[Call]:
-    """Drive to the box of the task, and say which colour it has."""
+    """Drive to the task's box and report its colour."""
     box = json.loads(turns[1]['text'].partition(': ')[2])
     if not results(turns, 'go_to'):
         return [call('go_to', x=box['x'], y=box['y'])]
@@ -61,14 +61,14 @@ def visit(turns: Sequence[dict[str, Any]]) -> list[Call]:
 
 
 def review(turns: Sequence[dict[str, Any]]) -> list[Call]:
-    """Accept what was seen."""
+    """Accept a report only if the agent called `see_colour`."""
     if 'see_colour' in turns[1]['text']:
         return [call('accept')]
     return [call('reject', why='look at it')]
 
 
 async def model(turns: Sequence[dict[str, Any]], tools: Sequence[dict[str, Any]]) -> Reply:
-    """Do what the part of an agent asks for, which its tools tell."""
+    """Reply according to the agent's role, which is inferred from its tools."""
     names = {tool['name'] for tool in tools}
     part = lead if 'assign' in names else review if 'accept' in names else visit
     return Reply('', part(turns), TOKENS)

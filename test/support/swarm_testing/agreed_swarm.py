@@ -1,4 +1,4 @@
-"""A small swarm on virtual time whose subjects are of the level agreed, with its rules watched."""
+"""A small swarm on virtual time with subjects at level `agreed` and invariant checks."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ from swarm_testing.virtual_swarm import Swarm, names, policy
 
 def policies(robots: int, **changes: object) -> list[Policy]:
     """
-    Return the subjects of these tests: 'animal' has labels, the others take proposals.
+    Return the test subjects: 'animal' has labels, and the others accept proposals.
 
-    One proposal decides 'goal' and any subject below it; f + 1 must stand behind those of 'pact'.
+    One proposal decides 'goal' and any subject below it; 'pact' needs f + 1 supporters.
     """
     proposals = policy(robots, labels=(), labels_hash=0, level=Level.AGREED, **changes)
     return [
@@ -34,7 +34,7 @@ def policies(robots: int, **changes: object) -> list[Policy]:
 
 
 class FrameCount(Observer):
-    """Counts frames with messages of agreements, by robot."""
+    """Observer that counts the agreement frames of each robot."""
 
     def __init__(self) -> None:
         self.sent_by: Counter[str] = Counter()
@@ -42,7 +42,7 @@ class FrameCount(Observer):
         self.keep = False
 
     def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
-        """Count."""
+        """Count the agreement and bulk frames."""
         for frame in frames:
             if frame.header.traffic_class in (TrafficClass.AGREEMENT, TrafficClass.BULK):
                 self.sent_by[robot] += 1
@@ -50,7 +50,7 @@ class FrameCount(Observer):
                     self.frames.append((robot, frame))
 
     def take(self) -> int:
-        """Return how many were sent since this was last asked."""
+        """Return the number of frames sent since the last call."""
         count = self.sent_by.total()
         self.sent_by.clear()
         return count
@@ -58,11 +58,11 @@ class FrameCount(Observer):
 
 class AgreedSwarm(Swarm):
     """
-    Robots r1..rN that bear one liar, or `faults` robots that crash.
+    Robots r1..rN that tolerate one liar, or `faults` crashed robots.
 
-    Every outcome at every robot and every word of every robot is held against the others.
+    The outcomes and statements of all robots are checked for consistency.
 
-    :ivar count: of frames.
+    :ivar count: counter of sent frames.
     """
 
     def __init__(
@@ -107,14 +107,14 @@ class AgreedSwarm(Swarm):
         return self.runtime(robot)._agreed.agreement.standing(subject)[0]
 
     def in_force(self, robot: str, subject: str = 'goal') -> tuple[int, str]:
-        """Return revision and choice of the decision in force at a robot."""
+        """Return the revision and choice of a robot's current decision."""
         decision = self.runtime(robot)._agreed.subjects.current(subject)
         return (0, '') if decision is None else (decision.revision, decision.choice)
 
     def quiet(self, robot: str) -> bool:
-        """Return whether nothing of the level is open at a robot."""
+        """Return whether a robot has no agreement in progress."""
         return self.runtime(robot)._agreed.idle
 
     def published(self, robot: str, subject: str = 'goal') -> list[Decision]:
-        """Decisions on a subject that a robot published."""
+        """Return the decisions that a robot published on a subject."""
         return [made for made in self.decisions(robot) if made.subject == subject]

@@ -1,5 +1,5 @@
 """
-Shows that a change moves code and no behaviour: digests of simulated runs, before and after it.
+Checks that a refactoring preserves behaviour by comparing digests of simulated runs.
 
     PYTHONPATH=test/support .venv/bin/python -m swarm_testing.behaviour build/before --seeds 200
 
@@ -22,7 +22,7 @@ from swarm_consensus.simulation.trace import Trace
 from swarm_testing import mission_storm
 from swarm_testing.simulations.allocation import storm as task_storm
 
-# A run of tasks or missions takes as long as twenty of the log.
+# A task or mission run takes as long as twenty Raft log runs.
 SELDOM = 40
 TASKS_TROUBLED_NS = 5 * SECOND
 _CLASS_NAME = re.compile(r'\b[A-Za-z_]\w*(?=\()|(?<=<)\w+(?=\.)')
@@ -55,7 +55,7 @@ KINDS: dict[str, Callable[[int, Trace], None]] = {
 
 
 def digest(run: tuple[str, int]) -> str:
-    """Return a line with the digest of one run, or with what broke in it."""
+    """Return a line with the digest of one run, and the error type if it failed."""
     kind, seed = run
     trace = _NamelessTrace()
     try:
@@ -66,7 +66,7 @@ def digest(run: tuple[str, int]) -> str:
 
 
 def main() -> int:
-    """Write the digests, or compare with those that were written."""
+    """Write the digests, or compare them with the saved ones."""
     parser = argparse.ArgumentParser(description=__doc__.split('\n\n')[0])
     parser.add_argument('file', type=Path)
     parser.add_argument('--seeds', type=int, default=40)

@@ -1,4 +1,4 @@
-"""A program that publishes beliefs of robots at a rate, far more than their byte budgets carry."""
+"""A program that publishes beliefs at a rate far above the robots' byte budgets."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from swarm_testing.node_probe import NodeProbe
 SUBJECT = 'crowd'
 SUBJECTS = 50
 LABELS = tuple(f'label_{n}' for n in range(200))
-# What one of these takes in a batch, compressed: 200 float32 that are all different.
+# Compressed size of one belief in a batch: 200 distinct float32 values.
 BELIEF_BYTES = 900
 RUNNING = 'flooding'
 

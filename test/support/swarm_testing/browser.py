@@ -1,4 +1,4 @@
-"""A real browser without a screen, for tests of pages; they are skipped where there is none."""
+"""A headless browser for web page tests, which are skipped if none is installed."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ import pytest
 
 from swarm_testing.patience import WAIT_S
 
-# Debian and Ubuntu call it so; the variable names another one.
+# This environment variable overrides the usual Debian and Ubuntu executable names.
 VARIABLE = 'CHROMIUM'
 NAMES = ('chromium', 'chromium-browser', 'google-chrome')
 SIZE = {'width': 1300, 'height': 1500}
 
 
 def find_browser() -> str:
-    """Return the program of a Chromium; where there is none the test is skipped."""
+    """Return the Chromium executable, or skip the test if there is none."""
     named = os.environ.get(VARIABLE, '')
     found = shutil.which(named) if named else next(filter(None, map(shutil.which, NAMES)), None)
     if not found:
@@ -32,14 +32,14 @@ def find_browser() -> str:
 @contextmanager
 def browser_page() -> Iterator[Any]:
     """
-    Open an empty page; it lives where the thread does, in its network namespace if any.
+    Open an empty page in the network namespace of the calling thread.
 
-    Whatever goes wrong in a script of the page, or is held back by its policy, fails the test; but
-    for the one sheet that plotly would add for maps.
+    Any script error or content security policy violation fails the test, except for the one style
+    sheet that plotly adds for maps.
     """
     api = pytest.importorskip('playwright.sync_api', reason='playwright is not installed')
     program = find_browser()
-    # As root there is no sandbox; the page is our own.
+    # The sandbox is unavailable as root, and the page is trusted.
     arguments = ['--no-sandbox'] if os.geteuid() == 0 else []
     with api.sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=program, args=arguments)
@@ -59,14 +59,14 @@ def browser_page() -> Iterator[Any]:
             page.on('dialog', lambda dialog: (wrong.append(dialog.message), dialog.dismiss()))
             yield page
             assert not wrong, wrong
-            # As the script is loaded, and not again for each plot.
+            # The style sheet is blocked once when the script loads, not once per plot.
             assert len(refused) <= 1, refused
         finally:
             browser.close()
 
 
 def keep_screenshot(page: Any, name: str) -> Path:
-    """Keep a picture of the page in build/screenshots/, and return its path."""
+    """Save a screenshot of the page in build/screenshots/ and return its path."""
     folder = Path(__file__).resolve().parents[3] / 'build' / 'screenshots'
     folder.mkdir(parents=True, exist_ok=True)
     path = folder / f'{name}.png'

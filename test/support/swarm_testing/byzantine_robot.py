@@ -1,8 +1,8 @@
 """
-A robot with a valid key that lies about all agreements: run as a program in the place of a robot.
+A program that replaces a robot, holds its valid key and lies in all agreements.
 
-It is a whole consensus_node. What it says in agreements is spoiled on the way out, differently for
-each receiver, and signed anew with its own key; the rest of what it does is honest.
+It is a full consensus_node. Its outgoing agreement messages are corrupted differently for each
+receiver and re-signed with its own key; otherwise it behaves correctly.
 """
 
 from __future__ import annotations
@@ -27,10 +27,10 @@ SEED = 7
 
 
 class ByzantineNode(ConsensusNode):
-    """Says what it should through `_spoil`."""
+    """Node that corrupts its outgoing agreement messages with `_spoil`."""
 
     def configure(self) -> None:
-        """Put itself between the runtime and the topics."""
+        """Intercept the frames between the runtime and the topics."""
         super().configure()
         assert self._frames is not None and self._config is not None
         assert self._swarm_keys is not None, 'a liar needs a valid key'
@@ -61,7 +61,7 @@ class ByzantineNode(ConsensusNode):
         self._send([Frame(header, batch, self._signer.sign(header, batch))])
 
     def _spoil(self, receiver: str, message: object) -> list[bytes]:
-        """Return what a receiver gets in the place of a message."""
+        """Return the encoded messages that a receiver gets instead of the original."""
         if isinstance(message, Piece):
             return [MESSAGES.encode(self._two_faced(receiver, message))]
         if not isinstance(message, Statement):
@@ -73,7 +73,7 @@ class ByzantineNode(ConsensusNode):
         if choice < 0.4:
             return []
         if choice < 0.45:
-            # Does not decode: the whole batch is dropped, and counted.
+            # This fails to decode, so the whole batch is dropped and counted.
             return [oversized(self._random, message, 10_000)]
         if choice < 0.5:
             return [garbled(self._random, message)]
@@ -90,7 +90,7 @@ class ByzantineNode(ConsensusNode):
         return [MESSAGES.encode(said)]
 
     def _two_faced(self, receiver: str, piece: Piece) -> Piece:
-        """Put another input in, for every other robot."""
+        """Return a different input for every second receiver."""
         if piece.digests or self._others.index(receiver) % 2:
             return piece
         ballot = BALLOTS.decode(piece.data)

@@ -6,7 +6,7 @@ from swarm_consensus.core.manifest import manifests
 
 
 def attribute_classes() -> dict[str, tuple[type, type]]:
-    """Return the class of each attribute's methods, and that of their asyncio twin."""
+    """Return the method class of each attribute and its asyncio counterpart."""
     return {
         each.client.name: (each.load(each.client.methods), each.load(each.client.twin))
         for each in manifests()

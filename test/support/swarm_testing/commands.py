@@ -1,4 +1,4 @@
-"""The command `swarm` in the process of a test: a new Python takes longer than what it does."""
+"""Runs the `swarm` command in the test process, which avoids the slow Python startup."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from swarm_consensus.cli.main import main
 
 
 def swarm(*words: str) -> tuple[int, str, str]:
-    """Run `swarm` with these words; returns exit code, output and errors."""
+    """Run `swarm` with these arguments; return the exit code, stdout and stderr."""
     out, errors = io.StringIO(), io.StringIO()
     with redirect_stdout(out), redirect_stderr(errors):
         code = main(list(words))

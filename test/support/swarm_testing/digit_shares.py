@@ -1,8 +1,8 @@
 """
 Robots that each know two of the ten digits learn all of them, by exchanging parameters.
 
-Real data (scikit-learn's handwritten digits), and the real exchange: manifests, rounding with error
-feedback, chunks, merges and decisions of `model_swarm`. What every robot trains is a small network.
+Each robot trains a small network on scikit-learn's handwritten digits. The exchange is the real one
+from `model_swarm`: manifests, rounding with error feedback, chunks, merges and decisions.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ HIDDEN = 48
 HELD_OUT = 400
 STEPS = 5
 RATE = 0.5
-# Five robots, each class at one of them.
+# Five robots; each class is held by one robot.
 ALONE = tuple((first, first + 1) for first in range(0, 10, 2))
-# Twenty robots, each class at four of them.
+# Twenty robots; each class is held by four robots.
 SHARED = tuple((first, (first + apart) % 10) for apart in (1, 3) for first in range(10))
 MEAN = Rule()
 TRIMMED = Rule(RuleKind.TRIMMED_MEAN, 1)
@@ -33,7 +33,7 @@ TRIMMED = Rule(RuleKind.TRIMMED_MEAN, 1)
 
 @dataclass(frozen=True)
 class Digits:
-    """Examples to train on and ones that no training sees, by a seed."""
+    """Training and held-out examples, split by a seed."""
 
     seed: int
     inputs: np.ndarray
@@ -51,7 +51,7 @@ class Digits:
         return cls(seed, inputs[HELD_OUT:], labels[HELD_OUT:], inputs[:HELD_OUT], labels[:HELD_OUT])
 
     def share(self, shares: Sequence[tuple[int, int]], robot: int) -> np.ndarray:
-        """Return the places of a robot's own examples: its part of each of its classes."""
+        """Return the indices of a robot's share of the examples in each of its classes."""
         chosen = []
         for label in shares[robot]:
             owners = [number for number, labels in enumerate(shares) if label in labels]
@@ -60,13 +60,13 @@ class Digits:
         return np.concatenate(chosen)
 
     def first(self) -> dict[str, np.ndarray]:
-        """Return the parameters that all begin with."""
+        """Return the initial parameters of all robots."""
         return first_parameters(
             self.inputs.shape[1], HIDDEN, 10, np.random.default_rng(self.seed + 1)
         )
 
     def score(self, parameters: dict[str, np.ndarray]) -> float:
-        """Return the accuracy on what no training saw."""
+        """Return the accuracy on the held-out examples."""
         return accuracy(parameters, self.held_inputs, self.held_labels)
 
 
@@ -100,11 +100,11 @@ def alone(digits: Digits, shares: Sequence[tuple[int, int]], robot: int = 0) -> 
 @dataclass(frozen=True)
 class Outcome:
     """
-    What came of an exchange.
+    Result of a parameter exchange.
 
-    :param accuracy: of the version in force at the end, on what no training saw.
-    :param update_bytes: of one contribution.
-    :param sent_bytes: of chunks, by all robots in all rounds.
+    :param accuracy: held-out accuracy of the final version.
+    :param update_bytes: size of one contribution.
+    :param sent_bytes: total size of the chunks sent by all robots in all rounds.
     """
 
     accuracy: float
@@ -123,9 +123,9 @@ def exchange(
     factor: float = -3.0,
 ) -> Outcome:
     """
-    Let robots train and exchange.
+    Run rounds of training and parameter exchange.
 
-    :param poisoned: number of a robot that hands in its update times `factor`; -1: none.
+    :param poisoned: index of a robot that scales its update by `factor`; -1 for none.
     """
     begun = digits.first()
     architecture = Architecture([Tensor(name, each.shape) for name, each in begun.items()])

@@ -1,5 +1,5 @@
 """
-The environment variables of a test's processes: DDS on loopback, nothing of the user's own.
+Environment variables for test processes: DDS on loopback, without the user's settings.
 
 The same variables serve rclpy on Fast DDS and on Cyclone DDS, and the `cyclonedds` package.
 """
@@ -13,8 +13,8 @@ from pathlib import Path
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
-# The loopback device of Linux does not multicast, so that Cyclone must ask every participant
-# index of the host in turn, as Fast DDS does when discovery is limited to localhost.
+# The Linux loopback device has no multicast, so Cyclone must probe every participant index on the
+# host, as Fast DDS does when discovery is limited to localhost.
 CYCLONEDDS_URI = (
     '<CycloneDDS><Domain Id="any">'
     '<General><AllowMulticast>false</AllowMulticast>'
@@ -26,19 +26,19 @@ CYCLONEDDS_URI = (
 )
 
 
-# As many as most tests have: they announce themselves as they do where `swarm up` starts them.
+# Robot count of most tests; it gives the same discovery announcements as `swarm up`.
 ROBOTS = 3
 
 
 def loopback_variables(domain_id: int, folder: Path) -> dict[str, str]:
     """
-    Give the variables that keep DDS on loopback and all files below one folder.
+    Return the variables that keep DDS on loopback and all files in one directory.
 
-    On UDP: shared memory of Fast DDS stays behind where a process is killed with -9, as tests do,
-    and who gets the port of such a process later may never be heard by some of the others.
+    UDP is used because Fast DDS leaks shared memory when a test kills a process with -9, and a
+    process that later reuses the port may be unreachable for some peers.
 
     :param domain_id: ROS domain of the test.
-    :param folder: the test's own; state and log folders are made in it.
+    :param folder: the test's directory, in which the state and log directories are created.
     """
     network = NetworkSettings(domain_id, 'localhost', (), '', 'default', 'udp')
     return network_variables(network, folder, ROBOTS) | {
@@ -51,10 +51,10 @@ def loopback_variables(domain_id: int, folder: Path) -> dict[str, str]:
 
 def network_variables(network: NetworkSettings, folder: Path, robots: int = 0) -> dict[str, str]:
     """
-    Give the variables that a swarm's nodes are started with.
+    Return the environment variables for the nodes of a swarm.
 
-    :param folder: files are made in it.
-    :param robots: whether, and of how many, these are nodes by which robots meet the others.
+    :param folder: directory for the generated configuration files.
+    :param robots: number of robots if the nodes communicate with other robots; otherwise 0.
     """
     variables = middleware.environment(network, robots)
     for name, text in middleware.files(network, robots=robots).items():
@@ -64,7 +64,7 @@ def network_variables(network: NetworkSettings, folder: Path, robots: int = 0) -
     return variables
 
 
-# What a user may have set, and would change how the tests' processes find each other.
+# User settings that would affect discovery between the test processes.
 UNWANTED = ('ROS_STATIC_PEERS', 'ROS_LOCALHOST_ONLY', *middleware.FASTDDS_PROFILES,
             'ROS_DISCOVERY_SERVER', 'ROS_NAMESPACE')  # fmt: skip
 
@@ -73,11 +73,11 @@ def process_environment(
     domain_id: int, folder: Path, base: Mapping[str, str] | None = None
 ) -> dict[str, str]:
     """
-    Give the whole environment of a child process on loopback.
+    Return the full environment of a child process on loopback.
 
     :param domain_id: ROS domain of the test.
-    :param folder: the test's own; state and log folders are made in it.
-    :param base: what to start from; None: the environment of this process.
+    :param folder: the test's directory, in which the state and log directories are created.
+    :param base: base environment; None uses that of this process.
     """
     environment = dict(os.environ if base is None else base)
     for name in UNWANTED:
@@ -88,12 +88,12 @@ def process_environment(
 
 def without_bootstrap(base: Mapping[str, str] | None = None) -> dict[str, str]:
     """
-    Give an environment for the Python of another virtual environment.
+    Return an environment for running Python from another virtual environment.
 
     The ROS wheels re-execute Python once with the library path of their environment and mark that
     in a variable. A child from another environment must not inherit either.
 
-    :param base: what to start from; None: the environment of this process.
+    :param base: base environment; None uses that of this process.
     """
     environment = dict(os.environ if base is None else base)
     for name in ('_ROS_WHEELS_BOOTSTRAP_COMPLETE', 'LD_LIBRARY_PATH', 'PYTHONPATH',

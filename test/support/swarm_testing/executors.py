@@ -1,4 +1,4 @@
-"""The end of an executor that a test made."""
+"""Clean shutdown of executors created by tests."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from rclpy.executors import Executor, MultiThreadedExecutor
 
 def shut_down(executor: Executor) -> None:
     """
-    End an executor that no longer spins, after its callbacks.
+    Shut down an executor that has stopped spinning, after its callbacks finish.
 
-    A MultiThreadedExecutor destroys its guard condition before it waits for its threads. Their
-    tasks then fail, and say so on stderr whenever they are collected, which may be in another test.
+    A MultiThreadedExecutor destroys its guard condition before joining its threads. Their tasks
+    then fail and print to stderr when garbage collected, possibly during another test.
     """
     if isinstance(executor, MultiThreadedExecutor):
         executor._executor.shutdown(wait=True)

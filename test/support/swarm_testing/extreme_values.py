@@ -20,7 +20,7 @@ from rosidl_parser.definition import (
     NamespacedType,
 )
 
-# Some overflow only when they are squared, or converted to millimetres or nanoseconds.
+# Some values overflow only when squared or converted to millimetres or nanoseconds.
 MAGNITUDES = {
     'float': (0.0, 1e-45, 1e-30, 1e-9, 1.0, 1e3, 1e7, 1e12, 1e19, 3.4e38, math.inf, math.nan),
     'double': (
@@ -28,7 +28,7 @@ MAGNITUDES = {
         *(1e308, math.inf, math.nan),
     ),
 }
-# Stands in a string until the message is serialized, and then becomes invalid UTF-8.
+# The placeholder in a string is replaced with invalid UTF-8 after serialization.
 PLACEHOLDER, INVALID_UTF8 = '#invalid#', b'\xff\xfe\xc3(\xed\xa0\x80\xf0\x9f'
 TEXTS = (
     *('', ' ', '/', '//a/', '../..', '%s {0} {', 'a\nb\x1b[2J', 'nan', '-1', '9' * 5_000),
@@ -39,10 +39,10 @@ ITEMS_MANY, NUMBERS_MANY = 600, 70_000
 
 class Mutator:
     """
-    One seed makes the same changes to messages of the same shape.
+    Message mutator; a given seed makes the same changes to messages of the same shape.
 
     :param words: valid strings such as frame names and encodings, to be put in the wrong place.
-    :ivar changes: the changes so far, for the report of a failure.
+    :ivar changes: the changes made so far, for failure reports.
     """
 
     def __init__(self, seed: int, words: Sequence[str]) -> None:
@@ -61,7 +61,7 @@ class Mutator:
         if all(getattr(kind, 'typename', '') == 'double' for _, kind in fields) and (
             self._random.random() < 0.3
         ):
-            # A whole vector or quaternion.
+            # Set all components of a vector or quaternion.
             number = self._random.choice((0.0, self._float('double')))
             for name, _ in fields:
                 setattr(message, name, number)
@@ -115,7 +115,7 @@ class Mutator:
             if isinstance(old, array):
                 return (array(old.typecode, items) * (count // len(items) + 1))[:count]
             items = [items[place % len(items)] for place in range(count)]
-            # A later change must not reach all copies of an item.
+            # Copy the items so that a later change affects only one of them.
             return [deepcopy(each) for each in items] if is_message and count < many else items
         if getattr(item_kind, 'typename', '') == 'uint8':
             return self._bytes(bytes(items), path)
@@ -123,7 +123,7 @@ class Mutator:
             return [self._value(item_kind, items[0], f'{path}[:]')] * min(len(items), 2_000)
         place = random.randrange(len(items))
         if len(items) in (9, 36) and how < 0.8:
-            # The diagonal of a matrix.
+            # Pick an element on the diagonal of a matrix.
             side = math.isqrt(len(items))
             place = random.randrange(side) * (side + 1)
         items[place] = self._value(item_kind, items[place], f'{path}[{place}]')
@@ -153,7 +153,7 @@ def _fields(message: Any) -> list[tuple[str, Any]]:
 
 
 def _weight(value: Any) -> float:
-    """Return how often to choose a field: more often the more fields it holds."""
+    """Return a field's selection weight, which grows with its number of nested fields."""
     if isinstance(value, list) and value:
         return 1.0 + _weight(value[0])
     if hasattr(value, 'SLOT_TYPES'):

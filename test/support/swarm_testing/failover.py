@@ -1,4 +1,4 @@
-"""Robots killed with -9 under a load, and how long the swarm was without a leader."""
+"""Helpers that kill robots with -9 under load and measure the time without a leader."""
 
 from __future__ import annotations
 
@@ -12,21 +12,21 @@ from swarm_testing.proposal_load import ProposalLoad
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
-# As somebody would have it who wants a robot back soon: half of the default name probe.
+# Half the default name probe, as a user would set it for fast restarts.
 PARAMETERS = {'name_probe': 0.5}
-# Five users at ten proposals a second: enough to be asking at the moment of every kill, and few
-# enough that two cores are not what is measured.
+# Five users at ten proposals per second: enough to have a request in flight at every kill, without
+# saturating two cores.
 PERIOD_S = 0.1
 
 
 @dataclass(frozen=True, slots=True)
 class Failover:
     """
-    What one kill cost, each counted from the signal, s.
+    Recovery times in seconds, measured from the kill signal.
 
-    :ivar leader: until a survivor told of a new leader.
-    :ivar commit: until a user had a proposal acknowledged under the new leader.
-    :ivar back: from starting the killed robot anew until it had a quorum and had caught up.
+    :ivar leader: time until a survivor reported a new leader.
+    :ivar commit: time until a proposal was acknowledged under the new leader.
+    :ivar back: time from the killed robot's restart until it had a quorum and had caught up.
     """
 
     leader: float
@@ -35,7 +35,7 @@ class Failover:
 
 
 def kill_leader(swarm: RobotProcesses, probe: SwarmProbe, load: ProposalLoad) -> Failover:
-    """Kill the leader under load, wait for the next one, and have the killed robot back."""
+    """Kill the leader under load, wait for a new one, and restart the killed robot."""
     victim = probe.leader()
     others = [robot for robot in swarm.names if robot != victim]
     term = probe.statuses[victim].term
@@ -67,7 +67,7 @@ def kill_leader(swarm: RobotProcesses, probe: SwarmProbe, load: ProposalLoad) ->
 
 
 def start_all_anew(swarm: RobotProcesses, probe: SwarmProbe, load: ProposalLoad) -> float:
-    """Start robots that were all killed, under load; returns when the next commit came, s."""
+    """Restart all killed robots under load; return the seconds until the next commit."""
     swarm.start_all()
     began = time.monotonic()
     load.run_for(1)
@@ -81,6 +81,6 @@ def start_all_anew(swarm: RobotProcesses, probe: SwarmProbe, load: ProposalLoad)
 
 
 def p50_p99(seconds: Sequence[float]) -> str:
-    """Return the middle and the worst of many times, for people."""
+    """Format the median and 99th percentile of the durations."""
     p50, p99 = np.percentile(np.asarray(seconds), [50, 99])
     return f'p50 {p50:.3f} s, p99 {p99:.3f} s'

@@ -1,4 +1,4 @@
-"""Robots on a host each (namespaces.py, radio.py), and a probe beside each robot."""
+"""Robots on separate hosts (namespaces.py, radio.py), with a probe on each host."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from swarm_testing.probe_process import ProbeProcess
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 
-# Up to ten announce themselves alike.
+# Discovery announcements are the same for up to ten robots.
 ROBOTS = 6
 
 T = TypeVar('T')
@@ -31,7 +31,7 @@ T = TypeVar('T')
 
 @contextmanager
 def beyond_loopback(processes: ProcessGroup) -> Iterator[None]:
-    """Let DDS use every interface: inside a namespace it gets nowhere but to the other hosts."""
+    """Let DDS use every interface; inside a namespace it reaches only the other hosts."""
     before = dict(os.environ)
     for name in ('CYCLONEDDS_URI', *UNWANTED):
         os.environ.pop(name, None)
@@ -51,13 +51,13 @@ HostsT = TypeVar('HostsT', bound=Hosts)
 
 @contextmanager
 def on_hosts(processes: ProcessGroup, hosts: HostsT) -> Iterator[HostsT]:
-    """Give hosts to a test, or skip it where they cannot be made; its processes end with them."""
+    """Set up hosts or skip the test if that fails; stop the test's processes on exit."""
     with beyond_loopback(processes), ExitStack() as stack:
         try:
             stack.enter_context(hosts)
         except NamespacesUnavailable as error:
             pytest.skip(f'no network namespaces here: {error}')
-        # A namespace is gone only when nothing lives in it any more.
+        # A namespace is removed only after its last process exits.
         stack.callback(processes.end)
         yield hosts
 
@@ -71,11 +71,11 @@ def start_each(hosts: Hosts, robots: RobotProcesses) -> None:
 
 class Fleet:
     """
-    A context manager.
+    Context manager that runs a robot and a probe on each host.
 
-    :param hosts: entered, one for each robot.
-    :param robots: not started yet.
-    :param processes: that of the robots; ended with the fleet.
+    :param hosts: one host per robot, with the context already entered.
+    :param robots: the robot processes, not yet started.
+    :param processes: process group of the robots, stopped on exit.
     """
 
     def __init__(self, hosts: Hosts, robots: RobotProcesses, processes: ProcessGroup) -> None:
@@ -88,7 +88,7 @@ class Fleet:
 
     def __enter__(self) -> Self:
         with ExitStack() as undo:
-            # A namespace is gone only when nothing lives in it any more.
+            # A namespace is removed only after its last process exits.
             undo.callback(self._processes.end)
             for host, name in enumerate(self.names):
                 with self.hosts.entered(host):
@@ -107,23 +107,22 @@ class Fleet:
         self._undo.close()
 
     def begin(self, robot: str, check: Callable[..., T], *arguments: object) -> Future[T]:
-        """Have the probe beside a robot find something out about it."""
+        """Start a check in the probe on a robot's host and return its future."""
         return self._probes[robot].begin(check, robot, *arguments)
 
     def at(self, robot: str, check: Callable[..., T], *arguments: object) -> T:
-        """Return what the probe beside a robot finds out about it."""
+        """Run a check in the probe on a robot's host and return its result."""
         return self._probes[robot].run(check, robot, *arguments)
 
     def printed(self, robot: str) -> str:
-        """Return all that a robot has printed so far."""
+        """Return a robot's output so far."""
         return self._robots[robot].output
 
     def wait_until_ready(self, robots: Sequence[str]) -> str:
         """
-        Wait until robots hear each other and nobody else; returns their leader.
+        Wait until the robots reach exactly each other, and return their leader.
 
-        They are asked in turn, and while they are another one may come to lead: then all are asked
-        again.
+        The robots are queried one by one; if the leader changes meanwhile, all are queried again.
         """
         deadline = time.monotonic() + WAIT_S
         while True:

@@ -1,7 +1,7 @@
 """
-Starts the Python programs of tests from a process that has imported what nodes need.
+Forks the Python programs of tests from a process that has preloaded the node imports.
 
-A test starts some robots and looks at them for a moment, so most of its time went into imports.
+Tests run robots only briefly, so imports would otherwise take most of their time.
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ import threading
 
 from swarm_consensus.core.processes.fork_server import ForkedProcess, ForkServer, can_be_forked
 
-# What Python or the loader of libraries look at before a program can.
+# Prefixes of variables that Python or the dynamic loader reads at startup.
 _EARLY = ('LD_', 'PYTHON')
 _USUAL = {'PYTHONUNBUFFERED': '1'}
-# Some robots have code of the tests. It hides nothing from the others, so all may find it.
+# Some robots import test code. This path shadows no other module, so all robots may have it.
 _SUPPORT = {'PYTHONPATH': str(Path(__file__).parents[1])}
 
 
@@ -31,12 +31,12 @@ def _network() -> str:
     return os.readlink('/proc/thread-self/ns/net') if sys.platform == 'linux' else ''
 
 
-# What is forked lives where the server does, and not on the host that a thread is on (namespaces).
+# A forked child runs in the server's network namespace, not in that of the calling thread.
 _HOME = _network()
 
 
 class ForkedChild:
-    """A forked process as a `subprocess.Popen`, for any thread; see there."""
+    """Thread-safe `subprocess.Popen` interface for a forked process."""
 
     def __init__(self, process: ForkedProcess) -> None:
         self.pid = process.pid
@@ -76,14 +76,14 @@ class ForkedChild:
 
 
 class _Servers:
-    """The fork server of this process, made when it is first needed."""
+    """The fork server of this process, created on first use."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._server: ForkServer | None = None
 
     def start(self, command: Sequence[str], environment: Mapping[str, str]) -> ForkedChild | None:
-        """Start a program; None where the server took too long, as on a very busy machine."""
+        """Start a program; return None if the server times out, as on a very busy machine."""
         with self._lock:
             if self._server is None:
                 self._server = ForkServer(_SUPPORT)
@@ -102,7 +102,7 @@ _servers = _Servers()
 def start(
     command: Sequence[str], environment: Mapping[str, str]
 ) -> subprocess.Popen[str] | ForkedChild:
-    """Start a program in a session of its own; its output is that of stdout and stderr."""
+    """Start a program in its own session, with stderr merged into stdout."""
     ours = _early(os.environ) | _USUAL
     usual = _early(environment) in (ours, ours | _SUPPORT)
     if usual and _network() == _HOME and can_be_forked(command):

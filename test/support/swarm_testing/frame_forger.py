@@ -1,9 +1,9 @@
 """
-A program that forges frames in a swarm with keys, as frame_sprayer.py does noise in one without.
+A program that forges frames in a swarm with keys; frame_sprayer.py covers swarms without.
 
-It holds the key of one robot of the swarm and keys of its own, and everything but them is right in
-what it sends: a robot that did not check the signature would take it for a frame of the robot that
-it names, of a far later boot.
+It holds one robot's key and keys of its own. Its frames are valid except for the key, so a robot
+that skipped the signature check would accept them as coming from a much later boot of the named
+sender.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ from swarm_testing.frame_sprayer import Fate, Spoil, arguments, run
 from swarm_testing.robot_processes import SWARM
 
 LARGEST = 2**64 - 1
-# At the robot that it names as well: it is told apart there by its nonce.
+# The named sender also counts the frame as forged, because the nonce is not its own.
 FORGED: Fate = ('forged', 'forged')
-# A robot whose key the program has is named by none of its frames; this one is.
+# Counters for a frame that names an unknown sender.
 STRANGER: Fate = ('stranger', 'stranger')
 
 
 def _ahead(random: Random, frame: Frame) -> Frame:
-    """Make a real frame one that would lock the true sender out, if anybody believed it."""
+    """Modify a real frame so that accepting it would lock out the true sender."""
     frame.incarnation = LARGEST
     frame.nonce = LARGEST
     frame.sequence = LARGEST - random.getrandbits(40)
@@ -48,7 +48,7 @@ def _old_signature(random: Random, frame: Frame) -> Frame:
 
 
 def _one_bit(random: Random, frame: Frame) -> Frame:
-    # A real frame but for one bit of the batch, and a nonce that tells it from the real one.
+    # Flip one bit of the batch, and change the nonce to distinguish it from the real frame.
     frame.nonce ^= 1 << random.randrange(64)
     at = random.randrange(len(frame.batch))
     frame.batch[at] ^= 1 << random.randrange(8)
@@ -72,7 +72,7 @@ def _signed_by(signer: Signer) -> Spoil:
 
 
 def _says(signer: Signer, message: object, to_itself: bool) -> Spoil:
-    """Say that somebody bears, or probes for, the name of the robot."""
+    """Forge a message that claims or probes for the robot's name."""
 
     def spoil(random: Random, frame: Frame) -> Frame:
         frame = _ahead(random, frame)
@@ -96,7 +96,7 @@ def _nobody(random: Random, frame: Frame) -> Frame:
 
 
 def kinds(folder: Path, robots: list[str], insider: str) -> dict[str, tuple[Fate, Spoil]]:
-    """Return what is forged, by somebody who holds the key of one robot."""
+    """Return the forgeries of an attacker that holds one robot's key."""
     strange = Signer(deal(SWARM, robots, 0)[robots[0]].signing_key)
     peer = Signer(load_keys(folder, SWARM, insider, [*robots, insider]).signing_key)
     return {
@@ -116,7 +116,7 @@ def kinds(folder: Path, robots: list[str], insider: str) -> dict[str, tuple[Fate
 
 
 def main() -> int:
-    """Listen, forge, and stay until what was sent has been taken."""
+    """Listen, send forged frames, and wait until they are acknowledged."""
     parser = arguments(__doc__)
     parser.add_argument('--keys', type=Path, required=True, help='folder with the keys')
     parser.add_argument('--insider', required=True, help='robot whose key this program has')

@@ -1,9 +1,9 @@
 """
-A program that sprays bad frames and beliefs on the topics of a swarm, and says what it sent.
+A program that publishes invalid frames and beliefs to a swarm and reports what it sent.
 
-It listens first: most of what it sends are real frames of the robots with one thing wrong. None of
-it can pass for a frame of a robot: docs/wire.md says what a forger could do. Its last line is
-`sprayed {json}`: for each robot, how often each of its counters has to have gone up.
+It listens first, because most of its frames are real frames with one defect. None can pass as a
+robot's frame; see docs/wire.md for forgery. Its last line is `sprayed {json}`, with the expected
+increase of each counter on each robot.
 """
 
 from __future__ import annotations
@@ -30,17 +30,17 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.robot_processes import LABELS
 
 TOPICS = ('/swarm/frames/control', '/swarm/frames/belief', '/swarm/frames/bulk')
-# Far from the numbers that robots reach in a test.
+# Far above the sequence numbers that robots reach in a test.
 FRESH = 1_000_000_000
 PAUSE_S = 0.002
 BATCH_BYTES_MAX = 60_000
-# Says that it may end, now or when its time is over.
+# Signal that lets the sprayer exit once its minimum duration has passed.
 ENOUGH = signal.SIGUSR1
 
-# What becomes of a frame: (counter at the robot that it names as sender, counter at the others).
-# '': a frame of our own that comes back is not counted.
+# Counters that a frame increments: (on the named sender, on the other robots). '' means none, since
+# a robot does not count its own echoed frames.
 Fate = tuple[str, str]
-# Header and batch of a real frame in, the bad one out; bytes go out as they are.
+# Turns a real frame into an invalid one; a bytes result is published unchanged.
 Spoil = Callable[[Random, Frame], 'Frame | bytes']
 
 
@@ -64,7 +64,7 @@ def _truncated(random: Random, frame: Frame) -> Frame:
 
 
 def _huge_length(random: Random, frame: Frame) -> Frame:
-    # MessagePack headers of an array, a text and bytes of four billion, alone and inside a message.
+    # MessagePack array, string and bytes headers of length four billion, alone and nested.
     head = random.choice((b'\xdd', b'\xdb', b'\xc6', b'\x91\x92\x20\x98\xdb', b'\x91\x92\x03\xdd'))
     frame.batch = list(head + b'\xff\xff\xff\xff' + bytes(16))
     return frame
@@ -91,7 +91,7 @@ def _in_its_name(random: Random, frame: Frame) -> Frame:
 
 
 def _head() -> bytes:
-    """Return what noise begins with: Cyclone drops a packet that has no header of CDR in it."""
+    """Return the prefix for noise, since Cyclone drops packets without a CDR header."""
     return b'\x00\x01\x00\x00' if 'cyclone' in get_rmw_implementation_identifier() else b''
 
 
@@ -100,7 +100,7 @@ def _raw_noise(random: Random, _frame: Frame) -> bytes:
 
 
 def _raw_truncated(random: Random, frame: Frame) -> bytes:
-    # Cut inside the fixed fields, in front of the batch, so that it can be no frame.
+    # Truncate within the fixed fields before the batch, so the result cannot be a frame.
     return bytes(serialize_message(frame)[: random.randrange(4, 40)])
 
 
@@ -121,12 +121,12 @@ KINDS: dict[str, tuple[Fate, Spoil]] = {
     'older boot': (('', 'replayed'), _older_boot),
     'in its name': (('impostor', 'replayed'), _in_its_name),
 }
-# A real frame once more, as it was.
+# Counters for a real frame that is replayed unchanged.
 REPLAY: Fate = ('', 'replayed')
 
 
 def bad_beliefs(now: Any) -> list[tuple[str, Belief | bytes]]:
-    """Return beliefs with one thing wrong and the reason for which each is dropped."""
+    """Return beliefs with one defect each, and the expected drop reason."""
 
     def belief(**fields: Any) -> Belief:
         message = Belief(subject='animal/sprayed', labels=list(LABELS))
@@ -156,10 +156,10 @@ def bad_beliefs(now: Any) -> list[tuple[str, Belief | bytes]]:
 
 class Sprayer:
     """
-    The program.
+    Publisher of invalid frames and beliefs.
 
-    :param robots: of the swarm; each has to be listening.
-    :param kinds: of bad frames, with the fate of each.
+    :param robots: names of the swarm's robots, which must all be subscribed.
+    :param kinds: kinds of invalid frames, with the counters that each increments.
     """
 
     def __init__(
@@ -186,7 +186,7 @@ class Sprayer:
         }
 
     def wait(self) -> None:
-        """Wait for every robot to listen everywhere, and for a frame of each."""
+        """Wait until every robot subscribes to all topics and has sent a frame."""
         robots = len(self._robots)
         for publisher in self._publishers.values():
             self._probe.wait_for(lambda: publisher.get_subscription_count() >= robots + 1)  # noqa: B023 -- called at once
@@ -195,12 +195,12 @@ class Sprayer:
         self._probe.wait_for(lambda: all(self._real(robot) for robot in self._robots))
 
     def _real(self, robot: str) -> list[Frame]:
-        """Return what was heard of a robot to all others; each of them has got it too."""
+        """Return the broadcast frames from a robot, which all other robots received too."""
         heard = [frame for frames in self._heard.values() for frame in frames]
         return [f for f in heard if f.sender == robot and not f.to and len(f.batch) > 4]
 
     def spray(self, seconds: float) -> None:
-        """Spray all kinds in random order for so long at least, and until `enough`."""
+        """Send all kinds in random order for at least `seconds`, until `enough` is set."""
         real = {robot: self._real(robot) for robot in self._robots}
         until = time.monotonic() + seconds
         kinds = [*self._kinds, 'replay', 'belief']
@@ -217,9 +217,9 @@ class Sprayer:
 
     def wait_until_taken(self) -> None:
         """
-        Stay until every robot has all that was sent.
+        Wait until every robot has acknowledged all messages.
 
-        What was lost is repeated for as long as the writer is there, and only every few seconds.
+        Lost messages are retransmitted only while the writer exists, and only every few seconds.
         """
         moment = Duration(seconds=0.001)
         publishers = (*self._publishers.values(), *self._beliefs.values())
@@ -242,14 +242,14 @@ class Sprayer:
     def _spray_beliefs(self, robot: str) -> None:
         now = self._probe.node.get_clock().now().to_msg()
         beliefs = bad_beliefs(now)
-        # In turn, so that a busy machine sprays each of them, too.
+        # Cycle through the beliefs so that each is sent even on a busy machine.
         reason, belief = beliefs[self.sent['belief'] % len(beliefs)]
         self._beliefs[robot].publish(belief)
         self.expected[robot][reason] += 1
 
 
 def run(options: argparse.Namespace, kinds: Mapping[str, tuple[Fate, Spoil]] = KINDS) -> int:
-    """Listen, spray, and stay until what was sent has been taken."""
+    """Listen, send invalid frames, and wait until they are acknowledged."""
     print(f'seed {options.seed}', flush=True)
     with NodeProbe('/', 'sprayer') as probe:
         sprayer = Sprayer(probe, options.robots, Random(options.seed), kinds)
@@ -264,7 +264,7 @@ def run(options: argparse.Namespace, kinds: Mapping[str, tuple[Fate, Spoil]] = K
 
 
 def arguments(text: str | None) -> argparse.ArgumentParser:
-    """Return what every program of this kind is told."""
+    """Return the argument parser shared by the sprayer and the forger."""
     parser = argparse.ArgumentParser(description=text)
     parser.add_argument('robots', nargs='+')
     parser.add_argument('--seconds', type=float, default=5.0)

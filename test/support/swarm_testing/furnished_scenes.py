@@ -27,7 +27,7 @@ Parts = list[Thing]
 
 
 def _assemble(at: np.ndarray, yaw: float, blocks: list[tuple[float, ...]]) -> Parts:
-    """Return blocks (x, y, z, and half of each side) that are turned and moved together."""
+    """Return blocks (x, y, z and half extents) rotated and translated as a group."""
     cosine, sine = np.cos(yaw), np.sin(yaw)
     turn = np.array([[cosine, -sine, 0], [sine, cosine, 0], [0, 0, 1]])
     return [
@@ -63,7 +63,7 @@ class Scene:
     wall_m: float
 
     def cast(self, origin: np.ndarray, rays: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        """Return the distance along unit rays to the object alone, and to the first surface."""
+        """Return the distances along unit rays to the target and to the first surface."""
         with np.errstate(divide='ignore'):
             room = np.minimum(
                 np.where(rays[:, 2] < 0, -origin[2] / rays[:, 2], np.inf), self.wall_m / rays[:, 0]
@@ -75,7 +75,7 @@ class Scene:
 def _first_hit(parts: Parts, origin: np.ndarray, rays: np.ndarray) -> np.ndarray:
     found = np.full(len(rays), np.inf)
     for part in parts:
-        # Only rays that pass through the bounding sphere of the part.
+        # Test only the rays that pass through the part's bounding sphere.
         to_part = part.centre - origin
         near = np.flatnonzero(to_part @ to_part - (rays @ to_part) ** 2 <= part.half @ part.half)
         found[near] = np.minimum(found[near], part.hit(origin, rays[near]))
@@ -84,9 +84,10 @@ def _first_hit(parts: Parts, origin: np.ndarray, rays: np.ndarray) -> np.ndarray
 
 def draw_scene(dice: np.random.Generator, kind: str, occluded: bool) -> Scene:
     """
-    Return a `solid` behind another one, a `cup` on a table likewise, or a `table` behind chairs.
+    Return a scene with a `solid` or a `cup` on a table behind another object, or a `table` behind
+    chairs.
 
-    A scene that is not occluded has these objects beside the target or behind it.
+    If `occluded` is false, the other objects are next to or behind the target.
     """
     if kind == 'cup':
         return _cup_scene(dice, occluded)
@@ -141,7 +142,7 @@ def locate(scene: Scene, way: str, dice: np.random.Generator) -> Answer | None:
     visible = whole & (target <= away)
     if visible.sum() < max(0.3 * whole.sum(), 30):
         return None
-    # Detectors frame the visible part or the whole object, depending on their training data.
+    # Detectors box either the visible part or the whole object, depending on their training data.
     rows, columns = np.nonzero((visible if dice.integers(2) else whole).reshape(shape))
     box = STEP * np.array([columns.min(), rows.min(), columns.max() + 1, rows.max() + 1], float)
     size = np.tile([CAMERA.width, CAMERA.height], 2)
@@ -170,10 +171,10 @@ class Coverage:
     """
     Results along the line of sight, where occlusion has most effect.
 
-    :param covered: share of the places with the truth within two standard deviations.
-    :param covered_across: the same across the line of sight.
-    :param deviation_m: median of the stated standard deviations; `error_m` that of the errors.
-    :param placed: share of the detections that got a place.
+    :param covered: fraction of positions within two standard deviations of the truth.
+    :param covered_across: the same fraction measured across the line of sight.
+    :param deviation_m: median reported standard deviation; `error_m` is the median error.
+    :param placed: fraction of detections that were assigned a position.
     """
 
     covered: float
@@ -184,7 +185,7 @@ class Coverage:
 
 
 def coverage(seed: int, way: str, kind: str, occluded: bool, count: int) -> Coverage:
-    """Locate the objects of so many scenes."""
+    """Locate the objects in `count` scenes and return the coverage."""
     dice = np.random.default_rng(seed)
     errors, deviations, detected = [], [], 0
     while detected < count:

@@ -1,4 +1,4 @@
-"""What robots must say of evidence that they fuse; run by a probe beside the robot."""
+"""Checks of the fused evidence that a robot reports, run by a probe on its host."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from swarm_consensus.msg import Decision
 from swarm_testing.swarm_probe import SwarmProbe
 
 WEATHER = ('dry', 'wet')
-# An answer is said anew when its confidence has moved by this much.
+# An answer is republished when its confidence changes by this much.
 STEP = 0.01
 
 
@@ -26,9 +26,9 @@ def wait_until_fused(
     timeout: float,
 ) -> float:
     """
-    Wait until a robot has fused the evidence of exactly these to a choice and its confidence.
+    Wait until a robot fuses evidence from exactly `robots` into the expected result.
 
-    :returns: age of the oldest of it, s, as it said.
+    :returns: reported age of the oldest evidence, in seconds.
     """
 
     def newest() -> Decision | None:
@@ -61,7 +61,7 @@ def wait_until_averaged(
     expected: tuple[str, float],
     timeout: float,
 ) -> None:
-    """Wait until a robot says the average of so many robots, with a choice and its confidence."""
+    """Wait until a robot reports the expected average over `robots` robots."""
 
     def done() -> bool:
         published = probe.published(robot, subject)
@@ -75,7 +75,7 @@ def wait_until_averaged(
 
 
 def hears(probe: SwarmProbe, robot: str, robots: Sequence[str], timeout: float) -> None:
-    """Wait until a robot hears exactly these and itself, by its status."""
+    """Wait until a robot's status lists exactly `robots` and itself as alive."""
     wanted = sorted({robot, *robots})
     probe.wait_for(
         lambda: robot in probe.statuses and sorted(probe.statuses[robot].alive) == wanted, timeout

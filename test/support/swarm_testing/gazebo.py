@@ -14,7 +14,7 @@ from swarm_testing.patience import WAIT_S
 
 
 def require():
-    """Return the installation. Without one the test is skipped, or fails under CI=true."""
+    """Return the Gazebo installation; if it is missing, skip the test (fail with CI=true)."""
     try:
         return installation.find()
     except installation.NotInstalledError as error:
@@ -42,5 +42,5 @@ def gz(*arguments, run=None):
 
 
 def pids(run, label):
-    """Return the process ids that one program of a simulation has had."""
+    """Return all process IDs that one program of a simulation has had."""
     return [int(each) for each in re.findall(rf'\| {label} started, process (\d+)', run.output)]

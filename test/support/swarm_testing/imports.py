@@ -5,13 +5,13 @@ from __future__ import annotations
 import ast
 from functools import cache
 
-# Only these hold statements, and expressions are most of a tree.
+# Only these nodes contain statements; skipping expressions avoids most of the tree.
 _BLOCKS = (ast.stmt, ast.ExceptHandler, ast.match_case)
 
 
 @cache
 def import_statements(text: str) -> list[ast.Import | ast.ImportFrom]:
-    """Give all of them, those in functions and under TYPE_CHECKING too."""
+    """Return all import statements, including local and TYPE_CHECKING imports."""
     nodes: list[ast.AST] = [ast.parse(text)]
     for node in nodes:
         nodes += [each for each in ast.iter_child_nodes(node) if isinstance(each, _BLOCKS)]

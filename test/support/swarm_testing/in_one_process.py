@@ -1,4 +1,4 @@
-"""A part of a node and who speaks with it, in one process and one executor, over real DDS."""
+"""Runs a node part and its clients in one process and one executor, over real DDS."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarm_testing.node_probe import NodeProbe
 
 class PartHost(ManagedNode):
     """
-    A node with one part of consensus_node, active, and no runtime behind it.
+    An active node that hosts one part of consensus_node, without a runtime.
 
     :param make: the factory of the part.
     :param values: parameters that differ from their defaults.
@@ -30,7 +30,7 @@ class PartHost(ManagedNode):
         self.start()
 
     def configure(self) -> None:
-        """Make the part."""
+        """Create the part."""
         unused: Any = SimpleNamespace(ask=None)
         self._part = self._make(
             PartContext(
@@ -45,18 +45,18 @@ class PartHost(ManagedNode):
         )
 
     def activate(self) -> None:
-        """Begin it."""
+        """Start the part."""
         assert self._part is not None
         driver: Any = SimpleNamespace()
         self._part.begin(driver)
 
     def deactivate(self) -> None:
-        """End it."""
+        """Stop the part."""
         assert self._part is not None
         self._part.end()
 
     def release(self) -> None:
-        """Destroy it."""
+        """Destroy the part."""
         if self._part is not None:
             self._part.destroy()
             self._part = None

@@ -1,4 +1,4 @@
-"""How long a user at a robot waits until a proposal is committed; run by a probe beside it."""
+"""Measurement of proposal commit latency, run by a probe on the robot's host."""
 
 from __future__ import annotations
 
@@ -7,18 +7,18 @@ import time
 
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
-# The deadline of one proposal; whoever is cut off from the swarm is told so by then.
+# Timeout of one proposal; a user on an isolated robot gets an error by then.
 PROPOSAL_S = 20.0
 
 
 @dataclass(frozen=True, slots=True)
 class Latencies:
     """
-    What one user saw.
+    Latencies measured by one user.
 
-    :ivar leading: s, proposals while this robot led.
-    :ivar following: s, proposals while another one led.
-    :ivar term: of the robot when the last one was answered.
+    :ivar leading: latencies in seconds while this robot was the leader.
+    :ivar following: latencies in seconds while another robot was the leader.
+    :ivar term: the robot's term when the last proposal was answered.
     """
 
     leading: tuple[float, ...]
@@ -30,11 +30,11 @@ def measure(
     probe: SwarmProbe, robot: str, count: int, period: float, wait: float = 0.0
 ) -> Latencies:
     """
-    Propose one value after the other, each to be committed within its deadline.
+    Propose values sequentially; each must be committed before its timeout.
 
-    :param count: how many.
-    :param period: least time between two of them, s.
-    :param wait: before the first one, so that users at several robots do not go in step, s.
+    :param count: number of proposals.
+    :param period: minimum interval between proposals, in seconds.
+    :param wait: initial delay in seconds, to stagger the users on different robots.
     """
     probe.turn(wait)
     leading: list[float] = []

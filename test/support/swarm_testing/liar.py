@@ -1,4 +1,4 @@
-"""A robot of a swarm with keys that says what it likes, and not the same to all."""
+"""A Byzantine robot in a swarm with keys that sends arbitrary, conflicting messages."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ from swarm_testing.agreed_swarm import AgreedSwarm
 
 class Liar:
     """
-    Speaks under the name and with the key of a robot that is down.
+    Sender that uses the name and key of a robot that is down.
 
-    :param key_of: whose key it signs with; '': its own.
+    :param key_of: robot whose key signs the frames; '' uses its own key.
     """
 
     def __init__(self, swarm: AgreedSwarm, robot: str, key_of: str = '') -> None:
@@ -33,7 +33,7 @@ class Liar:
         self._sequence = 0
 
     def frame(self, *messages: object, as_class: TrafficClass | None = None) -> Frame:
-        """Return a frame with messages, signed."""
+        """Return a signed frame that holds the messages."""
         self._sequence += 1
         header = FrameHeader(
             version=VERSION,
@@ -49,13 +49,13 @@ class Liar:
         return Frame(header, batch, self._signer.sign(header, batch))
 
     def send(self, frame: Frame, to: Sequence[str] = ()) -> None:
-        """Let a frame arrive now at some robots, or at all that are up."""
+        """Deliver a frame immediately to the given robots, or to all that are up."""
         for robot in to or self._swarm.robots:
             if self._swarm.world.up(robot):
                 self._swarm.world.put(robot, FrameArrived(*frame))
 
     def say(self, *messages: object, to: Sequence[str] = ()) -> Frame:
-        """Send messages in one frame; returns it."""
+        """Send messages in one frame and return the frame."""
         frame = self.frame(*messages)
         self.send(frame, to)
         return frame
@@ -63,7 +63,7 @@ class Liar:
     def piece(
         self, choice: str, epoch: int = 1, subject: str = 'goal', value: bytes = b''
     ) -> Piece:
-        """Return an input of this robot that proposes something."""
+        """Return an agreement input in which this robot proposes `choice`."""
         agreement = self._swarm.runtime('r1')._agreed.agreement
         place = agreement.robots.index(self.robot)
         data = BALLOTS.encode(Ballot(choice=choice, value=value))
@@ -72,5 +72,5 @@ class Liar:
 
 
 def accusation(first: Frame, second: Frame) -> Accusation:
-    """Return what accuses the sender of two frames."""
+    """Return an accusation against the sender of two frames."""
     return Accusation(SignedFrame.of(first), SignedFrame.of(second))

@@ -1,4 +1,4 @@
-"""consensus_node that prints, when it is asked to end, which modules of the package it loaded."""
+"""A consensus_node that prints the package modules it has loaded when it shuts down."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The key-value store as a client sees it, with the state machine in this process and no robots."""
+"""Client interface of the key-value store, backed by an in-process state machine."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.keyvalue.protocol.watch import Event
 
-# How long a client that is cut off waits for an answer.
+# Time that a disconnected client waits for a response.
 TIMEOUT_S = 0.1
 
 
 class LocalKeys:
-    """A robot whose log is this process; `cut_off` answers nothing."""
+    """Fake robot with an in-process store; writes time out while `cut_off` is set."""
 
     def __init__(self, store: LocalKeys | None = None) -> None:
         self.store = KeyValueStore() if store is None else store.store
@@ -61,7 +61,7 @@ class LocalKeys:
         )
 
     def pass_time(self, seconds: float) -> None:
-        """Let committed time pass, by which leases end."""
+        """Advance the committed time, which expires leases."""
         for _ in range(2):
             self.index += 1
             _, events = self.store.elapse(self.index, self.last_time, int(seconds * 1000))

@@ -1,4 +1,4 @@
-"""What must hold of the logs of all robots after a load of proposals, whatever had happened."""
+"""Invariants of all robots' logs after a proposal load, regardless of faults."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from swarm_testing.swarm_probe import SwarmProbe
 
 
 def check_logs(probe: SwarmProbe, load: ProposalLoad) -> None:
-    """Every acknowledged proposal is in every log once, at the place that was acknowledged."""
+    """Check that every log has each acknowledged proposal once, at its acknowledged index."""
     probe.wait_for_equal_logs()
     logs = {
         robot: [(d.subject, d.choice, d.index) for d in probe.log(robot)] for robot in probe.robots

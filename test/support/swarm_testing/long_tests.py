@@ -14,6 +14,6 @@ def entries() -> list[str]:
 
 
 def pattern(listed: list[str]) -> re.Pattern[str]:
-    """Return what matches the beginning of the id of each test that is listed."""
+    """Return a regex that matches the start of each listed test's ID."""
     names = '|'.join(re.escape(entry).replace(r'\*', '.*') for entry in listed)
     return re.compile(rf'(?:{names})(?:$|::|\[)')

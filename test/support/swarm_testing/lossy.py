@@ -1,4 +1,4 @@
-"""Users at five robots on a bad radio, and how long their proposals take to be committed."""
+"""Measurement of commit latency for users on five robots with a lossy radio."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ PERIOD_S = 0.5
 @dataclass(frozen=True, slots=True)
 class Found:
     """
-    What all users saw.
+    Measurements from all users.
 
-    :ivar leading: s, proposals made at the robot that led.
-    :ivar following: s, those made at the others.
-    :ivar elections: terms that began meanwhile.
+    :ivar leading: latencies in seconds of proposals made on the leader.
+    :ivar following: latencies in seconds of proposals made on followers.
+    :ivar elections: number of terms that started during the measurement.
     """
 
     leading: list[float]
@@ -36,9 +36,9 @@ class Found:
 @contextmanager
 def lossy_fleet(processes: ProcessGroup) -> Iterator[Fleet]:
     """
-    Have robots on a host each, under loss and delay.
+    Run each robot on its own host, with packet loss and delay.
 
-    :raises NamespacesUnavailable: not on this machine.
+    :raises NamespacesUnavailable: this machine cannot create network namespaces.
     """
     with (
         beyond_loopback(processes),
@@ -49,7 +49,7 @@ def lossy_fleet(processes: ProcessGroup) -> Iterator[Fleet]:
 
 
 def measure(fleet: Fleet, proposals: int = PROPOSALS) -> Found:
-    """Let a user at each robot propose; each waits for the answer, and for the period to end."""
+    """Run a user on each robot that proposes sequentially, at most once per period."""
     fleet.wait_until_ready(fleet.names)
     before = max(fleet.at(robot, quorum_checks.term) for robot in fleet.names)
     step = PERIOD_S / len(fleet.names)

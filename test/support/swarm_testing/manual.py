@@ -10,7 +10,7 @@ FENCE = re.compile(r'^( *)```(\w*)\n(.*?)^ *```$', re.MULTILINE | re.DOTALL)
 
 
 def examples(page: Path, language: str) -> list[str]:
-    """Return the fenced blocks of a page in a language, in order."""
+    """Return a page's fenced code blocks in the given language, in order."""
     return [
         textwrap.dedent(text)
         for _, name, text in FENCE.findall(page.read_text())

@@ -1,4 +1,4 @@
-"""What robots must say of each other; run by a probe beside the robot."""
+"""Checks of the peer states that a robot reports, run by a probe on its host."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from swarm_testing.swarm_probe import SwarmProbe
 
 
 def wait_for(probe: SwarmProbe, robot: str, others: Collection[str], state: int) -> None:
-    """Wait until a robot sees all of some others in a state."""
+    """Wait until a robot reports all of `others` in the given state."""
 
     def seen() -> bool:
         status = probe.statuses.get(robot)

@@ -1,4 +1,4 @@
-"""Missions and activities of the tests with real robots; what they do stands in a folder."""
+"""Missions and activities for tests with real robots; they record their effects in a directory."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from swarm_consensus.features.missions.node.activities import ActivityContext
 from swarm_consensus.missions import Delivery, Mission, Retry
 
 STEPS = 10
-# The waits of the default, 15 s in all, are of no use to a test.
+# The default retry delays, 15 s in total, would only slow the tests down.
 SOON = Retry(first_ms=100)
 
 
 async def ten_steps(mission: Mission, goal: Any) -> object:
-    """Ten steps, one after the other; each has its effect once by its token."""
+    """Run ten sequential steps, each made idempotent by its token."""
     done: list[object] = []
     mission.on_query('done', lambda _: done)
     for number in range(STEPS):
@@ -25,19 +25,19 @@ async def ten_steps(mission: Mission, goal: Any) -> object:
 
 
 async def until_told(mission: Mission, goal: Any) -> object:
-    """Undo a step unless somebody says `go`."""
+    """Run a step, and undo it unless the `go` signal arrives."""
     await mission.activity('step', {**goal, 'number': 0})
     mission.compensate('step', {**goal, 'number': 'undone'})
     return await mission.wait_signal('go')
 
 
 async def decide(mission: Mission, goal: Any) -> object:
-    """Have a ROS action run."""
+    """Run a ROS action as an activity."""
     return await mission.activity('ask', goal, retry=SOON)
 
 
 async def decide_each(mission: Mission, subjects: Any) -> object:
-    """Ask for a decision in each run, and end when somebody says `go`."""
+    """Request one decision per run, then finish on the `go` signal."""
     if subjects:
         await mission.activity('ask', {'subject': subjects[0], 'timeout': 60.0}, retry=SOON)
         mission.continue_as_new(subjects[1:])
@@ -45,7 +45,7 @@ async def decide_each(mission: Mission, subjects: Any) -> object:
 
 
 async def work(mission: Mission, given: Any) -> object:
-    """Have the ROS action `work` run, with what the test says; undo a step where that fails."""
+    """Run the ROS action `work` with the test's options; undo a step if it fails."""
     mission.compensate('step', {**given['undo'], 'number': 'undone'})
     retry = Retry(first_ms=100, **given.get('retry', {}))
     options = {**given.get('options', {}), 'retry': retry}
@@ -55,7 +55,7 @@ async def work(mission: Mission, given: Any) -> object:
 
 
 def step(context: ActivityContext, given: Any) -> object:
-    """Say that it is run, take its time, and have its effect, once for each token."""
+    """Log the attempt, wait, and record the effect in one file per token."""
     folder = Path(given['folder'])
     token = context.token.replace('/', '_')
     with (folder / 'runs').open('a') as file:

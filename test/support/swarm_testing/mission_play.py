@@ -1,4 +1,4 @@
-"""A small world for one mission: does what its code asks for, and can kill its worker anywhere."""
+"""A test harness that executes one mission's commands and can kill its worker at any point."""
 
 from __future__ import annotations
 
@@ -35,11 +35,11 @@ Act = Callable[[str, Any], object]
 
 class Play:
     """
-    One run of a mission and its world.
+    One run of a mission in a simulated environment.
 
-    :param act: what activities do, by name and input: gives the result, or raises.
-    :param crash: the worker dies after every event, and another one begins from the history.
-    :ivar effects: what activities were run, in order.
+    :param act: activity implementation; takes the name and input, and returns the result or raises.
+    :param crash: whether to kill the worker after every event and replay the history in a new one.
+    :ivar effects: the activities that were run, in order.
     """
 
     def __init__(
@@ -63,7 +63,7 @@ class Play:
         self.add(MissionStarted('mission', pack(input, 'the input'), 1))
 
     def add(self, event: Event) -> None:
-        """Append an event, and have the worker take it in; or a new worker the whole history."""
+        """Append an event and advance the worker; with `crash`, replay it all in a new worker."""
         self.history.append(Recorded(self.time_ms, event))
         if self.crash:
             if len(self.history) % 3 == 0 and not self.closed:
@@ -73,7 +73,7 @@ class Play:
         self.worker.advance(self.history)
 
     def append(self) -> bool:
-        """Append the first command that the code asks for; returns whether there was one."""
+        """Append the first pending command; return whether there was one."""
         pending = self.worker.pending
         if not pending:
             return False
@@ -96,7 +96,7 @@ class Play:
         return True
 
     def happen(self) -> bool:
-        """Let the next activity, child or else timer happen; returns whether one did."""
+        """Finish the next activity, child or timer, in that order; return whether there was one."""
         if self.open:
             number, asked = next(iter(self.open.items()))
             del self.open[number]
@@ -123,12 +123,12 @@ class Play:
         return False
 
     def settle(self) -> None:
-        """Append all that the code asks for."""
+        """Append all pending commands."""
         while self.worker.problem is None and self.append():
             pass
 
     def run(self) -> Event:
-        """Let everything happen until the mission ends or waits for the outside; last event."""
+        """Run until the mission ends or waits for external input; return the last event."""
         self.settle()
         while self.worker.problem is None and not self.closed and self.happen():
             self.settle()
@@ -136,22 +136,22 @@ class Play:
 
     @property
     def closed(self) -> bool:
-        """Whether the history has its end."""
+        """Whether the history ends with a closing event."""
         return type(self.history[-1].event) in CLOSING_TYPES
 
     def signal(self, name: str, payload: object = None) -> None:
-        """Tell the mission something."""
+        """Send a signal to the mission."""
         self.add(SignalReceived(name, pack(payload, 'the signal')))
         self.settle()
 
     def cancel(self, reason: str = 'enough') -> None:
-        """Ask the mission to end."""
+        """Request cancellation of the mission."""
         self.add(CancelRequested(reason))
         self.settle()
 
     @property
     def events(self) -> list[Event]:
-        """Return the history without what the code does not hear of."""
+        """Return the history events that are visible to the mission code."""
         unheard = (WorkerChanged, ActivityStarted)
         return [each.event for each in self.history if not isinstance(each.event, unheard)]
 
@@ -159,7 +159,7 @@ class Play:
 def replays(
     function: MissionFunction, history: list[Recorded]
 ) -> Iterable[tuple[int, Interpreter]]:
-    """Give, for every prefix of a history, an interpreter that has taken it in."""
+    """Yield an interpreter that has replayed each prefix of a history."""
     for length in range(1, len(history) + 1):
         interpreter = Interpreter(function, 'm')
         interpreter.advance(history[:length])

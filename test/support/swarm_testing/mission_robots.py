@@ -1,4 +1,4 @@
-"""Robots as processes that have the code of `mission_code`, and how their missions are awaited."""
+"""Robot processes that load `mission_code`, and helpers that wait for their missions."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarm_testing.robot_processes import RobotProcesses
 
 SUPPORT = Path(__file__).parents[1]
 CODE = 'swarm_testing.mission_code'
-# Of robots that are killed and replaced while somebody waits.
+# Parameters for robots that are killed and replaced while a client waits.
 PARAMETERS: Mapping[str, Any] = {
     'missions': [f'{CODE}:ten_steps', f'again={CODE}:until_told', f'{CODE}:decide', f'{CODE}:work'],
     'activities': [
@@ -30,7 +30,7 @@ PARAMETERS: Mapping[str, Any] = {
 
 
 class MissionRobots(RobotProcesses):
-    """Robots that have the code of the missions."""
+    """Robot processes that can import the mission code."""
 
     def start(
         self,
@@ -44,7 +44,7 @@ class MissionRobots(RobotProcesses):
 
 
 async def ended(client: AsyncioSwarmClient, mission: str) -> MissionList:
-    """The mission and its history once it has ended."""
+    """Wait until a mission ends, and return it with its history."""
     deadline = time.monotonic() + WAIT_S
     while True:
         found = await client.mission(mission)
@@ -55,7 +55,7 @@ async def ended(client: AsyncioSwarmClient, mission: str) -> MissionList:
 
 
 async def begun(client: AsyncioSwarmClient, *arguments: Any, **more: Any) -> None:
-    """Begin a mission, as soon as there is a leader."""
+    """Start a mission as soon as there is a leader."""
     deadline = time.monotonic() + WAIT_S
     while True:
         change = await client.begin_mission(*arguments, request_id=f'begin {arguments[0]}', **more)

@@ -1,4 +1,4 @@
-"""A storm over missions: robots crash, are cut off and hear badly while missions run."""
+"""A storm of crashes, partitions and packet loss while missions run."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ async def errands(mission: Mission, number: Any) -> object:
 
 
 async def leaf(mission: Mission, number: Any) -> object:
-    """Do one thing: a mission that others begin."""
+    """Run one activity as a child mission."""
     return await mission.activity(
         'work', [number, 'leaf'], delivery=Delivery.IDEMPOTENT, retry=RETRY
     )
@@ -59,7 +59,7 @@ def code(robot: str) -> Registry:
 
 
 def storm(seed: int, missions: int, observer: Observer | None = None) -> MissionSwarm:
-    """Run one seed until all missions have begun; returns the healed swarm."""
+    """Run one seed until all missions have started, and return the healed swarm."""
     chance = Random(f'storm {seed}')
     swarm = MissionSwarm(
         code,

@@ -40,11 +40,11 @@ class MissionSwarm(Swarm):
     """
     Robots whose activities have effects, which are counted.
 
-    :param act: what an activity does, by its name and input.
-    :param takes_ms: how long it takes.
+    :param act: activity implementation, called with the name and input.
+    :param takes_ms: duration of each activity.
     :ivar runs: how often each activity was run, by token.
-    :ivar effects: how often each had its effect, by token: an idempotent target has it once.
-    :ivar jobs: every attempt that was begun: time, robot, job.
+    :ivar effects: number of effects per token; an idempotent target has exactly one.
+    :ivar jobs: (time, robot, job) for every started attempt.
     """
 
     def __init__(
@@ -100,27 +100,27 @@ class MissionSwarm(Swarm):
         self.world.put(robot, ended)
 
     def ask(self, robot: str, operation: UserOperation, request_id: str = '') -> int:
-        """Ask a robot for something; returns the key of the answer."""
+        """Send a mission request to a robot and return the key of its response."""
         self._asks += 1
         self.world.put(robot, MissionRequest(self._asks, operation, request_id, 2 * SECOND))
         return self._asks
 
     def begin(self, robot: str, mission: str, name: str, input: object = None) -> int:
-        """Begin a mission."""
+        """Start a mission."""
         return self.ask(
             robot, BeginMission(mission, name, pack(input, 'the input')), f'begin {mission}'
         )
 
     def signal(self, robot: str, mission: str, name: str, payload: object = None) -> int:
-        """Tell a mission something."""
+        """Send a signal to a mission."""
         return self.ask(robot, Signal(mission, name, pack(payload, 'the signal')))
 
     def cancel(self, robot: str, mission: str, reason: str = 'enough') -> int:
-        """Ask a mission to end."""
+        """Request cancellation of a mission."""
         return self.ask(robot, CancelMission(mission, reason))
 
     def query(self, robot: str, mission: str, name: str, argument: object = None) -> str | object:
-        """Ask the code of a mission something; returns the answer, or why there is none."""
+        """Query a mission and return the answer or the failure reason."""
         self._asks += 1
         key = self._asks
         self.world.put(robot, MissionQueryRequest(key, mission, name, pack(argument, 'it')))
@@ -128,20 +128,20 @@ class MissionSwarm(Swarm):
         return told.reason or unpack(told.answer, 'the answer')
 
     def answered(self, key: int) -> MissionResponse | None:
-        """The answer to what was asked."""
+        """Return the response to a request, or None if there is none yet."""
         answers = [o for _, _, o in self.told if isinstance(o, MissionResponse) and o.key == key]
         assert len(answers) <= 1, f'{key} was answered {len(answers)} times'
         return answers[0] if answers else None
 
     def taken(self, key: int) -> bool:
-        """Whether what was asked was done."""
+        """Return whether a request succeeded."""
         answer = self.answered(key)
         return answer is not None and answer.status is Status.DECIDED
 
     def row(self, mission: str, robot: str = '') -> MissionRow | None:
-        """How a mission stands at a robot; at the one that has come furthest."""
+        """Return a mission's row on a robot, by default the most up-to-date one."""
         states = [
-            # One that is recorded stands around another one.
+            # A recording runtime wraps the real one.
             getattr(runtime, '_runtime', runtime)._state
             for each in ([robot] if robot else self.robots)
             if (runtime := self.world.runtime(each)) is not None
@@ -150,24 +150,24 @@ class MissionSwarm(Swarm):
         return None if newest is None else newest.missions.get(mission)
 
     def events(self, mission: str) -> list[Event]:
-        """The history of a mission."""
+        """Return the history of a mission."""
         row = self.row(mission)
         return [] if row is None else [each.event for each in row.history]
 
     def status_of(self, mission: str) -> MissionStatus | None:
-        """How a mission stands."""
+        """Return the status of a mission."""
         row = self.row(mission)
         return None if row is None else row.status
 
     def run_until(self, condition: Callable[[], bool], seconds: float = 60) -> None:
-        """Let time pass until something holds."""
+        """Advance time until the condition holds."""
         until_ns = self.world.now_ns + int(seconds * SECOND)
         while not condition():
             assert self.world.now_ns < until_ns, f'not within {seconds} s'
             self.run(0.02)
 
     def finish(self, mission: str, seconds: float = 60) -> MissionStatus:
-        """Let time pass until a mission has ended."""
+        """Advance time until a mission has ended."""
 
         def ended() -> bool:
             status = self.status_of(mission)

@@ -1,8 +1,8 @@
 """
-Robots that exchange a model, on virtual time: the real protocols, and a network that may be bad.
+Robots that exchange a model on virtual time, with the real protocols and a lossy network.
 
-What the replicated log does on robots is one list here: a decision is the next entry of it, and
-each robot reads it on when it gets to it.
+A list replaces the replicated log: each decision is appended to it, and each robot reads it after a
+random delay.
 """
 
 from __future__ import annotations
@@ -46,10 +46,10 @@ ANNOUNCE_TICKS = 20
 @dataclass
 class ModelRobot:
     """
-    One robot.
+    A simulated robot in the model exchange.
 
-    :ivar kept: its disk, which survives reboots.
-    :ivar vector: the parameters that it runs.
+    :ivar kept: the robot's disk, which survives reboots.
+    :ivar vector: the robot's current parameters.
     """
 
     name: str
@@ -68,7 +68,7 @@ class ModelRobot:
         self.reboot()
 
     def reboot(self) -> None:
-        """Lose everything but the disk."""
+        """Reset all state except the disk."""
         self.boots += 1
         blob, chunks = cut(to_bytes(self.initial))
         self.kept |= chunks
@@ -93,7 +93,7 @@ class ModelRobot:
         return join(blob, self.kept.get) is not None
 
     def contribute(self, vector: Vector, weight: float = 1.0) -> ContributionManifest:
-        """Hand in what this robot has learnt on the parameters in force."""
+        """Contribute the parameters that this robot trained from the current version."""
         self.version += 1
         manifest, made = contribute(
             vector,
@@ -113,7 +113,7 @@ class ModelRobot:
         return manifest
 
     def carry_out(self) -> None:
-        """Do what the protocols ask for, until they ask for nothing more."""
+        """Execute the protocols' effects until none remain."""
         while effects := self.exchange.take():
             for effect in effects:
                 self._do(effect)
@@ -168,7 +168,7 @@ class ModelRobot:
                 self.exchange.malformed(told.blob)
 
     def proposal(self, contributions_min: int = 1) -> ModelVersion:
-        """Return the version that this robot would have decided; raise what is in its way."""
+        """Return the version that this robot would propose, or raise the reason it cannot."""
         reason = self.exchange.propose(contributions_min)
         if reason:
             raise ParametersError(reason)
@@ -188,8 +188,8 @@ class ModelSwarm:
     """
     The robots, their network and the decisions.
 
-    :param loss: share of the messages that are lost.
-    :param late_max: ticks that a message may take.
+    :param loss: fraction of messages that are lost.
+    :param late_max: maximum message delay, in ticks.
     """
 
     def __init__(
@@ -225,7 +225,7 @@ class ModelSwarm:
         return [robot for name, robot in self.robots.items() if name not in self.down]
 
     def step(self) -> None:
-        """Let a tick pass."""
+        """Advance by one tick."""
         self._now += 1
         due = [each for each in self._flying if each[0] <= self._now]
         self._flying = [each for each in self._flying if each[0] > self._now]
@@ -240,7 +240,7 @@ class ModelSwarm:
             robot.carry_out()
         for number, robot in enumerate(self.up):
             if robot.read < len(self.decisions) and self._random.random() < 0.3:
-                # The newest is what counts; those between may never be seen.
+                # Only the newest decision matters, so a robot may skip intermediate ones.
                 robot.read = len(self.decisions)
                 robot.exchange.decided(robot.read, self.decisions[-1])
             robot.exchange.tick(1)
@@ -263,7 +263,7 @@ class ModelSwarm:
             self._flying.append((at, self._random.getrandbits(30), sender, to, message))
 
     def run(self, until: Callable[[], bool], ticks_max: int = 20_000) -> None:
-        """Let time pass until a condition is true."""
+        """Advance time until the condition is true."""
         for _ in range(ticks_max):
             if until():
                 return
@@ -272,9 +272,9 @@ class ModelSwarm:
 
     def round(self, learnt: Mapping[str, Vector], proposer: str, contributions: int) -> None:
         """
-        Have robots hand in what they learnt, one of them propose, and all take the new version.
+        Run one round: robots contribute, one proposes, and all adopt the new version.
 
-        :param contributions: that the proposer waits for.
+        :param contributions: number of contributions that the proposer waits for.
         """
         for name, vector in learnt.items():
             self.robots[name].contribute(vector)
@@ -288,7 +288,7 @@ class ModelSwarm:
         return robot.exchange.revision == len(self.decisions) and robot.exchange.ready
 
     def agreed(self) -> Vector:
-        """Return the parameters that all robots run, which must be the same in every bit."""
+        """Return the parameters that all robots run, which must be bit-identical."""
         vectors = {robot.vector.astype('<f4').tobytes() for robot in self.up}
         assert len(vectors) == 1, 'the robots run different parameters'
         return np.frombuffer(vectors.pop(), np.float32)

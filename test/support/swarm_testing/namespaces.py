@@ -1,9 +1,9 @@
 """
-Network namespaces that stand for robots with a radio each: joined by a bridge, cut by a test.
+Network namespaces that simulate robots with radios, joined by a bridge that tests can split.
 
-They need root (or CAP_NET_ADMIN and CAP_SYS_ADMIN) and the command `ip`. No address is given to
-the bridges, so nothing of it reaches the machine's own network. All names carry the pid of the
-test, and are removed with it. What loses and delays is in radio.py.
+They need root (or CAP_NET_ADMIN and CAP_SYS_ADMIN) and the `ip` command. The bridges have no
+address, so no traffic reaches the machine's own network. All names include the test's PID and are
+removed when it ends. radio.py adds loss and delay.
 """
 
 from __future__ import annotations
@@ -19,20 +19,20 @@ from types import TracebackType
 from typing import Self
 
 CLONE_NEWNET = 0x40000000
-# Where `ip netns` keeps the names.
+# Directory in which `ip netns` stores named namespaces.
 FOLDER = Path('/run/netns')
 PORT = 40_404
 
 
 class NamespacesUnavailable(Exception):
-    """Namespaces cannot be made here, or nothing passes between them; says why."""
+    """Namespaces cannot be created here, or no traffic passes between them."""
 
 
 def ip(*arguments: str) -> None:
     """
-    Run the command `ip`.
+    Run the `ip` command.
 
-    :raises NamespacesUnavailable: it is not there, or what it says.
+    :raises NamespacesUnavailable: the command is missing or fails.
     """
     try:
         done = subprocess.run(['ip', *arguments], capture_output=True, text=True)
@@ -43,7 +43,7 @@ def ip(*arguments: str) -> None:
 
 
 def _enter(descriptor: int) -> None:
-    """Put this thread into a network namespace (os.setns is there from Python 3.12)."""
+    """Move this thread into a network namespace (os.setns requires Python 3.12)."""
     libc = ctypes.CDLL(None, use_errno=True)
     if libc.setns(descriptor, CLONE_NEWNET):
         number = ctypes.get_errno()
@@ -52,11 +52,11 @@ def _enter(descriptor: int) -> None:
 
 class Hosts:
     """
-    Hosts 0..count-1, each with one network interface; how they are joined is a subclass's own.
+    Hosts 0..count-1 with one network interface each; subclasses connect them.
 
-    A context manager.
+    Use it as a context manager.
 
-    :raises NamespacesUnavailable: on entering.
+    :raises NamespacesUnavailable: the hosts cannot be set up when the context is entered.
     """
 
     INTERFACE = 'radio'
@@ -65,7 +65,7 @@ class Hosts:
         self.count = count
         self.tag = f'sc{os.getpid()}'
         self.names = [f'{self.tag}n{host}' for host in range(count)]
-        # Hosts further apart than so many need not hear each other.
+        # Hosts further apart than this may be unable to reach each other.
         self.reach = count
         self._undo = ExitStack()
 
@@ -88,14 +88,14 @@ class Hosts:
         self._undo.close()
 
     def prepare(self, undo: ExitStack) -> None:
-        """Make what the interfaces will be joined by."""
+        """Create the network that the interfaces will attach to."""
 
     def connect(self, host: int, undo: ExitStack) -> None:
-        """Make the interface of a host."""
+        """Create the interface of a host."""
         raise NotImplementedError
 
     def join(self, undo: ExitStack) -> None:
-        """Do what can be done when all hosts are there."""
+        """Finish the setup after all hosts have been created."""
 
     def _add(self, host: int, undo: ExitStack) -> None:
         name = self.names[host]
@@ -108,17 +108,17 @@ class Hosts:
         self.give_address(host, self.address(host))
 
     def give_address(self, host: int, address: str) -> None:
-        """Give a host an address on the radio, as DHCP does, and have it multicast there."""
+        """Assign a host a radio address, as DHCP would, and route multicast through it."""
         name = self.names[host]
         ip('-n', name, 'address', 'add', f'{address}/24', 'dev', self.INTERFACE)
         ip('-n', name, 'route', 'replace', '224.0.0.0/4', 'dev', self.INTERFACE)
 
     def take_address(self, host: int) -> None:
-        """Take from a host its addresses on the radio, and with them the routes."""
+        """Remove a host's radio addresses and their routes."""
         ip('-n', self.names[host], 'address', 'flush', 'dev', self.INTERFACE)
 
     def wire(self, host: int, address: str) -> None:
-        """Give a host a second network, on which nobody else is."""
+        """Attach a host to a second network that has no other hosts."""
         name = self.names[host]
         ip('-n', name, 'link', 'add', 'wire', 'type', 'veth', 'peer', 'name', 'far_end')
         ip('-n', name, 'address', 'add', f'{address}/24', 'dev', 'wire')
@@ -131,7 +131,7 @@ class Hosts:
 
     @contextmanager
     def entered(self, host: int) -> Iterator[None]:
-        """Have this thread, and the processes and threads that it starts, live on a host."""
+        """Run this thread, and any processes and threads it starts, in a host's namespace."""
         home = os.open('/proc/thread-self/ns/net', os.O_RDONLY)
         try:
             there = os.open(FOLDER / self.names[host], os.O_RDONLY)
@@ -147,7 +147,7 @@ class Hosts:
             os.close(home)
 
     def _check(self) -> None:
-        """See that a datagram passes, which a firewall for bridges may forbid."""
+        """Check that a datagram gets through, since a bridge firewall may block it."""
         with ExitStack() as sockets:
             with self.entered(0):
                 receiver = sockets.enter_context(socket.socket(type=socket.SOCK_DGRAM))
@@ -174,25 +174,25 @@ class Namespaces(Hosts):
         self._bridges = (f'{self.tag}a', f'{self.tag}b')
 
     def prepare(self, undo: ExitStack) -> None:
-        """Make the bridges."""
+        """Create the bridges."""
         for bridge in self._bridges:
             ip('link', 'add', bridge, 'type', 'bridge', 'mcast_snooping', '0')
             undo.callback(ip, 'link', 'del', bridge)
             ip('link', 'set', bridge, 'up')
 
     def connect(self, host: int, undo: ExitStack) -> None:
-        """Join a host to the first bridge."""
+        """Attach a host to the first bridge."""
         name, link = self.names[host], self._links[host]
         ip('link', 'add', link, 'type', 'veth', 'peer', 'name', self.INTERFACE, 'netns', name)
         undo.callback(ip, 'link', 'del', link)
         ip('link', 'set', link, 'master', self._bridges[0], 'up')
 
     def cut_off(self, hosts: Iterable[int]) -> None:
-        """Move hosts to a network of their own, together."""
+        """Move the given hosts together to a separate network."""
         for host in hosts:
             ip('link', 'set', self._links[host], 'master', self._bridges[1])
 
     def heal(self) -> None:
-        """Join all hosts again."""
+        """Reconnect all hosts."""
         for link in self._links:
             ip('link', 'set', link, 'master', self._bridges[0])

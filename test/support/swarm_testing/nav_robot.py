@@ -1,8 +1,8 @@
 """
-A robot for its nav_worker: a body that rolls on the plane, a navigator with faults, and the orders.
+A fake robot for nav_worker tests: a planar body, a faulty navigator and task orders.
 
-All of it runs in the process of the test. A goal is carried out as the next of `faults` says; where
-there is none left, well.
+Everything runs in the test process. Each goal gets the next fault in `faults`, and succeeds if none
+is left.
 """
 
 from __future__ import annotations
@@ -23,16 +23,17 @@ from swarm_consensus.srv import Range, ReportTask
 
 PERIOD_S = 0.03
 SPEED_MPS = 4.0
-# A step that comes late makes up for at most so many.
+# A late step catches up on at most this many periods.
 LATE_MAX = 3
 GO_PERIOD_S = 0.3
 
 
 class Body:
     """
-    A robot that goes straight to where it is sent, and publishes where it is.
+    A robot that drives straight to its target and publishes its position.
 
-    :param period_s: of its steps. It is as fast on a busy machine, where they come late.
+    :param period_s: time between steps. The speed is unchanged on a busy machine, where steps are
+        late.
     """
 
     def __init__(self, node: Node, robot: str, period_s: float = PERIOD_S) -> None:
@@ -73,12 +74,12 @@ class Body:
 
 class FaultyNavigator:
     """
-    Offers `navigate_to_pose`.
+    A `navigate_to_pose` action server with injectable faults.
 
-    - `rejects` a goal, `aborts` it half-way, or is `dead` from half-way on.
-    - `hangs`: the robot stands, and nothing ends.
-    - `deaf`: it drives on when it is told to stop, and says nothing.
-    - `lies`: it says that it is there, and has not moved.
+    - `rejects`: rejects the goal. `aborts` and `dead`: aborts or dies halfway.
+    - `hangs`: the robot stands still and the goal never finishes.
+    - `deaf`: ignores cancellation, keeps driving and sends no result.
+    - `lies`: reports success without moving.
     - `blocked`: it reports a recovery, and aborts with START_OCCUPIED once `give_up` is set.
     """
 
@@ -96,7 +97,7 @@ class FaultyNavigator:
         node.create_timer(body.period_s, self._tick)
 
     def serve(self) -> None:
-        """Begin, or begin anew after it has died."""
+        """Start the action server, or restart it after `die`."""
         if self._server is None:
             self._server = ActionServer(
                 self._node,
@@ -109,7 +110,7 @@ class FaultyNavigator:
             )
 
     def die(self) -> None:
-        """Be gone, with all that it knew; the base stops, as it gets no more commands."""
+        """Destroy the server and its state; the base stops because it gets no more commands."""
         if self._server is not None:
             self._server.destroy()
             self._server = self._handle = self._body.aim = None
@@ -121,9 +122,9 @@ class FaultyNavigator:
 
     def _accepted(self, handle: Any) -> None:
         if self._handle is not None and self._fault != 'deaf':
-            # As Nav2 does: a goal takes the place of the one before, which ends without a word.
+            # As in Nav2, a new goal preempts the previous one, which aborts without a message.
             self._end('abort', '')
-        # Executed when it has ended: nothing has to wait meanwhile.
+        # The goal is executed only when it ends, so no callback has to block.
         self._handle = handle
         self._begun = self._body.x_m, self._body.y_m
         if self._fault not in ('hangs', 'lies', 'blocked'):
@@ -138,7 +139,7 @@ class FaultyNavigator:
         if self._fault == 'dead' and half:
             self.die()
         elif self._fault == 'aborts' and half:
-            # UNKNOWN, which Jazzy does not name.
+            # 9000 is UNKNOWN, for which Jazzy has no constant.
             self._end('abort', 'no path was found', 9000)
         elif self._fault == 'blocked':
             handle.publish_feedback(NavigateToPose.Feedback(number_of_recoveries=1))
@@ -161,16 +162,16 @@ class FaultyNavigator:
 
 class Orders:
     """
-    The consensus_node of the robot, as far as its worker speaks with it.
+    Fake of the consensus_node interfaces that the worker uses.
 
-    :ivar reports: task, kind and reason.
-    :ivar states: what the worker says of the robot.
+    :ivar reports: (task, kind, reason) of each report.
+    :ivar states: the `WorkerState` messages received from the worker.
     """
 
     def __init__(self, node: Node, body: Body) -> None:
         self.reports: list[tuple[str, int, str]] = []
         self.states: list[WorkerState] = []
-        # Where the robot was when it was reported to have ended.
+        # Position of the robot each time a task was reported as ended.
         self.ended_at: list[tuple[float, float]] = []
         self._body = body
         self._award = 0
@@ -197,7 +198,7 @@ class Orders:
         self._go()
 
     def move(self, x_m: float) -> None:
-        """Say where the task is now."""
+        """Move the current task to a new position."""
         assert self._task is not None
         self._task.x = x_m
         self._go()
@@ -207,7 +208,7 @@ class Orders:
         self._say(TaskOrder.STOP, reason)
 
     def _read(self, request: Range.Request, response: Range.Response) -> Range.Response:
-        """Read the data of a task, which is its name."""
+        """Respond with the task's name as its data."""
         name = request.key.rpartition('/')[2].encode()
         response.status = int(Status.DECIDED)
         response.items = [KeyValueItem(key=request.key, value=list(name))]

@@ -25,7 +25,7 @@ subjects:
   sign: {labels: [a, b, c]}
 inference: [{subject: sign, model: mean.onnx, topic: image}]
 """
-# The user's node: a controller that always wants to drive, a base, and a camera.
+# The user's node: a controller that always commands motion, a base and a camera.
 DRIVER = """
 import rclpy
 from geometry_msgs.msg import Twist, Vector3
@@ -60,10 +60,10 @@ def check_new_address(
     fixed_address: bool,
 ) -> None:
     """
-    Check that all nodes of the robot work again, and that it stands until the stop is released.
+    Check that the robot's nodes all recover, and that it stays still until the stop is released.
 
     :param launcher: returns the command that runs one robot of a swarm file.
-    :param fixed_address: the robot has a second address that stays, so its driver needs no restart.
+    :param fixed_address: the robot keeps a second, fixed address, so its driver needs no restart.
     """
     mean_colour_model(folder / 'mean.onnx', ['n', 3, 8, 8])
     file = folder / 'swarm.yaml'

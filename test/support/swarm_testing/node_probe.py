@@ -1,4 +1,4 @@
-"""A ROS node inside the test's own process, to speak with the nodes under test."""
+"""A ROS node in the test process that communicates with the nodes under test."""
 
 from __future__ import annotations
 
@@ -20,15 +20,15 @@ from swarm_consensus.core.ros.dds_writes import retry_writes
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_testing.patience import WAIT_S
 
-# After so long without an answer a node is asked again, s.
+# Seconds without a response after which a request is retried.
 AGAIN_S = 3.0
 
 
 class NodeProbe:
     """
-    A node with an executor that turns only while the test waits.
+    A node whose executor spins only while the test waits.
 
-    :param namespace: absolute; relative names of topics and services are below it.
+    :param namespace: absolute namespace for relative topic and service names.
     """
 
     def __init__(self, namespace: str, name: str = 'probe') -> None:
@@ -51,7 +51,7 @@ class NodeProbe:
         trace: TracebackType | None,
     ) -> None:
         self._executor.shutdown()
-        # A node leaves its actions to the garbage collector; the next test would find them.
+        # A node leaves its actions to the garbage collector, so the next test would discover them.
         for each in tuple(self.node.waitables):
             if isinstance(each, ActionServer | ActionClient):
                 each.destroy()
@@ -59,29 +59,29 @@ class NodeProbe:
         self.context.try_shutdown()
 
     def add(self, node: Any) -> None:
-        """Let another node of this process turn as well."""
+        """Add another node of this process to the executor."""
         self._executor.add_node(node)
 
     def remove(self, node: Any) -> None:
-        """Let a node of this process turn no more."""
+        """Remove a node from the executor."""
         self._executor.remove_node(node)
 
     def collect(self, kind: type, topic: str, qos: Any = 10) -> list[Any]:
-        """Subscribe, and return the list that the messages will be put into."""
+        """Subscribe to a topic and return the list that collects its messages."""
         received: list[Any] = []
         self.node.create_subscription(kind, topic, received.append, qos)
         return received
 
     def publisher(self, kind: type, topic: str, qos: Any = 10) -> Any:
-        """Make a publisher."""
+        """Create a publisher."""
         return self.node.create_publisher(kind, topic, qos)
 
     def wait_for(self, condition: Callable[[], Any], timeout: float = WAIT_S) -> Any:
         """
-        Turn until a condition is true and return what it gave.
+        Spin until the condition is true, and return its value.
 
-        :param timeout: s.
-        :raises AssertionError: it did not become true in that time.
+        :param timeout: timeout in seconds.
+        :raises AssertionError: the timeout expired.
         """
         deadline = time.monotonic() + timeout
         while not (result := condition()):
@@ -90,7 +90,7 @@ class NodeProbe:
         return result
 
     def turn(self, seconds: float) -> None:
-        """Turn for so long."""
+        """Spin for the given duration."""
         deadline = time.monotonic() + seconds
         while (left := deadline - time.monotonic()) > 0:
             self._executor.spin_once(timeout_sec=min(left, 0.02))
@@ -101,9 +101,9 @@ class NodeProbe:
 
     def call(self, kind: type, name: str, request: Any, again: bool = False) -> Any:
         """
-        Call a service and return its answer.
+        Call a service and return its response.
 
-        :param again: insist on an answer. For what changes nothing the second time.
+        :param again: retry until there is a response; only for idempotent requests.
         """
         client = self.node.create_client(kind, name)
         try:
@@ -118,11 +118,11 @@ class NodeProbe:
 
     def insist(self, ask: Callable[[], Any]) -> Any:
         """
-        Ask, and again where no answer comes; returns the answer.
+        Retry a request until it is answered, and return the response.
 
-        A node that has just begun may not know its asker when it is asked first.
+        A node that has just started may not have discovered the client at the first request.
 
-        :param ask: begins a request, and returns its future.
+        :param ask: callable that sends the request and returns its future.
         """
         asked = ask()
         due = time.monotonic() + AGAIN_S
@@ -143,7 +143,7 @@ class NodeProbe:
         return bool(self.call(ChangeState, f'{node}/change_state', request).success)
 
     def state(self, node: str) -> str:
-        """Name of the state that a lifecycle node is in."""
+        """Return the name of a lifecycle node's current state."""
         answer = self.call(GetState, f'{node}/get_state', GetState.Request(), again=True)
         return str(answer.current_state.label)
 
@@ -154,7 +154,7 @@ class NodeProbe:
         return self.call(SetParameters, f'{node}/set_parameters', request, again=True).results[0]
 
     def get_parameter(self, node: str, name: str) -> Any:
-        """Value of a parameter."""
+        """Return the value of a parameter."""
         request = GetParameters.Request(names=[name])
         answer = self.call(GetParameters, f'{node}/get_parameters', request, again=True)
         return rclpy.parameter.parameter_value_to_python(answer.values[0])

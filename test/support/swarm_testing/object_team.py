@@ -1,4 +1,4 @@
-"""Robots that see the same things by themselves, and tell each other what they see."""
+"""Robots that observe the same objects independently and share their observations."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ NOWHERE = FieldOfView(np.array([0.0, 0.0, 500.0]), np.eye(3), 7.0, 7.0, 1.0)
 
 
 class Sharer:
-    """A robot's shared map, and the newest of each page that it has sent."""
+    """A robot's shared map and the latest version of each page it has sent."""
 
     def __init__(self, name: str, boot: int, sharing: MapSharing) -> None:
         self.name, self.boot, self.sharing, self.map = name, boot, sharing, sharing.map
@@ -31,7 +31,7 @@ class Sharer:
         self.bytes = 0
 
     def send(self, inputs: list[Input]) -> None:
-        """Take the place of the runtime."""
+        """Record the sent pages, in place of the runtime."""
         for each in inputs:
             if isinstance(each, ObjectPagesUpdate):
                 self.told.update(each.pages)
@@ -68,11 +68,11 @@ class Member(Sharer):
 
 class Team:
     """
-    Robots around some things.
+    A team of robots that observe the same objects.
 
-    :ivar frames: by place of a robot: heading and origin of its own frame, if it has one.
-    :ivar errors: by place of a robot: by how much all of its places are off.
-    :param loss: share of the messages that is lost; all are repeated now and then, as by the relay.
+    :ivar frames: heading and origin of each robot's own frame, if it has one, by robot index.
+    :ivar errors: offset added to all positions that a robot detects, by robot index.
+    :param loss: fraction of messages lost; all are resent periodically, as the relay does.
     """
 
     def __init__(self, count: int, *, seed: int = 0, loss: float = 0.0, **settings: float) -> None:
@@ -88,7 +88,7 @@ class Team:
     def look(
         self, things: Sequence[tuple[str, Floats]], seers: Collection[int] | None = None
     ) -> None:
-        """Let half a second pass: some robots look at things, all tell what is new."""
+        """Advance half a second: `seers` observe the objects, and all robots share updates."""
         self.time_s += 0.5
         stamp_ns = round(self.time_s * SECOND)
         for place, robot in enumerate(self.robots):
@@ -116,7 +116,7 @@ class Team:
         self.tell()
 
     def tell(self) -> None:
-        """Let all robots hear the newest pages of the others, in any order, repeated, or not."""
+        """Deliver each robot's latest pages to the others, reordered, duplicated or lost."""
         now_ns = round(self.time_s * SECOND)
         messages = [
             (sender, receiver, number)

@@ -1,4 +1,4 @@
-"""Robots that drive among things and have only odometry, which is off and begins anywhere."""
+"""Robots that drive among objects using only odometry, which drifts and has a random origin."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ PERIOD_S, SPEED, RANGE_M, ANGLE = 0.5, 0.3, 5.0, 2.0
 
 class Rover(Sharer):
     """
-    One robot.
+    A simulated robot with odometry and a map localizer.
 
-    :ivar pose: x, y and heading in truth; `odometry` by its wheels.
+    :ivar pose: true x, y and heading; `odometry` is the wheel-based estimate.
     """
 
     def __init__(
@@ -40,7 +40,7 @@ class Rover(Sharer):
         self.scale = self.random.normal(1.0, 0.03)
 
     def go(self, things: Floats, labels: list[str], time_s: float) -> None:
-        """Drive on in a circle, and look."""
+        """Drive one step along a circle and detect objects."""
         turn = PERIOD_S * SPEED / 2.0
         self.pose = _after(self.pose, PERIOD_S * SPEED, turn)
         slip = self.random.normal(0.0, 0.003)
@@ -70,16 +70,16 @@ class Rover(Sharer):
 
     @property
     def place(self) -> Floats | None:
-        """Return where the robot is on the map, by map -> odom and its odometry."""
+        """Return the robot's map position, computed from map -> odom and its odometry."""
         way = None if self.localizer.located is None else self.localizer.located.way
         return None if way is None else way.apply(self.odometry[None, :2])[0]
 
 
 class OdometryTeam:
     """
-    Robots in a room of 10 x 10 m with things of three kinds.
+    Robots in a 10 x 10 m room with three kinds of objects.
 
-    :ivar apart: names of robots that only hear each other, and are not heard by the others.
+    :ivar apart: names of the robots that are partitioned from the rest.
     """
 
     def __init__(self, count: int, seed: int) -> None:
@@ -97,12 +97,12 @@ class OdometryTeam:
         self.apart: frozenset[str] = frozenset()
 
     def restart(self, place: int, memory: SavedLandmarks | None = None) -> None:
-        """Start a robot again: its odometry begins anew."""
+        """Restart a robot, which resets its odometry."""
         old = self.robots[place]
         self.robots[place] = Rover(old.name, self.names, old.pose, place, old.boot + 1, memory)
 
     def go(self, seconds: float) -> None:
-        """Let all drive, and tell each other once in a second."""
+        """Drive all robots and exchange their pages once per second."""
         for step in range(round(seconds / PERIOD_S)):
             self.time_s += PERIOD_S
             for robot in self.robots:

@@ -1,4 +1,4 @@
-"""Real ONNX models, small enough to be made by each test that needs one."""
+"""Real ONNX models that are small enough for each test to create its own."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from onnx import TensorProto, helper, numpy_helper
 Axis = int | str
 
 OPSET = 17
-IR_VERSION = 9  # what the oldest onnxruntime that we support reads
+IR_VERSION = 9  # the newest version that our oldest supported onnxruntime reads
 
 
 def save_model(
@@ -49,12 +49,12 @@ def linear_model(
     kind: int = TensorProto.FLOAT,
 ) -> Path:
     """
-    Write a model that flattens its input and multiplies it with a matrix.
+    Write a model that flattens its input and multiplies it by a matrix.
 
-    :param shape: of the input.
-    :param weights: shape (inputs, labels).
-    :param softmax: answer with probabilities instead of logits.
-    :param kind: type of the input, cast to float32 inside.
+    :param shape: input shape.
+    :param weights: matrix of shape (inputs, labels).
+    :param softmax: output probabilities instead of logits.
+    :param kind: input type, which the model casts to float32.
     """
     nodes = [
         helper.make_node('Cast', ['x'], ['float'], to=TensorProto.FLOAT),
@@ -76,13 +76,13 @@ def linear_model(
 
 
 def passing_model(path: Path, shape: Sequence[Axis], kind: int = TensorProto.FLOAT) -> Path:
-    """Write a model that answers with its input, cast to float32."""
+    """Write a model that returns its input, cast to float32."""
     nodes = [helper.make_node('Cast', ['x'], ['y'], to=TensorProto.FLOAT)]
     return save_model(path, nodes, [value('x', shape, kind)], [value('y', shape)])
 
 
 def mean_colour_model(path: Path, shape: Sequence[Axis]) -> Path:
-    """Write a model that answers with 10 times the mean of each channel of an NCHW picture."""
+    """Write a model that returns 10 times the mean of each channel of an NCHW image."""
     nodes = [
         helper.make_node('GlobalAveragePool', ['x'], ['mean']),
         helper.make_node('Flatten', ['mean'], ['flat']),
@@ -101,10 +101,10 @@ def answering_model(
     kind: int = TensorProto.FLOAT,
 ) -> Path:
     """
-    Write a model that gives the same answers to every picture.
+    Write a model that returns the same outputs for every image.
 
-    :param answers: what each output has, by its name.
-    :param properties: what the file says of itself.
+    :param answers: constant value of each output, by name.
+    :param properties: metadata properties of the model file.
     """
     nodes, weights, outputs = [], [], []
     for name, answer in answers.items():

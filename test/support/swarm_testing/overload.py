@@ -1,8 +1,8 @@
 """
-Robots with a byte budget: how fast elections and the log are idle, and with ten times too much.
+Election and commit latency under a byte budget, when idle and at tenfold overload.
 
-Three robots vote. The load is beliefs at each of them and a snapshot, which a fourth robot that was
-never there needs: it takes all that the class bulk can get for as long as anybody measures.
+Three robots vote. The load is a belief flood on each voter plus a snapshot transfer to a new fourth
+robot, which saturates the bulk class for the whole measurement.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
-BUDGET = 20_000  # bytes a second of each robot
+BUDGET = 20_000  # bytes per second per robot
 TIMES = 10
 FLOOD_HZ = 1.1 * TIMES * BUDGET / BELIEF_BYTES
 PARAMETERS: dict[str, Any] = {
@@ -35,7 +35,8 @@ PARAMETERS: dict[str, Any] = {
     'trailing_entries': 0,
     'subjects': [SUBJECT],
     f'subject.{SUBJECT}.labels': list(LABELS),
-    # Of all four, of whom one has nothing to say: they stay open, and are said again and again.
+    # One of the four robots has no beliefs, so the subjects stay open and beliefs keep being
+    # resent.
     f'subject.{SUBJECT}.quorum': '4',
     f'subject.{SUBJECT}.deadline': 3600.0,
 }
@@ -44,19 +45,19 @@ VALUES = 40
 PROPOSALS = 120
 PERIOD_S = 0.05
 KILLS = 5
-# From the beginning of the load until its queues stand.
+# Time from the start of the load until the queues reach a steady state.
 SETTLE_S = 3.0
 
 
 @dataclass(frozen=True, slots=True)
 class Measured:
     """
-    What users and robots saw.
+    Results of one measurement.
 
-    :ivar commits_s: of proposals at all three robots in turn.
-    :ivar elections_s: from the kill of a leader to the next one.
-    :ivar sent_bytes_a_second: of each robot, whole frames.
-    :ivar offered_bytes_a_second: beliefs that the robot with the fewest took in; 0 where idle.
+    :ivar commits_s: commit latencies of proposals sent to the three robots in turn.
+    :ivar elections_s: times from killing a leader until the next is elected.
+    :ivar sent_bytes_a_second: send rate of each robot, counting whole frames.
+    :ivar offered_bytes_a_second: lowest rate of beliefs offered to any robot; 0 when idle.
     """
 
     commits_s: tuple[float, ...]
@@ -86,7 +87,7 @@ class Measured:
 
 
 class Overload:
-    """A context manager; `processes` ends what it starts."""
+    """Context manager for the overload scenario; `processes` stops the robots it starts."""
 
     def __init__(self, processes: ProcessGroup) -> None:
         self._processes = processes
@@ -113,7 +114,7 @@ class Overload:
         self._probe.__exit__(kind, error, trace)
 
     def _fill(self) -> None:
-        """Make a large state without a budget, and start all anew with one."""
+        """Build a large state without a byte budget, then restart all voters with one."""
         probe = self._probe
         for robot in self._voters:
             self._robots.start(robot)
@@ -152,8 +153,8 @@ class Overload:
         """
         Measure elections and commits.
 
-        :param loaded: with the load, from now on.
-        :param kills: of leaders, one after another.
+        :param loaded: start the load and keep it running.
+        :param kills: number of leaders to kill, one after another.
         """
         if loaded and self._flood is None:
             self._load()
@@ -167,19 +168,19 @@ class Overload:
             beliefs = [s[robot].traffic[TrafficClass.BELIEF].offered for s in (before, after)]
             offered.append((beliefs[1] - beliefs[0]) * BELIEF_BYTES / span)
         elections = [self._election() for _ in range(kills)]
-        # The one that was killed last has begun its load a moment ago.
+        # The last killed robot has only just resumed its load.
         self._probe.turn(2 * SETTLE_S)
         return Measured(tuple(commits), tuple(elections), tuple(rates), min(offered))
 
     def statuses(self) -> dict[str, Any]:
-        """Return a new status of each voter."""
+        """Return a fresh status from each voter."""
         probe = self._probe
         probe.forget(self._voters)
         probe.wait_for(lambda: all(robot in probe.statuses for robot in self._voters))
         return {robot: probe.statuses[robot] for robot in self._voters}
 
     def _commit(self, number: int) -> float:
-        """Return how long a proposal takes, s."""
+        """Return the latency of one proposal, in seconds."""
         probe, robot = self._probe, self._voters[number % len(self._voters)]
         began = time.monotonic()
         answer = probe.proposed(probe.propose(robot, f'load/{robot}', str(number)))
@@ -189,7 +190,7 @@ class Overload:
         return took
 
     def _election(self) -> float:
-        """Kill the leader with -9; returns when there is another one, s, with all back again."""
+        """Kill the leader with -9, restart it, and return the election time in seconds."""
         probe = self._probe
         victim = probe.leader(self._voters)
         others = [robot for robot in self._voters if robot != victim]
@@ -212,7 +213,7 @@ class Overload:
                 and probe.statuses[victim].leader in self._voters
             )
         )
-        # Until the load is on it again.
+        # Wait until the restarted robot is under load again.
         probe.turn(SETTLE_S / 2)
         return took
 
@@ -222,7 +223,7 @@ def _seconds(stamp: Any) -> float:
 
 
 def _sent(robot: str, status: Any) -> float:
-    """Return the bytes that a robot has sent, whole frames."""
+    """Return the bytes that a robot has sent, counting whole frames."""
     return sum(
         count.bytes + count.frames * wire_bytes(len(robot), 0, 0, 0) for count in status.traffic
     )

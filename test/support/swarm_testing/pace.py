@@ -1,8 +1,8 @@
 """
-How slow the machine is, for the few tests that hold a time.
+Scales time limits to the machine's speed, for the few tests that assert a duration.
 
-What they hold is meant for a machine that has little else to do. One that needs three times as long
-for the same work has three times as long for what is held.
+The limits assume a mostly idle machine. A machine that is three times slower gets three times as
+long.
 """
 
 from __future__ import annotations
@@ -10,12 +10,12 @@ from __future__ import annotations
 import time
 
 STEPS = 20_000_000
-# Of the work below, s.
+# Duration of the loop below on the reference machine, in seconds.
 REFERENCE_S = 0.21
 
 
 def stretched(seconds: float) -> float:
-    """Return a time that is held, as it is on this machine at this moment; never a shorter one."""
+    """Return a time limit scaled to this machine's current speed; never shorten it."""
     began = time.monotonic()
     total = 0
     for step in range(STEPS):

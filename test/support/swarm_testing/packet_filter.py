@@ -28,7 +28,7 @@ class Loopback(Hosts):
         ip('-n', self.names[host], 'link', 'set', 'lo', 'multicast', 'on')
 
     def address(self, host: int) -> str:
-        """Return the only address: DDS would send a further copy to a second one."""
+        """Return the only address; with a second one, DDS would send duplicates."""
         return '127.0.0.1'
 
     def give_address(self, host: int, address: str) -> None:
@@ -45,7 +45,7 @@ def sent(hosts: Hosts, host: int) -> tuple[int, int]:
 
 
 def lose(hosts: Hosts, host: int, percent: int) -> None:
-    """Drop a share of the IP packets that arrive at a host, before fragments are reassembled."""
+    """Drop a percentage of a host's incoming IP packets, before fragment reassembly."""
     chance = f'numgen random mod 100 < {percent}' if percent < 100 else ''
     _nft(
         hosts, host,
@@ -69,7 +69,7 @@ def count_announcements(hosts: Hosts, host: int) -> None:
 
 
 def announcements(hosts: Hosts, host: int) -> tuple[int, int]:
-    """Return their packets and IP bytes since `count_announcements`."""
+    """Return the announcement packets and IP bytes since `count_announcements`."""
     listed = json.loads(_nft(hosts, host, '--json', 'list counter ip spdp seen'))
     counter = listed['nftables'][-1]['counter']
     return counter['packets'], counter['bytes']

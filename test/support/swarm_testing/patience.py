@@ -1,10 +1,10 @@
 """
-How long tests wait for what must happen.
+The timeout for events that tests wait for.
 
-Such a limit ends a test that hangs, and says nothing of speed: whoever waits goes on as soon as the
-thing has happened. So there is this one, for machines many times slower than yours, on which six
-files of tests share two cores. A test names a time of its own only where it is about the end of it;
-one that measures speed is marked `alone`, or belongs to bench/.
+The timeout only ends a hung test and implies nothing about speed, since a wait returns as soon as
+the event occurs. One value therefore covers very slow machines, on which six test files share two
+cores. A test sets its own timeout only to test its expiry; a test that measures speed is marked
+`alone` or belongs in bench/.
 """
 
 from __future__ import annotations

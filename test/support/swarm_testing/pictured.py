@@ -1,4 +1,4 @@
-"""The picture that who looks on has of a swarm on virtual time."""
+"""An observer's view of a swarm on virtual time."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from swarm_testing.virtual_swarm import Swarm
 
 
 def look(swarm: Swarm, picture: Picture | None = None) -> SwarmView:
-    """Tell a picture all that the robots have published, and return how it stands now."""
+    """Feed all published statuses and decisions to a `Picture` and return its view."""
     picture = picture or Picture()
     for time_ns, robot, output in swarm.told:
         if isinstance(output, StatusReport):

@@ -1,7 +1,7 @@
 """
-A `SwarmProbe` in a process of its own, for probes that live on another host than the test.
+A `SwarmProbe` in a separate process, for probes on a different host than the test.
 
-Fast DDS looks up the addresses of its host once a process, so one process cannot be on two.
+Fast DDS looks up its host's addresses once per process, so a process cannot be on two hosts.
 """
 
 from __future__ import annotations
@@ -14,10 +14,10 @@ from typing import Any
 from swarm_testing.patience import WAIT_S
 from swarm_testing.swarm_probe import SwarmProbe
 
-# Every wait of a probe ends before.
+# Longer than any wait of a probe.
 ANSWER_S = 2 * WAIT_S
 
-# In the process of the probe only.
+# Set only in the probe's process.
 _probe: SwarmProbe | None = None
 
 
@@ -40,32 +40,33 @@ def _close() -> None:
 
 class ProbeProcess:
     """
-    The process lives where the thread is that makes it: in its network namespace, if any.
+    A probe process that runs in the network namespace of the thread that creates it.
 
     :param robots: as for `SwarmProbe`.
-    :param name: of the node.
+    :param name: node name.
     """
 
     def __init__(self, robots: Sequence[str], name: str) -> None:
-        # Not forked: threads of DDS in this process would be missing in the child.
+        # Spawn rather than fork, because a forked child would lack this process's DDS threads.
         context = multiprocessing.get_context('spawn')
         self._pool = ProcessPoolExecutor(1, context)
         self._opened = self._pool.submit(_open, list(robots), name)
 
     def run(self, function: Callable[..., Any], *arguments: Any) -> Any:
         """
-        Return `function(probe, *arguments)`, as computed there; what it raises is raised here.
+        Run `function(probe, *arguments)` in the probe process; return its result or re-raise.
 
-        :param function: of a module below test/support, so that the process finds it.
+        :param function: a function from a module under test/support, so that the process can import
+            it.
         """
         return self.begin(function, *arguments).result(ANSWER_S)
 
     def begin(self, function: Callable[..., Any], *arguments: Any) -> Future[Any]:
-        """Like `run`, but returns the future of it, so that several probes may be at work."""
+        """Like `run`, but return a future so that several probes can work concurrently."""
         self._opened.result(ANSWER_S)
         return self._pool.submit(_run, function, arguments)
 
     def close(self) -> None:
-        """End the probe and its process."""
+        """Stop the probe and its process."""
         self._pool.submit(_close)
         self._pool.shutdown()

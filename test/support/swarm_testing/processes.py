@@ -1,8 +1,8 @@
 """
-Processes of a test: started, watched by their output, killed as a test wants, always ended.
+Helpers that start, monitor, kill and always clean up the processes of a test.
 
-Each runs in a session of its own, is ended by its process id, and its output is kept for the
-report of a failed test.
+Each process runs in its own session and is stopped by its PID. Its output is kept for failure
+reports.
 """
 
 from __future__ import annotations
@@ -20,16 +20,16 @@ from types import TracebackType
 from swarm_testing import forked
 from swarm_testing.patience import WAIT_S
 
-# For a process that is asked to end when its test is over.
+# Time that a process gets to exit after its test is over.
 END_S = 60.0
-# To read what is in the pipe of a process that has ended.
+# Time allowed for draining the output pipe of an exited process.
 LAST_WORDS_S = 60.0
-# The lock that a Fast DDS participant holds on its segment of shared memory; readers do not.
+# Lock file that a Fast DDS participant, but no reader, holds on its shared memory segment.
 _SEGMENT_LOCK = re.compile(r'(/dev/shm/fast(?:dds|rtps)_[0-9a-f]{16})_el')
 
 
 def _segments(pid: int) -> set[str]:
-    """Return the segments of shared memory that a living process owns."""
+    """Return the shared memory segments that a running process owns."""
     owned = set()
     try:
         for descriptor in Path(f'/proc/{pid}/fd').iterdir():
@@ -37,18 +37,18 @@ def _segments(pid: int) -> set[str]:
             if match:
                 owned.add(match[1])
     except OSError:
-        # It ended, or closed one of them, while we looked.
+        # The process exited or closed a descriptor during the scan.
         pass
     return owned
 
 
 def heed_interrupts() -> None:
     """
-    Have processes that are started from here on end on SIGINT also where it is ignored here.
+    Make child processes started from now on handle SIGINT, even if this one ignores it.
 
-    What a shell without job control puts into the background, as a script or nohup does with a
-    run of the tests, has SIGINT ignored, and so have its children: in those Python raises no
-    KeyboardInterrupt. A handler is not passed on. Call it in the main thread.
+    A background job of a shell without job control, such as a test run under a script or nohup,
+    ignores SIGINT. Its children inherit that, so Python raises no KeyboardInterrupt in them. A
+    handler is not inherited. Call this in the main thread.
     """
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, lambda *_: None)
@@ -56,9 +56,9 @@ def heed_interrupts() -> None:
 
 class Process:
     """
-    One child process, whose output is read all the time.
+    A child process whose output is read continuously.
 
-    :param name: for reports.
+    :param name: name used in reports.
     :param command: program and arguments.
     :param environment: the whole environment.
     """
@@ -92,27 +92,27 @@ class Process:
 
     @property
     def alive(self) -> bool:
-        """Whether it still runs."""
+        """Whether the process is still running."""
         return self._child.poll() is None
 
     @property
     def state(self) -> str:
-        """Whether it runs or how it has ended, for people."""
+        """Human-readable state: running, or the exit code."""
         code = self._child.poll()
         return 'runs' if code is None else f'exit code {code}'
 
     @property
     def output(self) -> str:
-        """All that it has printed so far."""
+        """The output of the process so far."""
         with self._changed:
             return '\n'.join(self._lines)
 
     def wait_for_output(self, text: str, timeout: float = WAIT_S) -> str:
         """
-        Wait for a line that has this text in it, and return the line.
+        Wait for an output line that contains `text`, and return it.
 
-        :param timeout: s.
-        :raises AssertionError: when it ends or the time is over first, with what it printed.
+        :param timeout: timeout in seconds.
+        :raises AssertionError: the process exits or the timeout expires first; includes the output.
         """
         deadline = time.monotonic() + timeout
         seen = 0
@@ -135,11 +135,11 @@ class Process:
         """
         Wait for the process to exit and return its exit code (negative for a signal).
 
-        :param timeout: s.
-        :raises subprocess.TimeoutExpired: when it still runs then.
+        :param timeout: timeout in seconds.
+        :raises subprocess.TimeoutExpired: the process is still running after the timeout.
         """
         code = self._child.wait(timeout)
-        # What it printed last is looked at next; only a child of its own may hold the pipe open.
+        # Drain the remaining output for the caller; only a grandchild can still hold the pipe open.
         self._reader.join(LAST_WORDS_S)
         while self._orphans:
             segment = self._orphans.pop()
@@ -148,41 +148,41 @@ class Process:
         return code
 
     def strike(self) -> None:
-        """Send it SIGKILL; it is not waited for."""
-        # Half a megabyte of shared memory would stay behind each time.
+        """Send SIGKILL without waiting for the process to exit."""
+        # Each kill would otherwise leak half a megabyte of shared memory.
         self._orphans = _segments(self.pid)
         self._child.kill()
 
     def kill(self) -> None:
-        """Kill it with -9 and wait until it is gone."""
+        """Kill the process with -9 and wait for it to exit."""
         self.strike()
         self.wait()
 
     def interrupt(self, timeout: float = WAIT_S) -> int:
         """
-        Send what Ctrl-C sends and return the exit code.
+        Send SIGINT, like Ctrl-C, and return the exit code.
 
-        :param timeout: s, for it to end.
+        :param timeout: seconds to wait for the process to exit.
         """
         self._child.send_signal(signal.SIGINT)
         return self.wait(timeout)
 
     def suspend(self) -> None:
-        """Stop it without its noticing (SIGSTOP), as a stalled robot is."""
+        """Suspend the process with SIGSTOP to simulate a stalled robot."""
         self._child.send_signal(signal.SIGSTOP)
 
     def resume(self) -> None:
-        """Let a suspended process go on."""
+        """Resume a suspended process."""
         self._child.send_signal(signal.SIGCONT)
 
     def ask_to_end(self) -> None:
-        """Send SIGTERM, to a suspended process too; it is not waited for."""
+        """Send SIGTERM without waiting, resuming the process first if it is suspended."""
         if self.alive:
             self.resume()
             self._child.terminate()
 
     def end(self) -> None:
-        """Make sure that it is gone: asked politely first, killed after a while."""
+        """Stop the process with SIGTERM, and kill it after a timeout."""
         if self.alive:
             self.ask_to_end()
             try:
@@ -196,9 +196,9 @@ class Process:
 
 class ProcessGroup:
     """
-    All the processes of a test. A context manager that ends them, last started first.
+    Context manager that owns a test's processes and stops them in reverse start order.
 
-    :param environment: the whole environment that each gets, unless told otherwise.
+    :param environment: default full environment of each process.
     """
 
     def __init__(self, environment: Mapping[str, str] | None = None) -> None:
@@ -215,8 +215,8 @@ class ProcessGroup:
         Start a process.
 
         :param command: program and arguments.
-        :param name: for reports; None: the program's.
-        :param environment: None: the one of the group.
+        :param name: name used in reports; None uses the program name.
+        :param environment: full environment; None uses that of the group.
         """
         process = Process(
             name or command[0], command, self.environment if environment is None else environment
@@ -225,15 +225,15 @@ class ProcessGroup:
         return process
 
     def report(self) -> str:
-        """Give the output of every process, for the report of a failed test."""
+        """Return the output of every process, for a failure report."""
         return '\n'.join(
             f'--- {process.name} (pid {process.pid}, {process.state})\n{process.output}'
             for process in self.processes
         )
 
     def end(self) -> None:
-        """Make sure that all are gone, last started first; harmless a second time."""
-        # All are asked before any is waited for: ending takes each of them half a second.
+        """Stop all processes in reverse start order; safe to call twice."""
+        # Signal all processes before waiting for any, since each takes half a second to exit.
         for process in reversed(self.processes):
             process.ask_to_end()
         for process in reversed(self.processes):

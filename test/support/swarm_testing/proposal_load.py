@@ -1,4 +1,4 @@
-"""Proposals from all robots at once, for tests that crash robots meanwhile."""
+"""Concurrent proposals from all robots, for tests that crash robots under load."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from rclpy.task import Future
 from swarm_consensus.msg import Decision
 from swarm_testing.swarm_probe import SwarmProbe
 
-# How long a robot may answer; a killed one never does. The request itself ends earlier.
+# Client-side timeout, since a killed robot never responds. The request itself times out earlier.
 ANSWER_S = 3.0
 REQUEST_S = 1.5
 
@@ -26,16 +26,16 @@ class _Asked:
 
 class ProposalLoad:
     """
-    One user at each robot, who proposes value after value.
+    One user per robot, each proposing a sequence of values.
 
-    A proposal is repeated under its own request id, at one robot after the other, until it is
-    acknowledged, as the client of a robot that may crash has to do.
+    A proposal is retried with the same request ID on one robot after another until it is
+    acknowledged, as a client must do when robots can crash.
 
-    :param robots: where the users are.
-    :param period: shortest time between two new proposals of a user, s.
+    :param robots: robots that each get a user.
+    :param period: minimum interval between a user's new proposals, in seconds.
 
-    :ivar acknowledged: (subject, choice) of each proposal that was acknowledged -> its index.
-    :ivar repeated: how many requests had to be repeated.
+    :ivar acknowledged: log index of each acknowledged proposal, by (subject, choice).
+    :ivar repeated: number of retried requests.
     """
 
     def __init__(self, probe: SwarmProbe, robots: Sequence[str], period: float = 0.0) -> None:
@@ -58,12 +58,12 @@ class ProposalLoad:
         self._probe.wait_for(pumped)
 
     def run_for(self, acknowledgements: int) -> None:
-        """Keep every user busy until so many further proposals are acknowledged."""
+        """Keep every user busy until this many more proposals are acknowledged."""
         goal = len(self.acknowledged) + acknowledgements
         self.run_until(lambda: len(self.acknowledged) >= goal)
 
     def finish(self) -> None:
-        """Let every user get the answer to its last proposal."""
+        """Wait until every user's last proposal is acknowledged."""
 
         def finished() -> bool:
             self._pump(more=False)

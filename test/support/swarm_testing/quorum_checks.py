@@ -1,4 +1,4 @@
-"""What robots must say with a quorum and without; run by a probe beside the robot."""
+"""Checks of a robot's behavior with and without a quorum, run by a probe on its host."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ from swarm_testing.swarm_probe import DECIDED, NO_QUORUM, SwarmProbe
 
 def without_quorum(probe: SwarmProbe, robot: str) -> bool:
     """
-    Return whether a robot says that it has no quorum, and takes nothing into its log either.
+    Return whether a robot reports no quorum and no longer appends to its log.
 
-    A leader that has not stepped down yet does, and then nobody knows what will come of it.
+    A leader that has not stepped down yet still appends entries, whose outcome is unknown.
     """
     status = probe.statuses[robot]
     return not status.has_quorum and status.role != SwarmStatus.ROLE_LEADER
@@ -18,10 +18,10 @@ def without_quorum(probe: SwarmProbe, robot: str) -> bool:
 
 def check_no_quorum(probe: SwarmProbe, robot: str, known: str, tag: str) -> None:
     """
-    See that a robot cut off from the majority says so wherever it is asked.
+    Check that a robot cut off from the majority reports NO_QUORUM on every interface.
 
     :param known: a subject that was decided before.
-    :param tag: makes the subjects of this check its own.
+    :param tag: suffix that makes this check's subjects unique.
     """
     probe.wait_for(lambda: without_quorum(probe, robot))
     goal = probe.decide(robot, f'animal/decide {tag}', timeout=1.0)
@@ -40,10 +40,10 @@ def check_no_quorum(probe: SwarmProbe, robot: str, known: str, tag: str) -> None
     decision = probe.wait_for_decision(f'animal/{tag}', [robot], NO_QUORUM)[robot]
     assert (decision.choice, decision.index, decision.revision) == ('', 0, 0)
     assert decision.reason
-    # What it knew, it still tells to who asks for no more than that.
+    # Non-linearizable reads still return earlier decisions.
     (before,) = probe.read_result(probe.read(robot, known, linearizable=False)).decisions
     assert before.status == DECIDED
-    # And the level that never waits goes on, and says whose evidence is in it.
+    # The fused level keeps working without a quorum, and lists the contributing robots.
     probe.believe(robot, 'wet', 'weather', labels=('dry', 'wet'))
     probe.wait_for(lambda: any(robot in d.voters for d in probe.published(robot, 'weather')))
     fused = probe.published(robot, 'weather')[-1]
@@ -51,21 +51,21 @@ def check_no_quorum(probe: SwarmProbe, robot: str, known: str, tag: str) -> None
 
 
 def wait_until_ready(probe: SwarmProbe, robot: str, alive: list[str]) -> str:
-    """Wait until a robot hears exactly these and has a leader among them; returns the leader."""
-    # What it said while the probe did not turn is heard first: its last word may be an old one.
+    """Wait until a robot reaches exactly `alive` and has a leader among them; return it."""
+    # Process the statuses queued while the probe was not spinning; the last one seen may be stale.
     probe.turn(0.1)
     probe.wait_until_ready([robot], alive)
     return str(probe.statuses[robot].leader)
 
 
 def propose(probe: SwarmProbe, robot: str, subject: str, choice: str) -> None:
-    """Have a value committed."""
+    """Propose a value and check that it is committed."""
     answer = probe.proposed(probe.propose(robot, subject, choice))
     assert answer.status == DECIDED, (robot, subject, answer.status, answer.reason)
 
 
 def decide(probe: SwarmProbe, robot: str, subject: str, choice: str) -> list[str]:
-    """Give a robot evidence and wait until it publishes that as decided; returns the voters."""
+    """Give a robot evidence, wait for the resulting decision, and return its voters."""
     probe.believe(robot, choice, subject)
     decision = probe.wait_for_decision(subject, [robot])[robot]
     assert decision.choice == choice, (robot, subject, decision.choice)
@@ -78,15 +78,15 @@ def wait_for_choice(probe: SwarmProbe, robot: str, subject: str) -> str:
 
 
 def alive(probe: SwarmProbe, robot: str) -> list[str]:
-    """Whom a robot hears."""
+    """Return the robots that a robot reports as alive."""
     return sorted(probe.statuses[robot].alive)
 
 
 def term(probe: SwarmProbe, robot: str) -> int:
-    """Term that a robot is in."""
+    """Return a robot's current term."""
     return int(probe.statuses[robot].term)
 
 
 def log(probe: SwarmProbe, robot: str) -> list[tuple[int, str, str]]:
-    """Index, subject and choice of all decisions in the log of a robot."""
+    """Return the index, subject and choice of each decision in a robot's log."""
     return [(d.index, d.subject, d.choice) for d in probe.log(robot)]

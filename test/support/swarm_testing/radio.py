@@ -1,4 +1,4 @@
-"""Hosts joined by a radio that loses and delays (radio_switch.py), one TAP device each."""
+"""Hosts joined by a radio with loss and delay (radio_switch.py), one TAP device each."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ IFF_NO_PI = 0x1000
 
 class Radio(Hosts):
     """
-    Hosts that hear each other late, and not always.
+    Hosts connected by a link with delay and packet loss.
 
-    :param count: how many.
-    :param loss: share of the frames that a receiver does not get, 0..1.
-    :param delay: from sender to receiver, s.
-    :param seed: decides what gets lost.
-    :param reach: hosts stand in a line, and those further apart than so many do not hear each
-        other; None: all do.
+    :param count: number of hosts.
+    :param loss: fraction of frames that a receiver misses, 0..1.
+    :param delay: one-way delay in seconds.
+    :param seed: random seed for the packet loss.
+    :param reach: maximum distance, in hosts along a line, at which they hear each other; None for
+        unlimited.
     """
 
     def __init__(
@@ -41,7 +41,7 @@ class Radio(Hosts):
         self._descriptors: list[int] = []
 
     def connect(self, host: int, undo: ExitStack) -> None:
-        """Make the TAP device of a host."""
+        """Create the TAP device of a host."""
         with self.entered(host):
             try:
                 descriptor = os.open(TUN, os.O_RDWR)
@@ -55,14 +55,14 @@ class Radio(Hosts):
 
     def join(self, undo: ExitStack) -> None:
         """Start the switch."""
-        # A radio repeats what it does not get through to its own kind, as ARP would need.
+        # Use static ARP entries, because this link lacks the retransmissions of a real radio.
         for name in self.names:
             for host in range(self.count):
                 if name != self.names[host]:
                     ip('-n', name, 'neighbour', 'add', self.address(host), 'lladdr', _text(host),
                        'dev', self.INTERFACE)  # fmt: skip
         switch = subprocess.Popen(
-            # On the standard library alone: nothing of an environment is loaded.
+            # The switch needs only the standard library, so load nothing from the environment.
             [sys.executable, '-I', '-S', str(Path(radio_switch.__file__)), *self._settings]
             + [str(descriptor) for descriptor in self._descriptors],
             pass_fds=self._descriptors,

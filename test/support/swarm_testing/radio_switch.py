@@ -1,10 +1,10 @@
 """
-A switch that is as bad as a radio: every frame is late, and each of its copies may get lost.
+A switch that simulates a radio: every frame is delayed, and each copy may be lost.
 
-`python radio_switch.py LOSS DELAY SEED REACH DESCRIPTOR...` carries Ethernet frames between the TAP
-devices behind these descriptors, one a host, until its standard input is closed, so that it does
-not outlive who started it. The kernel's own way (netem) is not there everywhere. A process of its
-own, so that its timing is not that of the test; plain Python on the standard library alone.
+`python radio_switch.py LOSS DELAY SEED REACH DESCRIPTOR...` forwards Ethernet frames between the
+given TAP descriptors, one per host. It exits when stdin is closed, so it does not outlive its
+parent. It replaces netem, which not every kernel has. It runs as a separate process so that the
+test does not affect its timing, and uses only the standard library.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ import sys
 import time
 
 FRAME_BYTES_MAX = 65_536
-# The first five bytes of every host's address; the last one is its number + 1.
+# First five bytes of every host's address; the last byte is the host number + 1.
 ADDRESS_PREFIX = bytes((2, 0, 0, 0x5C, 0))
 
 
@@ -29,14 +29,14 @@ def address(host: int) -> bytes:
 
 class Switch:
     """
-    What is on the air.
+    The frames in flight between hosts.
 
-    :param hosts: how many.
-    :param loss: share of the copies that get lost, each by itself.
-    :param delay: from sender to receiver, s.
-    :param random: decides what gets lost.
-    :param reach: hosts stand in a line, and those further apart than so many do not hear each
-        other; None: all do.
+    :param hosts: number of hosts.
+    :param loss: probability that each copy is lost, independently.
+    :param delay: one-way delay in seconds.
+    :param random: random generator for the packet loss.
+    :param reach: maximum distance, in hosts along a line, at which they hear each other; None for
+        unlimited.
     """
 
     def __init__(
@@ -47,11 +47,11 @@ class Switch:
         self._loss = loss
         self._delay = delay
         self._random = random
-        # The delay is the same for all, so that they arrive in the order of sending.
+        # All frames have the same delay, so they arrive in the order they were sent.
         self._air: deque[tuple[float, int, bytes]] = deque()
 
     def send(self, host: int, frame: bytes, now: float) -> None:
-        """Take a frame from a host, for the one it is addressed to or for all others."""
+        """Queue a frame from a host for its addressee, or for all other hosts."""
         last = frame[5] - 1
         if frame[:5] == ADDRESS_PREFIX and 0 <= last < self._hosts:
             receivers = [last]
@@ -64,7 +64,7 @@ class Switch:
                 self._air.append((now + self._delay, receiver, frame))
 
     def arrived(self, now: float) -> list[tuple[int, bytes]]:
-        """Return (host, frame) of all that arrives by now."""
+        """Return (host, frame) for every frame that is due by `now`."""
         arrived = []
         while self._air and self._air[0][0] <= now:
             _, receiver, frame = self._air.popleft()
@@ -72,12 +72,12 @@ class Switch:
         return arrived
 
     def wait(self, now: float) -> float | None:
-        """Return how long nothing arrives, s; None: nothing is on the air."""
+        """Return the seconds until the next frame arrives, or None if none is in flight."""
         return max(0.0, self._air[0][0] - now) if self._air else None
 
 
 def run(switch: Switch, descriptors: list[int]) -> None:
-    """Carry frames until standard input is closed."""
+    """Forward frames until standard input is closed."""
     hosts = {descriptor: host for host, descriptor in enumerate(descriptors)}
     for descriptor in descriptors:
         os.set_blocking(descriptor, False)
@@ -93,13 +93,13 @@ def run(switch: Switch, descriptors: list[int]) -> None:
             try:
                 os.write(descriptors[host], frame)
             except OSError:
-                # Its queue is full or its interface down: lost, as on a radio.
+                # The host's queue is full or its interface is down, so the frame is lost.
                 continue
 
 
 def main() -> None:
-    """Run as the command line says."""
-    # Its delays are to be those that were asked for, however busy the machine.
+    """Run the switch with the command line arguments."""
+    # Raise the priority to keep the delays accurate on a busy machine.
     with suppress(PermissionError):
         os.nice(-10)
     loss, delay, seed = float(sys.argv[1]), float(sys.argv[2]), int(sys.argv[3])

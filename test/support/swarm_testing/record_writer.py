@@ -1,7 +1,7 @@
 """
-Writes records for ever, with the log and alone, as a robot that agrees does; a test kills it.
+Writes records until killed, with and without log entries, as a robot does in agreements.
 
-Each write follows from its number, so that the test knows what must be there.
+Each write is determined by its number, so the test can compute the expected state.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ _LOG_ENTRIES_MAX = 200
 
 
 def last_number(state: Recovered) -> int:
-    """Return the number of the write that made a state; 0 before the first."""
+    """Return the number of the last write in a state; 0 before the first."""
     for record in state.records:
         if record.key == _NUMBER and record.data is not None:
             return int(record.data)
@@ -30,7 +30,7 @@ def last_number(state: Recovered) -> int:
 
 
 def write_next(storage: Storage, number: int) -> None:
-    """Make the write of a number: records alone, or a batch of the log with them."""
+    """Perform write `number`: records only, or records together with a log batch."""
     rng = random.Random(number)
     records = [Record(_NUMBER, b'%d' % number)]
     for key in rng.sample(range(200), rng.choice([1, 1, 7, 31])):
@@ -39,14 +39,14 @@ def write_next(storage: Storage, number: int) -> None:
     if number % 3:
         storage.write_records(records)
         return
-    # From 1 on, and then from 1 again, which cuts off the log.
+    # The index periodically restarts at 1, which truncates the log.
     index = (number // 3 - 1) % _LOG_ENTRIES_MAX + 1
     entry = Entry(index, number, EntryKind.COMMAND, b'%d ' % number * rng.randrange(40))
     storage.write(Persist(HardState(number, 'r2'), (entry,)), records)
 
 
 def main() -> None:
-    """Write, and say each write once it has returned."""
+    """Write in a loop, and print the number of each completed write."""
     storage = SqliteStorage(Path(sys.argv[1]), swarm='team', robot='r1')
     os.write(1, b'boot %d\n' % storage.boot(0))
     number = last_number(storage.load())

@@ -9,9 +9,9 @@ import tarfile
 
 import pytest
 
-# The first release, whose formats on the wire and on disk are format 1.
+# The first release, which uses format 1 on the wire and on disk.
 FIRST_RELEASE = '6c2e354'
-# Format 12.
+# The second release, which uses format 12.
 SECOND_RELEASE = '84d5733'
 
 
@@ -19,10 +19,10 @@ def sources_of(release: str, repository: Path, folder: Path) -> dict[str, str]:
     """
     Unpack a release, and return the environment in which a node runs it.
 
-    The interfaces are those of this environment: released ones never change.
+    The interfaces come from the current environment, since released ones never change.
 
-    :param release: commit.
-    :param folder: where it is put.
+    :param release: commit hash of the release.
+    :param folder: directory to unpack into.
     """
     command = ['git', '-C', str(repository), 'archive', release, 'swarm_consensus']
     archive = subprocess.run(command, capture_output=True, check=False)
@@ -30,5 +30,5 @@ def sources_of(release: str, repository: Path, folder: Path) -> dict[str, str]:
         pytest.skip(f'the history of the repository is not here: {archive.stderr.decode()}')
     with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as tar:
         tar.extractall(folder, filter='data')
-    # Without the second one, the folder in which the test runs would go first.
+    # Without PYTHONSAFEPATH, the test's working directory would take precedence.
     return {'PYTHONPATH': str(folder), 'PYTHONSAFEPATH': '1'}

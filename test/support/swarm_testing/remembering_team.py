@@ -1,4 +1,4 @@
-"""Robots on virtual time with real memories, which are served as the node serves them."""
+"""Robots on virtual time with real memory stores, served the same way as in the node."""
 
 from __future__ import annotations
 
@@ -44,8 +44,8 @@ class Team(Observer):
     """
     Robots r1, r2 and r3.
 
-    :ivar frames: all that were sent, uncompressed.
-    :ivar faults: by robot, what becomes of all that it looks up.
+    :ivar frames: all sent frames, uncompressed.
+    :ivar faults: function that alters each lookup result, by robot.
     """
 
     def __init__(self, rules: Mapping[str, KindRules] | None = None, loss: float = 0.0) -> None:
@@ -66,7 +66,7 @@ class Team(Observer):
         self.swarm.run(3.0)
 
     def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
-        """Keep frames."""
+        """Record the sent frames."""
         self.frames += frames
 
     def heard_by(self, robot: str) -> list[Any]:
@@ -80,7 +80,7 @@ class Team(Observer):
         ]
 
     def remember(self, robot: str, *memories: Memory, wait: float = 0.1) -> None:
-        """Add memories, and let the sketches travel."""
+        """Add memories and wait for the sketches to propagate."""
         self.stores[robot].add(memories)
         for change in self._sketchers[robot].changes(self.swarm.world.now_ns):
             self.swarm.world.put(robot, SketchUpdate(*change))

@@ -1,4 +1,4 @@
-"""How often a coroutine that waits is resumed."""
+"""Counts how often a waiting coroutine is resumed."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ T = TypeVar('T')
 
 class Counted(Generic[T]):
     """
-    Awaits something, and counts.
+    Awaitable wrapper that counts resumptions.
 
-    :param awaited: what is awaited.
-    :ivar resumed: how often whoever awaits it was resumed.
-    :ivar waiting: whether it is awaited now.
+    :param awaited: the wrapped awaitable.
+    :ivar resumed: number of times the awaiting coroutine was resumed.
+    :ivar waiting: whether it is currently being awaited.
     """
 
     def __init__(self, awaited: Awaitable[T]) -> None:

@@ -1,4 +1,4 @@
-"""Robots of a test: one consensus_node each, as a real process, started and killed at will."""
+"""Test robots that each run consensus_node as a real process, started and killed on demand."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from swarm_testing.processes import Process, ProcessGroup
 
 SWARM = 'test_swarm'
 LABELS = ('cat', 'dog', 'fox')
-# The subjects that the tests decide on; further parameters may change or add some.
+# Default subjects of the tests; other parameters may change or extend them.
 SUBJECTS: Mapping[str, Any] = {'subjects': ['animal'], 'subject.animal.labels': list(LABELS)}
-# A leader stays in office on cores that many share, so that a test may ask who leads, and go by it.
+# Keeps the leader stable on busy cores, so that a test can rely on who the leader is.
 STEADY: Mapping[str, Any] = {
     'election_ticks': 100,
-    # And what a test publishes once counts also where it is handed over late.
+    # A belief that is published once still counts if it is delivered late.
     'subject.animal.evidence_age_max': 3600.0,
     'subject.animal.deadline': 30.0,
 }
@@ -32,10 +32,10 @@ class RobotProcesses:
     """
     The consensus_nodes of a swarm, each in the namespace of its robot.
 
-    :param processes: where they are started, and who ends them.
-    :param robots: how many; named robot_1, robot_2, ...
-    :param parameters: further parameters of every node.
-    :param steady: elections are slow; False: as quick as by default, where they are looked at.
+    :param processes: process group that starts and stops the nodes.
+    :param robots: number of robots, named robot_1, robot_2, ...
+    :param parameters: additional parameters for every node.
+    :param steady: use slow elections; False keeps the default timing, for tests of elections.
     """
 
     def __init__(
@@ -57,7 +57,7 @@ class RobotProcesses:
 
     @property
     def running(self) -> list[str]:
-        """Names of the robots whose process lives, whether or not it is suspended."""
+        """Names of the robots whose process is alive, including suspended ones."""
         return [name for name, process in self._running.items() if process.alive]
 
     def start(
@@ -69,9 +69,9 @@ class RobotProcesses:
         module: str = 'swarm_consensus.nodes.consensus_node',
     ) -> Process:
         """
-        Start the node of a robot; it is not waited for.
+        Start a robot's node without waiting for it.
 
-        :param parameters: of this robot alone.
+        :param parameters: parameters for this robot only.
         :param environment: changes to the environment of the group.
         :param module: the program that is run as this robot.
         """
@@ -95,13 +95,13 @@ class RobotProcesses:
         return process
 
     def start_all(self) -> None:
-        """Start every robot that does not run."""
+        """Start every robot that is not running."""
         for robot in self.names:
             if robot not in self.running:
                 self.start(robot)
 
     def kill(self, robots: Iterable[str]) -> None:
-        """Kill robots with -9, all in one moment, and wait until they are gone."""
+        """Kill robots simultaneously with -9, and wait until they have exited."""
         victims = [self._running[robot] for robot in robots]
         for process in victims:
             process.strike()

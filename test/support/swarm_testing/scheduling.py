@@ -1,4 +1,4 @@
-"""Which tests one worker gets as a whole, where pytest shares them out among several."""
+"""Groups of tests that must run on the same pytest-xdist worker."""
 
 from __future__ import annotations
 
@@ -7,15 +7,16 @@ from pathlib import Path
 import pytest
 from xdist.scheduler import LoadScopeScheduling
 
-# What is made once for the tests of such a file takes minutes, or as long as they do.
+# These files have shared setup that takes minutes, or as long as their tests.
 TOGETHER = (
     'test/package/test_colcon.py',
     'test/package/test_installed.py',
     'test/simulation/features/agreed/test_adversary.py',
     'test/simulation/test_storm.py',
 )
-# Whole swarms that drive, render or work all the time. The longer they take the more they cost, so
-# many of them at once never catch up. Those of a lane run one after the other, beside lighter ones.
+# Tests of whole swarms that drive, render or work continuously. Their cost grows with their
+# duration, so many in parallel never catch up. The files of a lane run sequentially, alongside
+# lighter tests.
 LANES = tuple(
     tuple(f'test_{name}.py' for name in names.split())
     for names in (
@@ -27,10 +28,10 @@ LANES = tuple(
 
 class TogetherScheduling(LoadScopeScheduling):
     """
-    Every test for itself, but for those of some files; these come first.
+    Schedules tests individually, except that the TOGETHER files run whole and first.
 
-    The groups that xdist has for this (`xdist_group`) have no effect, and no word is said about it,
-    in xdist 3.8 with pytest 9.2, which has no `Item._nodeid` any more.
+    `xdist_group` would do this, but it silently has no effect in xdist 3.8 with pytest 9.2, which
+    no longer has `Item._nodeid`.
     """
 
     def _split_scope(self, nodeid: str) -> str:
@@ -39,14 +40,14 @@ class TogetherScheduling(LoadScopeScheduling):
 
     def mark_test_complete(self, node: object, item_index: int, duration: float = 0) -> None:
         super().mark_test_complete(node, item_index, duration)
-        # Else xdist counts all tests that are done again after each one.
+        # Otherwise xdist recounts all finished tests after each test.
         work = self.assigned_work[node]
         for scope in [scope for scope, done in work.items() if all(done.values())]:
             del work[scope]
 
 
 class LaneScheduling(LoadScopeScheduling):
-    """Every file for itself, but for those of the lanes; these come first."""
+    """Schedules files individually, except that each lane runs as one unit, and first."""
 
     def _split_scope(self, nodeid: str) -> str:
         file = nodeid.partition('::')[0]
@@ -60,7 +61,7 @@ class LaneScheduling(LoadScopeScheduling):
 
 
 def scheduling(config: pytest.Config, log: object) -> LoadScopeScheduling | None:
-    """Return what shares the tests out; None: what the command line names."""
+    """Return the scheduler, or None to use the one named on the command line."""
     kinds = {'loadscope': TogetherScheduling, 'loadfile': LaneScheduling}
     kind = kinds.get(config.getvalue('dist'))
     return None if kind is None else kind(config, log)

@@ -10,7 +10,7 @@ from swarm_testing.environment import without_bootstrap
 
 
 def run(*command: object) -> str:
-    """Run a program of another environment and return its output; a failure shows all of it."""
+    """Run a program in another environment and return its output; show it all on failure."""
     done = subprocess.run(
         [str(part) for part in command], env=without_bootstrap(), capture_output=True, text=True
     )

@@ -1,7 +1,7 @@
 """
-The seeds of a random test: some in every run, more and others in `make soak`.
+Seeds for randomized tests: a few in every run, and more and different ones in `make soak`.
 
-`SEED_BASE=n` begins with seed n, and `SEED_TIMES=n` runs n times as many.
+`SEED_BASE=n` starts at seed n, and `SEED_TIMES=n` runs n times as many seeds.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ def seeds(
     count: int, *, groups: int = 4, soak: int = 1
 ) -> Callable[[Callable[..., None]], Callable[..., None]]:
     """
-    Call a test with each of so many seeds; where all tests run, with half of them.
+    Run a test with each of `count` seeds, or half as many in a regular test run.
 
-    :param groups: in how many tests, each named after its first seed; they can run side by side.
-    :param soak: in a soak, take so many times more than other tests do.
+    :param groups: number of test cases, each named after its first seed; they can run in parallel.
+    :param soak: extra factor for this test's seed count in a soak run.
     """
     if TIMES > 1:
         count *= soak

@@ -1,7 +1,7 @@
 """
-Things of random shape before a camera, as a depth camera, a lidar and a detector see them.
+Randomly shaped objects as seen by a depth camera, a lidar and a detector.
 
-Rays are met with the things one by one, which shares nothing with the geometry that is tested.
+Rays are intersected with each object by code that is independent of the geometry under test.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ CAMERA = Camera(
 
 @dataclass(frozen=True)
 class Thing:
-    """An upright block or elliptic cylinder; `half`: of its length, width and height."""
+    """An upright block or elliptic cylinder; `half` is half its length, width and height."""
 
     centre: np.ndarray
     half: np.ndarray
@@ -34,7 +34,7 @@ class Thing:
     round: bool
 
     def hit(self, origin: np.ndarray, rays: np.ndarray) -> np.ndarray:
-        """Return how many times its own length each ray goes until it meets the thing; or inf."""
+        """Return each ray's distance to the object in multiples of its length; inf for a miss."""
         cosine, sine = np.cos(self.yaw), np.sin(self.yaw)
         turn = np.array([[cosine, sine, 0], [-sine, cosine, 0], [0, 0, 1]])
         start = (turn @ (origin - self.centre)) / self.half
@@ -55,7 +55,7 @@ class Thing:
         return np.where((first <= last) & (first > 0), first, np.inf)
 
     def corners(self) -> np.ndarray:
-        """Return points on its upper and lower edge."""
+        """Return points on the object's top and bottom edges."""
         angle = np.linspace(0, 2 * np.pi, 65)[:-1]
         rim = np.stack([np.cos(angle), np.sin(angle)], axis=1)
         if not self.round:
@@ -66,10 +66,10 @@ class Thing:
 
 
 class Cone(Thing):
-    """A cone that stands on its broad side."""
+    """A cone standing on its base."""
 
     def hit(self, origin: np.ndarray, rays: np.ndarray) -> np.ndarray:
-        # In its own measures: z goes from -1 to 1, and the radius from 1 to 0.
+        # In normalized coordinates, z runs from -1 to 1 and the radius from 1 to 0.
         start, way = (origin - self.centre) / self.half, rays / self.half
         radius, less = (1 - start[2]) / 2, way[:, 2] / 2
         a = (way[:, :2] ** 2).sum(axis=1) - less**2
@@ -85,7 +85,7 @@ class Cone(Thing):
 
 
 class Ball(Thing):
-    """A ball of half the width."""
+    """A ball whose radius is half the width."""
 
     def corners(self) -> np.ndarray:
         angles = np.linspace(0, 2 * np.pi, 181)
@@ -106,7 +106,7 @@ def camera_at(height: float, pitch: float, yaw: float = 0.0) -> CameraView:
 
 
 def draw_thing(dice: np.random.Generator, near: float, far: float) -> Thing:
-    """Return a thing on the ground, of 0.2 to 0.6 m, in front of a camera above the origin."""
+    """Return a 0.2 to 0.6 m wide object on the ground, in front of a camera at the origin."""
     bearing, away = dice.uniform(-0.35, 0.35), dice.uniform(near, far)
     width = dice.uniform(0.2, 0.6)
     half = np.array([width * np.exp(dice.normal(0, 0.25)), width, dice.uniform(0.25, 1.0)]) / 2
@@ -119,7 +119,7 @@ def draw_thing(dice: np.random.Generator, near: float, far: float) -> Thing:
 
 
 def box_of(view: CameraView, thing: Thing) -> np.ndarray | None:
-    """Return the box around a thing; None if the picture does not show all of it."""
+    """Return an object's bounding box, or None if it is not fully in the image."""
     pixels = CAMERA.pixels(view.pose.inverse().apply(thing.corners())) + 0.5
     box = np.concatenate([pixels.min(axis=0), pixels.max(axis=0)])
     return box if (box > 4).all() and (box < [636, 476, 636, 476]).all() else None
@@ -134,7 +134,7 @@ def all_rays() -> np.ndarray:
 
 
 def depth_of(view: CameraView, thing: Thing, box: np.ndarray, wall_m: float) -> np.ndarray:
-    """Return the depth picture with the ground and a wall behind the thing, in m; 0 elsewhere."""
+    """Return the depth image in m of the object, ground and wall; 0 outside the box."""
     picture = np.zeros((CAMERA.height, CAMERA.width))
     x_min, y_min, x_max, y_max = (int(each) for each in box)
     part = (slice(y_min, y_max + 1), slice(x_min, x_max + 1))
@@ -149,13 +149,13 @@ def depth_of(view: CameraView, thing: Thing, box: np.ndarray, wall_m: float) -> 
 
 
 def cloud_of(view: CameraView, thing: Thing, box: np.ndarray, wall_m: float) -> np.ndarray:
-    """Return the same as an organized cloud in the optical frame, shape (height, width, 3)."""
+    """Return the depth image as an organized cloud (height, width, 3) in the optical frame."""
     rays = all_rays()
     return rays * (depth_of(view, thing, box, wall_m) / rays[..., 2])[..., None]
 
 
 def scan_of(thing: Thing, height: float, wall_m: float) -> tuple[np.ndarray, float, float]:
-    """Return ranges, first angle and step of a lidar above the origin, one ray a degree."""
+    """Return the ranges, first angle and step of a lidar at the origin, one ray per degree."""
     step = np.radians(1.0)
     angles = np.arange(-90, 91) * step
     rays = np.stack([np.cos(angles), np.sin(angles), np.zeros_like(angles)], axis=1)
@@ -165,7 +165,7 @@ def scan_of(thing: Thing, height: float, wall_m: float) -> tuple[np.ndarray, flo
 
 
 def misplaced(view: CameraView, turn: np.ndarray, shift: np.ndarray) -> CameraView:
-    """Return where a camera is taken to be that is turned and shifted a little on its robot."""
+    """Return the assumed view of a camera whose mount is slightly rotated and shifted."""
     x, y, z = turn
     small = np.eye(3) + np.array([[0, -z, y], [z, 0, -x], [-y, x, 0]])
     left, _, right = np.linalg.svd(small)

@@ -37,7 +37,7 @@ def read_video(path: Path) -> tuple[list[float], list[np.ndarray]]:
     """Return the times and the RGB images of a video."""
     with av.open(str(path)) as container:
         frames = list(container.decode(video=0))
-    # Not PyAV's thread-local one, which blocks a fork by another thread.
+    # Avoid PyAV's thread-local reformatter, which blocks a fork in another thread.
     reformatter = VideoReformatter()
     images = [reformatter.reformat(each, format='rgb24').to_ndarray() for each in frames]
     return [each.time for each in frames], images

@@ -1,4 +1,4 @@
-"""Valid messages of all sensors of robots that stand before a barrel, with small images."""
+"""Valid messages, with small images, for all sensors of robots facing a barrel."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ CAMERA_HEIGHT_M, BARREL_M, WALL_M = 0.35, 2.0, 4.0
 # Left, top, right and bottom of the barrel, in px.
 BOX = (27, 20, 37, 33)
 RAYS, TENSOR_SIZE = 91, 4
-# Further objects around the robot, in m; enough to align two robots.
+# Other objects around the robot, in m; enough to align two robots.
 LANDMARKS = {
     (1.1, 2.2): 'jug', (-0.8, 1.9): 'cup', (-2.4, 0.2): 'box', (-1.5, -1.7): 'jug',
     (0.4, -2.3): 'box', (2.3, -1.4): 'jug', (3.1, 1.6): 'box',

@@ -1,4 +1,4 @@
-"""The shared state of one robot, written and read by a probe beside it."""
+"""Helpers that write and read a robot's shared state from a probe on its host."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from swarm_testing.swarm_probe import DECIDED, REQUEST_S, SwarmProbe
 
 Contents = dict[tuple[str, int], tuple[tuple[bytes, ...], int]]
 
-# As deep as the robots' own history of what they tell.
+# Same depth as the robots' event publishers.
 EVENTS = QoSProfile(depth=1000)
 
 _clients: dict[tuple[int, str], Any] = {}
-# What robots have told since `listen`, serialized.
+# Serialized events that the robots have published since `listen`.
 _told: dict[tuple[int, str], list[bytes]] = {}
 
 
@@ -35,7 +35,7 @@ def _client(probe: SwarmProbe, robot: str, kind: Any, name: str) -> Any:
 def change(
     probe: SwarmProbe, robot: str, operation: int, key: str, value: bytes = b'', amount: int = 0
 ) -> None:
-    """Have the shared state changed, and see that it is done."""
+    """Change the shared state and check that the change succeeds."""
     request = SharedChange.Request(
         operation=operation, key=key, value=array('B', value), amount=amount, timeout=REQUEST_S
     )
@@ -46,7 +46,7 @@ def change(
 
 
 def write_on(probe: SwarmProbe, robot: str, prefix: str, seconds: float) -> int:
-    """Write keys, elements and increments in turn for so long; returns how many of each."""
+    """Write keys, set elements and increments for `seconds`; return the count of each."""
     end = time.monotonic() + seconds
     number = 0
     while time.monotonic() < end:
@@ -54,13 +54,13 @@ def write_on(probe: SwarmProbe, robot: str, prefix: str, seconds: float) -> int:
         change(probe, robot, SharedChange.Request.ADD, 'set', f'{robot}/{number}'.encode())
         change(probe, robot, SharedChange.Request.INCREMENT, 'count', amount=1)
         number += 1
-        # And hear what the robot tells.
+        # Spin to receive the robot's events.
         probe.turn(0.1)
     return number
 
 
 def contents(probe: SwarmProbe, robot: str) -> Contents:
-    """Return all that a robot knows: values and count by key and kind."""
+    """Return a robot's whole shared state: values and count, by key and kind."""
     client = _client(probe, robot, SharedRead, 'shared_read')
     found: Contents = {}
     after, more = '', True
@@ -84,7 +84,7 @@ def _standing(items: Sequence[Any]) -> Contents:
 
 
 def size(probe: SwarmProbe, robot: str) -> tuple[int, int, int]:
-    """Return how many registers a robot knows, how many elements of `set`, and `count`."""
+    """Return a robot's number of registers, the size of `set` and the value of `count`."""
     found = contents(probe, robot)
     registers = sum(kind == SharedItem.REGISTER for _, kind in found)
     elements, _ = found.get(('set', SharedItem.ADD_SET), ((), 0))
@@ -93,16 +93,16 @@ def size(probe: SwarmProbe, robot: str) -> tuple[int, int, int]:
 
 
 def wait_for_registers(probe: SwarmProbe, robot: str, count: int) -> None:
-    """Wait until a robot knows so many registers."""
+    """Wait until a robot has `count` registers."""
     probe.wait_for(lambda: size(probe, robot)[0] == count)
 
 
 def listen(probe: SwarmProbe, robot: str) -> None:
-    """Hear from now on what a robot tells of changes."""
+    """Start recording a robot's change events."""
     told = _told[id(probe), robot] = []
     topic = f'/{robot}/shared_events'
     probe.node.create_subscription(SharedEvent, topic, told.append, EVENTS, raw=True)
-    # Until DDS has matched the two, changes are told to nobody.
+    # Events are lost until DDS has matched the publisher and the subscription.
     while not told:
         change(probe, robot, SharedChange.Request.PUT, f'heard/{robot}', b'1')
         probe.turn(0.1)
@@ -110,9 +110,9 @@ def listen(probe: SwarmProbe, robot: str) -> None:
 
 def told_all_at(probe: SwarmProbe, robot: str, known: Contents) -> float:
     """
-    Return when a robot had told all that it knows, by its own stamps, s since the epoch.
+    Return the time by which a robot had published its final state (its stamps, epoch seconds).
 
-    :param known: how its keys stand at the end, each changed since `listen`.
+    :param known: final state of the robot's keys, each of which changed after `listen`.
     """
     told = _told[id(probe), robot]
     first: dict[tuple[str, int], float] = {}

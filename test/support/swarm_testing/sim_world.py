@@ -1,4 +1,4 @@
-"""A sim_node of a test as a real process, and what is asked of it."""
+"""Helpers that run sim_node as a real process and control it."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ NODE = '/sim_node'
 
 def start_world(processes: ProcessGroup, parameters: Mapping[str, Any]) -> Process:
     """
-    Start a sim_node; it is not waited for.
+    Start a sim_node without waiting for it.
 
-    :param parameters: of the node.
+    :param parameters: node parameters.
     """
     command = [sys.executable, '-m', 'swarm_consensus.simulation.node.sim_node', '--ros-args']
     for name, value in parameters.items():
@@ -31,9 +31,9 @@ def start_world(processes: ProcessGroup, parameters: Mapping[str, Any]) -> Proce
 
 class WorldTime:
     """
-    The time of a world, as a probe hears it.
+    The simulation time, as received by a probe.
 
-    :ivar now_s: the newest; 0 while none was heard.
+    :ivar now_s: latest time; 0 until the first message arrives.
     """
 
     def __init__(self, probe: NodeProbe) -> None:
@@ -45,9 +45,9 @@ class WorldTime:
         self.now_s = message.clock.sec + message.clock.nanosec * 1e-9
 
     def stop(self) -> None:
-        """Have time stand still."""
+        """Pause the simulation time."""
         assert self._probe.change_state(NODE, Transition.TRANSITION_DEACTIVATE)
 
     def go_on(self) -> None:
-        """Have time go on."""
+        """Resume the simulation time."""
         assert self._probe.change_state(NODE, Transition.TRANSITION_ACTIVATE)

@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-# Properties of the machine that .ci/run cannot provide.
+# Skip reasons for machine capabilities that .ci/run cannot provide.
 ALLOWED = re.compile(
     '|'.join(
         (

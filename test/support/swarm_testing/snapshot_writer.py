@@ -1,7 +1,8 @@
 """
-Writes for ever, as a robot that compacts its log does; a test kills it.
+Writes to storage until killed, like a robot that compacts its log.
 
-Each write follows from its number and the log before it, so that the test knows what must be there.
+Each write is determined by its number and the preceding log, so the test can compute the expected
+state.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ SNAPSHOT_BYTES_MAX = 400_000
 
 
 def next_write(state: Recovered) -> Persist:
-    """Return the write behind a state; the term counts the writes."""
+    """Return the write that follows a state; the term counts the writes."""
     number = state.hard_state.term + 1
     rng = random.Random(number)
     mark = state.snapshot.mark.index if state.snapshot else 0
@@ -36,11 +37,11 @@ def next_write(state: Recovered) -> Persist:
     snapshot = None
     kind = rng.random()
     if kind < 0.15 and terms:
-        # Its own, as after every so many entries.
+        # A periodic local snapshot.
         mark = rng.randint(mark + 1, end)
         snapshot = _snapshot(rng, mark, terms[mark])
     elif kind < 0.2:
-        # Of a leader, ahead of the whole log.
+        # A snapshot from the leader, beyond the end of the log.
         mark = end = end + rng.randint(1, 50)
         snapshot = _snapshot(rng, mark, number)
     first = max(mark + 1, end + 1 - rng.choice([0, 0, 0, 1, 5]))
@@ -58,7 +59,7 @@ def _snapshot(rng: random.Random, index: int, term: int) -> Snapshot:
 
 
 def main() -> None:
-    """Write, and say each write once it has returned."""
+    """Write in a loop, and print the term of each completed write."""
     storage = SqliteStorage(Path(sys.argv[1]), swarm='team', robot='r1')
     os.write(1, b'boot %d\n' % storage.boot(0))
     while True:

@@ -1,4 +1,4 @@
-"""Copies of the repository for tests that build it, with what git holds and nothing else."""
+"""Copies of the repository without git-ignored files, for tests that build it."""
 
 from __future__ import annotations
 
@@ -6,22 +6,22 @@ from pathlib import Path
 import shutil
 import subprocess
 
-# Where there is no git: what a copy must not have.
+# Patterns to exclude from a copy when git is unavailable.
 _MADE = ('.git', '.venv*', 'build', 'install', 'log', '*.egg-info', '.*_cache', '__pycache__',
          '.hypothesis')  # fmt: skip
 
 
 def parsed_interfaces(repository: Path) -> dict[str, str]:
-    """Give the variable by which a build takes over what others have parsed (parse_once.py)."""
+    """Return the variable that lets a build reuse parsed interfaces (parse_once.py)."""
     return {'SWARM_CONSENSUS_PARSED': str(repository / 'build' / 'parsed_interfaces')}
 
 
 def copy_source(repository: Path, target: Path) -> Path:
     """
-    Copy the source files of the repository as they stand, new ones included.
+    Copy the source files in the working tree, including untracked ones.
 
-    :param repository: its root.
-    :param target: a folder that does not exist yet; returned.
+    :param repository: root directory of the repository.
+    :param target: destination directory, which must not exist yet; it is returned.
     """
     try:
         listing = subprocess.run(
@@ -34,7 +34,7 @@ def copy_source(repository: Path, target: Path) -> Path:
         shutil.copytree(repository, target, ignore=shutil.ignore_patterns(*_MADE))
         return target
     for name in listing.stdout.decode().split('\0'):
-        # A file may be listed and already removed.
+        # A listed file may have been deleted.
         if name and (repository / name).is_file():
             (target / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy2(repository / name, target / name)

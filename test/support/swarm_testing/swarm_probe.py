@@ -1,4 +1,4 @@
-"""A ROS node in the test's process that sees and asks all robots of a swarm."""
+"""A ROS node in the test process that monitors and queries all robots of a swarm."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from swarm_testing.robot_processes import LABELS
 
 DECIDED = Decision.STATUS_DECIDED
 NO_QUORUM = Decision.STATUS_NO_QUORUM
-# Far more than a commit takes, so that on a busy machine the answer is still that of the swarm.
+# Far longer than a commit takes, so requests do not time out on a busy machine.
 REQUEST_S = 60.0
 
 LATCHED = QoSProfile(
@@ -37,9 +37,9 @@ FRAMES = QoSProfile(depth=1000, reliability=ReliabilityPolicy.BEST_EFFORT)
 @dataclass(slots=True)
 class Goal:
     """
-    A `Decide` goal on its way.
+    A `Decide` goal that has been sent.
 
-    :param answer: the action's answer once it has ended; None before.
+    :param answer: the action's result; None until it has finished.
     """
 
     handle: Any
@@ -48,22 +48,22 @@ class Goal:
 
     @property
     def done(self) -> bool:
-        """Whether it has ended."""
+        """Whether the action has finished."""
         return self.result.done()
 
     @property
     def decision(self) -> Any:
-        """Decision in the result."""
+        """The decision in the action's result."""
         return self.result.result().result.decision
 
     @property
     def succeeded(self) -> bool:
-        """Whether the action ended with success."""
+        """Whether the action succeeded."""
         return bool(self.result.result().status == GoalStatus.STATUS_SUCCEEDED)
 
     @property
     def aborted(self) -> bool:
-        """Whether the action ended without an answer."""
+        """Whether the action was aborted."""
         return bool(self.result.result().status == GoalStatus.STATUS_ABORTED)
 
     @property
@@ -74,13 +74,13 @@ class Goal:
 
 class SwarmProbe(NodeProbe):
     """
-    Subscribes to every robot's decision, swarm_status and diagnostics, and asks them all.
+    Probe that receives every robot's decision, swarm_status and diagnostics, and sends requests.
 
-    :param robots: their names, which are their namespaces.
+    :param robots: robot names, which are also their namespaces.
 
-    :ivar decisions: by robot, what it published on `decision`, in order.
-    :ivar statuses: by robot, its newest swarm_status.
-    :ivar diagnostics: by robot, its newest diagnostic status.
+    :ivar decisions: messages that each robot published on `decision`, in order.
+    :ivar statuses: latest swarm_status of each robot.
+    :ivar diagnostics: latest diagnostic status of each robot.
     """
 
     def __init__(self, robots: Sequence[str], name: str = 'swarm_probe') -> None:
@@ -88,7 +88,7 @@ class SwarmProbe(NodeProbe):
         self.robots = list(robots)
         self.decisions: dict[str, list[Any]] = defaultdict(list)
         self.statuses: dict[str, Any] = {}
-        # By robot, ns since the epoch: what it said before does not count.
+        # Statuses stamped before this time are ignored; ns since the epoch, by robot.
         self._forgotten_ns: dict[str, int] = {}
         self.diagnostics: dict[str, DiagnosticStatus] = {}
         self._beliefs = {}
@@ -129,13 +129,13 @@ class SwarmProbe(NodeProbe):
         for status in message.status:
             self.diagnostics[status.hardware_id] = status
 
-    # -- the standing of the swarm --------------------------------------------------------------
+    # -- swarm status ------------------------------------------------------------------------------
 
     def forget(self, robots: Iterable[str]) -> None:
         """
         Drop the statuses of robots, so that only new ones count.
 
-        Those that arrived and were not taken yet, as this probe did not turn, are old ones too.
+        Statuses that were queued while this probe was not spinning are dropped too.
         """
         now_ns = time.time_ns()
         for robot in robots:
@@ -146,10 +146,10 @@ class SwarmProbe(NodeProbe):
         self, robots: Iterable[str] | None = None, alive: Iterable[str] | None = None
     ) -> None:
         """
-        Wait until robots have one leader and hear each other, and this probe has all their topics.
+        Wait until the robots share a leader, reach each other and are matched with this probe.
 
-        :param robots: those to wait for; None: all.
-        :param alive: those that they must hear; None: `robots`.
+        :param robots: robots to wait for; None for all.
+        :param alive: robots that they must report as alive; None uses `robots`.
         """
         wanted = list(self.robots if robots is None else robots)
         heard = sorted(wanted if alive is None else alive)
@@ -168,13 +168,14 @@ class SwarmProbe(NodeProbe):
             )
 
         self.wait_for(ready)
-        # That is how it looks from here. A robot that has just begun may not know the probe yet,
-        # and what was matched may be the one that was killed before; who answers has all of it.
+        # Matching was checked only on this side. A restarted robot may not have discovered the
+        # probe yet, or the match may be with its killed process. A response confirms both
+        # directions.
         for robot in wanted:
             self.insist_on_reading(robot, linearizable=False)
 
     def leader(self, robots: Iterable[str] | None = None) -> str:
-        """Wait until robots name the same leader, and return it."""
+        """Wait until the robots report the same leader, and return it."""
         wanted = list(self.robots if robots is None else robots)
 
         def agreed() -> str:
@@ -184,7 +185,7 @@ class SwarmProbe(NodeProbe):
         return str(self.wait_for(agreed))
 
     def wait_for_equal_logs(self, robots: Iterable[str] | None = None) -> tuple[int, str]:
-        """Wait until robots have applied the same log; returns (index, digest)."""
+        """Wait until the robots have applied the same log; return (index, digest)."""
         wanted = list(self.robots if robots is None else robots)
 
         def logs() -> set[tuple[int, str]]:
@@ -211,7 +212,7 @@ class SwarmProbe(NodeProbe):
         probability: float = 0.9,
         labels: Sequence[str] = LABELS,
     ) -> None:
-        """Publish a belief as the inference of a robot would, with the stamp of now."""
+        """Publish a belief stamped with the current time, as a robot's inference would."""
         other = (1.0 - probability) / (len(labels) - 1)
         self._sequence += 1
         message = Belief(robot=robot, subject=subject, labels=list(labels))
@@ -226,11 +227,11 @@ class SwarmProbe(NodeProbe):
         self, robot: str, choice: str, listeners: int = 1, repeats: int = 4, **more: Any
     ) -> None:
         """
-        Publish a belief as a sensor would that goes on looking.
+        Publish a belief repeatedly, as a running sensor would.
 
-        Beliefs are best effort, and who is known to listen may hear the next one only.
+        Beliefs are best effort, so a newly matched subscriber may miss the first one.
 
-        :param listeners: how many there are to be.
+        :param listeners: number of subscribers to wait for.
         :param more: as for `believe`.
         """
         publisher = self._beliefs[robot]
@@ -240,21 +241,21 @@ class SwarmProbe(NodeProbe):
             self.turn(0.2)
 
     def published(self, robot: str, subject: str, status: int = DECIDED) -> list[Any]:
-        """Return what a robot published on `decision` about a subject, with one status."""
+        """Return the decisions that a robot published for a subject with the given status."""
         return [d for d in self.decisions[robot] if (d.subject, d.status) == (subject, status)]
 
     def wait_for_decision(
         self, subject: str, robots: Iterable[str] | None = None, status: int = DECIDED
     ) -> dict[str, Any]:
-        """Wait until robots have published a decision on a subject; returns the newest of each."""
+        """Wait until the robots publish a decision on a subject; return the latest of each."""
         wanted = list(self.robots if robots is None else robots)
         self.wait_for(lambda: all(self.published(robot, subject, status) for robot in wanted))
         return {robot: self.published(robot, subject, status)[-1] for robot in wanted}
 
-    # -- asking -----------------------------------------------------------------------------------
+    # -- requests ----------------------------------------------------------------------------------
 
     def propose(self, robot: str, subject: str, choice: str, **fields: Any) -> Future:
-        """Ask a robot to have a value committed, within REQUEST_S unless told otherwise."""
+        """Send a proposal to a robot; the timeout defaults to REQUEST_S."""
         fields.setdefault('timeout', REQUEST_S)
         request = Propose.Request(subject=subject, choice=choice, **fields)
         return self._propose[robot].call_async(request)
@@ -265,7 +266,7 @@ class SwarmProbe(NodeProbe):
         return future.result().decision
 
     def read(self, robot: str, subject: str = '', **fields: Any) -> Future:
-        """Ask a robot for a subject, or for the log, within REQUEST_S unless told otherwise."""
+        """Read a subject or the log from a robot; the timeout defaults to REQUEST_S."""
         fields.setdefault('timeout', REQUEST_S)
         return self._read[robot].call_async(Read.Request(subject=subject, **fields))
 
@@ -275,7 +276,7 @@ class SwarmProbe(NodeProbe):
         return future.result()
 
     def insist_on_reading(self, robot: str, **fields: Any) -> Any:
-        """Read, and again where no answer comes (see `insist`); returns the answer."""
+        """Read with retries (see `insist`) and return the response."""
         return self.insist(lambda: self.read(robot, **fields))
 
     def log(self, robot: str) -> list[Any]:

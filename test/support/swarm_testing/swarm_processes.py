@@ -1,4 +1,4 @@
-"""The robots of a swarm.yaml as processes of a test."""
+"""Runs the robots of a swarm.yaml as test processes."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from swarm_testing.environment import UNWANTED, loopback_variables, process_envi
 from swarm_testing.processes import Process, ProcessGroup
 
 IN_CONTACT = 'in contact with a quorum'
-# Of the module that runs; a test that fails shows their output (test/node/conftest.py).
+# Process groups of the current module; a failing test prints their output (test/node/conftest.py).
 SHARED: list[ProcessGroup] = []
 
 
@@ -24,11 +24,12 @@ class SwarmProcesses:
     """
     Starts and kills robots.
 
-    :param processes: what ends them when the test is over; its environment is theirs.
-    :param folder: for swarm.yaml, parameter files and the robots' storage.
-    :param content: of swarm.yaml; `storage` is added. Its network settings are left to the
+    :param processes: process group that provides the robots' environment and stops them after the
+        test.
+    :param folder: directory for swarm.yaml, parameter files and the robots' storage.
+    :param content: text of swarm.yaml; `storage` is added. Network settings come from the
         environment.
-    :param guests: robots that it does not name, to be started later.
+    :param guests: robots that are not in the file and will be started later.
     """
 
     def __init__(
@@ -45,7 +46,7 @@ class SwarmProcesses:
         self.running: dict[str, Process] = {}
 
     def start(self, robots: Collection[str] | None = None) -> None:
-        """Start the processes of some robots (None: all of the file); they are not waited for."""
+        """Start the given robots (None for all in the file) without waiting for them."""
         for command in self._commands:
             if command.robot in (self.robots if robots is None else robots):
                 environment = {**command.environment, **(self._processes.environment or {})}
@@ -58,7 +59,7 @@ class SwarmProcesses:
         return self.running[f'{robot}/consensus_node']
 
     def wait_for_quorum(self, robots: Collection[str] | None = None) -> None:
-        """Wait until robots (None: all that run) are in contact with a quorum."""
+        """Wait until the given robots (None for all running) are in contact with a quorum."""
         for robot in self.robots if robots is None else robots:
             if f'{robot}/consensus_node' in self.running:
                 self.consensus(robot).wait_for_output(IN_CONTACT)
@@ -72,9 +73,9 @@ class SwarmProcesses:
 @contextmanager
 def shared_processes(folder: Path) -> Iterator[ProcessGroup]:
     """
-    Give all tests of a module their processes, on a domain that this process is on too meanwhile.
+    Yield a process group for a whole test module, and join its ROS domain meanwhile.
 
-    :param folder: for everything that is written.
+    :param folder: directory for all written files.
     """
     with reserve_domain_id() as domain_id, pytest.MonkeyPatch.context() as patch:
         for name in UNWANTED:
@@ -94,7 +95,7 @@ def shared_swarm(folder: Path, content: str) -> Iterator[SwarmProcesses]:
     """
     Run a swarm for all tests of a module; see `shared_processes`.
 
-    :param content: of swarm.yaml.
+    :param content: text of swarm.yaml.
     """
     with shared_processes(folder) as group:
         robots = SwarmProcesses(group, folder, content)

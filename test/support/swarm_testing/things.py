@@ -1,4 +1,4 @@
-"""Things that stand and move as a seed has them, a sensor that detects them, and how to score."""
+"""Seeded static and moving objects, a sensor that detects them, and tracking metrics."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ LABELS = ('cup', 'chair', 'person')
 @dataclass(frozen=True)
 class Sensing:
     """
-    What a sensor makes of the things.
+    Noise model of the sensor.
 
-    :param deviation: of a detected position along each axis, in m.
-    :param lasting: share of its variance that lasts, and `lasting_s`, for how long.
-    :param false: detections of nothing in a look, on average.
+    :param deviation: standard deviation of a detected position along each axis, in m.
+    :param lasting: fraction of the variance that is correlated in time, over `lasting_s`.
+    :param false: mean number of false detections per observation.
     """
 
     deviation: float = 0.05
@@ -37,11 +37,11 @@ class Sensing:
 
 class Scene:
     """
-    Things in a room of 8 x 8 x 2 m around the origin, looked at ten times a second.
+    Objects in an 8 x 8 x 2 m room around the origin, observed at 10 Hz.
 
-    :param view: None: all is in view, and the tracker is told so.
-    :ivar positions: true places, [things, 3]; `velocities` likewise.
-    :ivar labels: of the things, index into LABELS.
+    :param view: field of view passed to the tracker; None covers the whole room.
+    :ivar positions: true positions, shape [things, 3]; `velocities` has the same shape.
+    :ivar labels: label of each object, as an index into LABELS.
     """
 
     period_s = 0.1
@@ -80,7 +80,7 @@ class Scene:
         return round(self.time_s * SECOND)
 
     def step(self) -> None:
-        """Let a tenth of a second pass."""
+        """Advance the scene by a tenth of a second."""
         self.time_s += self.period_s
         self.positions = self.positions + self.velocities * self.period_s
         fade = math.exp(-self.period_s / self.motion.steady_s)
@@ -94,7 +94,7 @@ class Scene:
         )
 
     def look(self) -> Detections:
-        """Return what is detected, in any order."""
+        """Return the detections, in random order."""
         sensing, random = self.sensing, self.random
         seen = self.view.contains(self.positions) & (
             random.random(len(self.positions)) < sensing.detected
@@ -122,7 +122,7 @@ class Scene:
 
 
 def best_pairs(found: Floats, truth: Floats, cutoff: float) -> list[tuple[int, int]]:
-    """Return the pairs of the best assignment that are nearer than a cutoff."""
+    """Return the pairs of the optimal assignment that are closer than `cutoff`."""
     from scipy.optimize import linear_sum_assignment
 
     apart = np.linalg.norm(found[:, None] - truth[None], axis=2)
@@ -132,10 +132,10 @@ def best_pairs(found: Floats, truth: Floats, cutoff: float) -> list[tuple[int, i
 
 def gospa(found: Floats, truth: Floats, cutoff: float = 1.0) -> float:
     """
-    Return how far two sets of places are apart, in m.
+    Return the GOSPA distance between two sets of positions, in m.
 
     Rahmathullah, Garcia-Fernandez and Svensson, "Generalized optimal sub-pattern assignment
-    metric", 2017, with p = 2 and alpha = 2: what is missing or too much costs cutoff / sqrt(2).
+    metric", 2017, with p = 2 and alpha = 2: each missed or false object costs cutoff / sqrt(2).
     """
     pairs = best_pairs(found, truth, cutoff)
     near = sum(float(((found[i] - truth[j]) ** 2).sum()) for i, j in pairs)
@@ -145,9 +145,9 @@ def gospa(found: Floats, truth: Floats, cutoff: float = 1.0) -> float:
 
 class NearestNeighbour:
     """
-    The plain twin: each detection goes to the nearest thing, whose place moves half-way there.
+    Baseline tracker: each detection moves the nearest track halfway towards it.
 
-    A thing counts after three detections, and is gone after ten looks without one.
+    A track is confirmed after three detections and dropped after ten misses in a row.
     """
 
     def __init__(self, reach: float = 0.5) -> None:

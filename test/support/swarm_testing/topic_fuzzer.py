@@ -21,13 +21,13 @@ from rclpy.serialization import deserialize_message, serialize_message
 from swarm_testing.extreme_values import Mutator, message_class
 from swarm_testing.node_probe import NodeProbe
 
-# Matches every subscription.
+# This QoS profile is compatible with every subscription.
 OFFERED = QoSProfile(depth=10, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 # A round lasts until all nodes have processed it, but a dead node must not block the test.
 ROUND_S, ROUND_MAX_S = 0.035, 2.0
-# Most of the scene stays valid, so that a mutated message finds what it needs to be processed.
+# Most of the scene stays valid, so that the nodes have the inputs to process a mutated message.
 SCENE_SHARE = 0.15
-# Rounds for which one mutation lasts. A tracker believes only what it sees several times.
+# Number of rounds that a mutation lasts, since a tracker confirms only repeated detections.
 REPEATS = (1, 1, 1, 1, 2, 8)
 # Messages in each round on a topic that is not in the scene.
 BURST = 3
@@ -50,13 +50,13 @@ class _Topic:
 
 class TopicFuzzer:
     """
-    Plays a scene, round by round, and mutates the topics that it is told to.
+    Fuzzer that publishes a scene in rounds and mutates the selected topics.
 
     :param scene: returns the valid messages of one round, by topic.
     :param words: see `Mutator`.
-    :param is_exempt: given a valid message and its mutation, returns whether not to send that.
+    :param is_exempt: given a valid message and its mutation, returns whether to skip the mutation.
     :ivar subscribed: the topics of each node, by its full name.
-    :ivar sent: how many mutated messages each topic got.
+    :ivar sent: number of mutated messages sent on each topic.
     :ivar log: the newest mutations.
     """
 

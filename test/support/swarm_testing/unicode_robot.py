@@ -1,4 +1,4 @@
-"""A robot with every feature that stores text, and missions that return what they are given."""
+"""A robot with every feature that stores text, and missions that echo their input."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Seeded texts from the parts of Unicode that programs tend to cut, change or fail on."""
+"""Seeded texts from Unicode ranges that programs tend to truncate, alter or fail on."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def mixed_text(random: Random) -> str:
 
 
 def blank_texts(random: Random) -> list[str]:
-    """Return the empty text, and one of spaces."""
+    """Return an empty text and a whitespace-only text."""
     return ['', ''.join(random.choices(_SPACES, k=random.randint(1, 4)))]
 
 
@@ -45,7 +45,7 @@ def is_invalid(text: str) -> bool:
 
 
 def texts(random: Random) -> list[str]:
-    """Return a text of each kind. Single kinds get past checks that refuse the mixed text."""
+    """Return one text per kind; these may pass checks that reject the mixed text."""
     single = [
         f'e{"".join(_character(random, kind) for _ in range(3))}{random.getrandbits(16)}'
         for kind in _CARRIED

@@ -1,4 +1,4 @@
-"""A small swarm on virtual time for the tests of the runtime, with everything told kept."""
+"""A small swarm on virtual time for runtime tests, which records all outputs."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ OutputT = TypeVar('OutputT')
 
 def changed(config: RuntimeConfig, **changes: object) -> RuntimeConfig:
     """
-    Return a configuration with other settings, of the core or of any feature.
+    Return a copy of a configuration with changed core or feature settings.
 
     :param changes: fields, with the prefix of their class (`agreed_window=2`), or all settings of a
         feature (`tasks=TaskSettings()`).
@@ -69,7 +69,7 @@ def changed(config: RuntimeConfig, **changes: object) -> RuntimeConfig:
 
 
 def policy(robots: int, **changes: object) -> Policy:
-    """Policy of the subject 'animal', changed."""
+    """Return the policy of the subject 'animal', with the given changes."""
     base = Policy(
         name='animal',
         labels=LABELS,
@@ -88,16 +88,16 @@ def policy(robots: int, **changes: object) -> Policy:
 
 
 def names(count: int) -> tuple[str, ...]:
-    """Robot names r1, r2, ..."""
+    """Return the robot names r1, r2, ..."""
     return tuple(f'r{n + 1}' for n in range(count))
 
 
 class Swarm:
     """
-    Robots r1..rN in a world, and what they told.
+    Robots r1..rN in a simulated world, and their recorded outputs.
 
-    :param crowd: robots take frames in together and read each batch once, as in
-        `simulation/in_process.py`: for many robots, which need a tenth of the time so.
+    :param crowd: deliver frames in groups and decode each batch once, as in
+        `simulation/in_process.py`; ten times faster for large swarms.
     """
 
     def __init__(
@@ -145,29 +145,29 @@ class Swarm:
         )
 
     def run(self, seconds: float) -> None:
-        """Let time pass."""
+        """Advance virtual time."""
         self.world.run(self.world.now_ns + int(seconds * SECOND))
 
     def outputs(self, robot: str, kind: type[OutputT]) -> list[OutputT]:
-        """Everything of one kind that a robot told."""
+        """Return a robot's outputs of one type."""
         return [o for _, r, o in self.told if r == robot and isinstance(o, kind)]
 
     def decisions(self, robot: str) -> list[Decision]:
-        """Decisions that a robot published."""
+        """Return the decisions that a robot published."""
         return [made.decision for made in self.outputs(robot, DecisionMade)]
 
     def status(self, robot: str) -> StatusReport:
-        """The newest status of a robot."""
+        """Return the latest status of a robot."""
         return self.outputs(robot, StatusReport)[-1]
 
     @property
     def leader(self) -> str:
-        """The robot that leads, in the newest term that anybody reports."""
+        """The leader of the highest term that any robot reports."""
         reports = [self.status(r).status for r in self.robots if self.world.up(r)]
         return max(reports, key=lambda s: s.term).leader
 
     def elect(self) -> str:
-        """Let time pass until there is a leader."""
+        """Advance time until there is a leader, and return it."""
         for _ in range(100):
             self.run(0.1)
             if self.leader and self.world.up(self.leader):
@@ -191,7 +191,7 @@ class Swarm:
         timeout: float = 2.0,
         value: bytes = b'',
     ) -> int:
-        """Ask a robot to have a value committed; returns the key of the answer."""
+        """Send a proposal to a robot and return the response key."""
         key = next(self._keys)
         timeout_ns = int(timeout * SECOND)
         asked = ProposeRequest(key, subject, choice, value, expected, request_id, timeout_ns)
@@ -201,7 +201,7 @@ class Swarm:
     def read(
         self, robot: str, subject: str = '', linearizable: bool = True, timeout: float = 2.0
     ) -> int:
-        """Ask a robot for a read; returns the key of the answer."""
+        """Send a read request to a robot and return the response key."""
         key = next(self._keys)
         asked = DecisionReadRequest(key, subject, 1, 1000, linearizable, int(timeout * SECOND))
         self.world.put(robot, asked)
@@ -210,7 +210,7 @@ class Swarm:
     def change(
         self, robot: str, operation: Operation, request_id: str = '', timeout: float = 2.0
     ) -> int:
-        """Ask a robot for an operation on the key-value store; returns the key of the answer."""
+        """Send a key-value operation to a robot and return the response key."""
         key = next(self._keys)
         asked = KeyValueRequest(key, operation, request_id, int(timeout * SECOND))
         self.world.put(robot, asked)
@@ -224,49 +224,49 @@ class Swarm:
         linearizable: bool = True,
         timeout: float = 2.0,
     ) -> int:
-        """Ask a robot for a range of keys; returns the key of the answer."""
+        """Request a range of keys from a robot and return the response key."""
         key = next(self._keys)
         asked = RangeRequest(key, first, last, 1000, linearizable, int(timeout * SECOND))
         self.world.put(robot, asked)
         return key
 
     def watch(self, robot: str, first: str = '', last: str = '', from_index: int = 1) -> int:
-        """Watch a range of keys at a robot; returns the key of what is told."""
+        """Watch a range of keys on a robot and return the key of its notifications."""
         key = next(self._keys)
         self.world.put(robot, WatchRequest(key, first, last, from_index))
         return key
 
     def changed(self, key: int) -> KeyValueResponse | None:
-        """The answer to a change."""
+        """Return the response to a key-value change, or None."""
         answers = [o for _, _, o in self.told if isinstance(o, KeyValueResponse) and o.key == key]
         assert len(answers) <= 1, f'change {key} was answered {len(answers)} times'
         return answers[0] if answers else None
 
     def ranged(self, key: int) -> RangeResponse | None:
-        """The answer to a range."""
+        """Return the response to a range request, or None."""
         answers = [o for _, _, o in self.told if isinstance(o, RangeResponse) and o.key == key]
         assert len(answers) <= 1, f'range {key} was answered {len(answers)} times'
         return answers[0] if answers else None
 
     def watched(self, key: int) -> list[Event]:
-        """Everything that a watch was told."""
+        """Return all events that a watch received."""
         told = [o for _, _, o in self.told if isinstance(o, WatchNotification) and o.key == key]
         return [event for one in told for event in one.events]
 
     def decide(self, robot: str, subject: str = 'animal', timeout: float = 2.0) -> int:
-        """Wait at a robot for a decision; returns the key of the answer."""
+        """Send a decide request to a robot and return the response key."""
         key = next(self._keys)
         self.world.put(robot, DecideRequest(key, subject, 1, int(timeout * SECOND)))
         return key
 
     def transfer(self, robot: str, target: str = '', timeout: float = 2.0) -> int:
-        """Ask a robot that another one lead; returns the key of the answer."""
+        """Request a leadership transfer and return the response key."""
         key = next(self._keys)
         self.world.put(robot, TransferRequest(key, target, int(timeout * SECOND)))
         return key
 
     def transferred(self, key: int) -> TransferResponse | None:
-        """The answer to a transfer."""
+        """Return the response to a leadership transfer, or None."""
         answers = [o for _, _, o in self.told if isinstance(o, TransferResponse) and o.key == key]
         assert len(answers) <= 1, f'transfer {key} was answered {len(answers)} times'
         return answers[0] if answers else None
@@ -274,29 +274,29 @@ class Swarm:
     def change_members(
         self, robot: str, voters: Sequence[str], learners: Sequence[str], timeout: float = 5.0
     ) -> int:
-        """Ask a robot for another membership; returns the key of the answer."""
+        """Request a membership change and return the response key."""
         key = next(self._keys)
         asked = VoterChangeRequest(key, tuple(voters), tuple(learners), int(timeout * SECOND))
         self.world.put(robot, asked)
         return key
 
     def was_changed(self, key: int) -> VoterChangeResponse | None:
-        """The answer to a change of membership."""
+        """Return the response to a membership change, or None."""
         told = [output for _, _, output in self.told]
         answers = [o for o in told if isinstance(o, VoterChangeResponse) and o.key == key]
         assert len(answers) <= 1, f'change {key} was answered {len(answers)} times'
         return answers[0] if answers else None
 
     def reconfigure(self, robot: str, **changes: object) -> None:
-        """Give a robot other settings, from its next boot on."""
+        """Change a robot's settings, effective from its next boot."""
         self.world.configure(robot, lambda config: changed(config, **changes))
 
     def proposed(self, key: int) -> Decision | None:
-        """The answer to a proposal."""
+        """Return the response to a proposal, or None."""
         return self._answer(key, ProposeResponse)
 
     def decided(self, key: int) -> Decision | None:
-        """The answer to a Decide."""
+        """Return the response to a decide request, or None."""
         return self._answer(key, DecideResponse)
 
     def _answer(
@@ -307,13 +307,13 @@ class Swarm:
         return answers[0] if answers else None
 
     def was_read(self, key: int) -> DecisionReadResponse | None:
-        """The answer to a read."""
+        """Return the response to a read, or None."""
         told = [output for _, _, output in self.told]
         answers = [o for o in told if isinstance(o, DecisionReadResponse) and o.key == key]
         assert len(answers) <= 1, f'read {key} was answered {len(answers)} times'
         return answers[0] if answers else None
 
     def digests(self) -> dict[str, tuple[int, str]]:
-        """What each robot that is up has applied: (index, digest)."""
+        """Return the applied (index, digest) of each running robot."""
         reports = {r: self.status(r).status for r in self.robots if self.world.up(r)}
         return {r: (s.applied_index, s.applied_digest) for r, s in reports.items()}

@@ -1,4 +1,4 @@
-"""Verbs take negative places, and quantities with units."""
+"""Verbs accept negative coordinates and quantities with units."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`swarm check` and `swarm up` report what the nodes refuse, with the line and the nodes."""
+"""`swarm check` and `swarm up` report invalid node settings, with the line and the nodes."""
 
 from __future__ import annotations
 

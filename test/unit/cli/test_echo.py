@@ -1,4 +1,4 @@
-"""`swarm echo` says in words what is in a frame, and what is wrong with one that is not right."""
+"""`swarm echo` describes the contents of a frame, or why the frame is invalid."""
 
 from __future__ import annotations
 
@@ -29,13 +29,13 @@ from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskW
 
 
 def header(traffic_class: int = TrafficClass.LOG, to: str = '') -> FrameHeader:
-    """A frame's header, as robot_1 would send it."""
+    """Return a frame header as robot_1 would send it."""
     return FrameHeader(1, traffic_class, 5, 'robot_1', to, 9, 7, 42)
 
 
 @pytest.mark.parametrize('signature', [b'', bytes(64)], ids=['unsigned', 'signed'])
 def test_the_piece_that_completes_a_batch_shows_its_messages(signature: bytes) -> None:
-    """Pieces for two robots, interleaved and in reverse order."""
+    """Pieces for two robots are reassembled when interleaved and in reverse order."""
     beat = Heartbeat(3, 'robot_1', 17, 4)
     whole = MESSAGES.encode_batch([beat] * 50) + signature
     lane, lanes = OutgoingLane(7, 256, 1, 10_000), {}
@@ -56,7 +56,7 @@ def test_a_piece_of_an_oversized_batch_is_reported() -> None:
 
 
 def test_messages_and_their_receivers_are_named() -> None:
-    """A heartbeat for two robots."""
+    """A heartbeat for two robots is shown with both receivers."""
     batch = MESSAGES.encode_batch([Heartbeat(3, 'robot_1', 17, 4)], ('robot_2', 'robot_3'))
     first, second = describe(header(TrafficClass.ELECTION), batch)
     assert first == f'robot_1 -> all  election  #42  {len(batch)} bytes'
@@ -66,7 +66,7 @@ def test_messages_and_their_receivers_are_named() -> None:
 
 
 def test_entries_of_the_log_are_shown_by_what_they_decide() -> None:
-    """Of every kind, and also those that only a newer release reads."""
+    """Every kind of entry is shown, including kinds from a newer release."""
     expected = {
         b'\xc1what': '5 bytes, not decodable',
         b'\x92\xcc\xfa\x90': 'kind 250, unknown to this release, 4 bytes',
@@ -99,7 +99,7 @@ def test_entries_of_the_log_are_shown_by_what_they_decide() -> None:
 
 
 def test_a_message_of_a_newer_release_hides_no_other() -> None:
-    """It is counted by its kind and size, and the others are read."""
+    """An unknown message is shown by kind and size, and the others are still decoded."""
     known = MESSAGES.encode(Heartbeat(3, 'robot_1', 17, 4))
     unknown = b'\x93\xcd\xff\xf0\x91\x01\x90'
     _, first, second = describe(header(), MESSAGES.join([unknown, known]))
@@ -110,7 +110,7 @@ def test_a_message_of_a_newer_release_hides_no_other() -> None:
 def test_who_hears_nobody_is_told_where_it_listens(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """And who hears somebody is not."""
+    """The warning about silence appears only if no robot is heard."""
     monkeypatch.setattr(_silence, 'SILENCE_S', 0.0)
     monkeypatch.setenv('ROS_DOMAIN_ID', '77')
     for heard in (1, 0):
@@ -120,7 +120,7 @@ def test_who_hears_nobody_is_told_where_it_listens(
 
 
 def test_what_is_not_a_frame_of_ours_is_said_to_be_so() -> None:
-    """Nothing that arrives ends the listening."""
+    """An invalid frame is reported instead of raising an error."""
     first, second = describe(header(traffic_class=9), b'\xff\x00garbage')
     assert 'class 9?' in first
     assert 'not decodable' in second

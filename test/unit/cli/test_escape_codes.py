@@ -1,4 +1,4 @@
-"""Escape codes in names, labels and values do not reach a terminal; our own colours do."""
+"""Escape codes in names, labels and values are kept from the terminal; our own colours are not."""
 
 from __future__ import annotations
 

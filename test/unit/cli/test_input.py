@@ -1,4 +1,4 @@
-"""Verbs refuse files and standard input past a limit without reading them whole."""
+"""Verbs reject oversized files and standard input without reading them completely."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`swarm members` says of each robot how it is, and `swarm keys` deals keys to guests as well."""
+"""`swarm members` shows each robot's state, and `swarm keys` also creates keys for guests."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from swarm_consensus.core.transport.key_files import load_keys
 
 
 def lines_of(swarm: Swarm, robot: str) -> dict[str, str]:
-    """Return what is said of each robot."""
+    """Return the line that `swarm members` prints for each robot."""
     lines = describe(swarm.status(robot).status)[1:]
     return {line.split()[0]: line.split(maxsplit=1)[1] for line in lines}
 

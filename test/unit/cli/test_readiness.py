@@ -1,4 +1,4 @@
-"""What `swarm up` makes of the statuses of the robots that it has started."""
+"""Tests of how `swarm up` derives readiness from the statuses of the robots it started."""
 
 from __future__ import annotations
 
@@ -9,20 +9,22 @@ TOPICS = {name: f'/{name}/swarm_status' for name in ('a', 'b', 'c')}
 
 
 def test_robots_that_follow_nobody_are_named_where_the_others_follow_one() -> None:
-    """A robot that was added to the file and not let in is not `the others run elsewhere`."""
+    """
+    A robot added to the file but not yet admitted is not reported as `the others run elsewhere`.
+    """
     heard = {name: SwarmStatus(leader='a') for name in TOPICS}
     assert standing_of(TOPICS, heard, (), 1.0).complete
     heard['c'] = SwarmStatus()
     standing = standing_of(TOPICS, heard, (), 1.0)
     assert (standing.leader, standing.astray) == ('', ('c',))
     assert not standing_of(TOPICS, {'a': heard['a'], 'c': heard['c']}, (), 1.0).astray
-    # Nobody leads, or two do: nobody alone is to blame.
+    # With no leader or two leaders, no single robot is reported as astray.
     heard['b'] = SwarmStatus(leader='b')
     assert not standing_of(TOPICS, heard, (), 1.0).astray
 
 
 def test_guests_are_ready_when_they_hear_others() -> None:
-    """They follow nobody until they are let into the log."""
+    """Guests have no leader until they are admitted to the log."""
     alone = SwarmStatus(guest=True, alive=['a'])
     among = SwarmStatus(guest=True, alive=['a', 'b', 'r'])
     topics = {'a': '/a/swarm_status', 'b': '/b/swarm_status'}

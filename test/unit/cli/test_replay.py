@@ -1,4 +1,4 @@
-"""What `swarm replay` says of a replay."""
+"""Tests of the output of `swarm replay`."""
 
 from __future__ import annotations
 
@@ -63,13 +63,13 @@ def test_files_that_are_no_recordings(tmp_path: Path, capsys: pytest.CaptureFixt
     assert f'{file}: no recording' in error and 'none' in error
     assert f'{empty}: no recording: it is empty' in error
     assert f'{heard}: this is a recording of topics' in error and f'`swarm feed {heard}`' in error
-    # Of a folder, all that are in it.
+    # A directory argument replays every file in it.
     assert main(['replay', str(tmp_path)]) == 2
     assert set(error.splitlines()[:3]) == set(capsys.readouterr().err.splitlines())
 
 
 def test_a_replay_needs_no_ros(tmp_path: Path) -> None:
-    """Up to the file, which is none."""
+    """Without ROS, the command runs until it finds that the file is missing."""
     code = (
         'import sys\n'
         'for name in ("rclpy", "builtin_interfaces", "swarm_consensus.msg"):\n'
@@ -82,7 +82,7 @@ def test_a_replay_needs_no_ros(tmp_path: Path) -> None:
 
 
 def test_the_map_of_objects_is_the_one_that_the_robot_had() -> None:
-    """From what two robots saw of one crate; a page that is none changes nothing."""
+    """Two robots' views of one crate are merged, and an invalid page is ignored."""
 
     def seen(robot: str, x_mm: int) -> ObjectPageNotification:
         track = TrackReport(

@@ -1,4 +1,4 @@
-"""`swarm simulate`: one seed with its trace, and several with a bar."""
+"""Tests of `swarm simulate`: one seed with a trace, and several with a progress bar."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The command `swarm`: its verbs, their output and exit codes, without ROS."""
+"""Tests of the verbs, output and exit codes of the `swarm` command, without ROS."""
 
 from __future__ import annotations
 
@@ -82,7 +82,7 @@ def test_check_says_what_a_right_file_starts(
 def test_check_says_how_to_keep_apart_from_other_swarms_on_the_network(
     good: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """With a domain of its own, and on this machine alone, nothing need be said."""
+    """The domain hint is omitted if the swarm has its own domain or runs on one machine."""
     good.write_text(GOOD + 'network: {discovery: subnet}\n')
     assert main(['check', str(good)]) == 0
     said = capsys.readouterr().out
@@ -151,7 +151,7 @@ def test_check_tries_each_model(seeing: Path, capsys: pytest.CaptureFixture[str]
 def test_check_imports_missions_and_finds_the_types_of_actions(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Also those that lie in the folder in which it is called, as robots find them."""
+    """Modules in the working directory are found too, as they are on robots."""
     monkeypatch.chdir(tmp_path)
     (tmp_path / 'depot_code.py').write_text('async def carry(mission, order): ...')
     file = tmp_path / 'swarm.yaml'
@@ -189,7 +189,7 @@ def test_check_says_that_it_cannot_try_models_without_onnxruntime(
 def test_check_says_what_a_detector_is_and_sees(
     good: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Its labels are in its file, and the swarm decides on nothing."""
+    """The detector's labels come from its model file, and the swarm has no subjects."""
     finding = 'inference:\n- {task: detection, model: things.onnx}\n'
     good.write_text('swarm: team\nrobots: [a, b]\n' + finding)
     found = np.array([[(8, 16, 24, 24, 0.9, 1)]], np.float32)
@@ -338,7 +338,7 @@ def test_check_says_which_keys_are_missing(
     assert lines[0].startswith(f'b/consensus_node: {keys}/b.key: is missing; copy it from the')
     assert lines[1].startswith(f'c/consensus_node: {keys}/c.key: is open to others (mode 0644)')
     assert lines[2:] == ['2 problems']
-    # On a robot only its own file is.
+    # A robot needs only its own key file.
     assert main(['check', str(signing), '--robot', 'a']) == 0
     assert main(['check', str(signing), '--robot', 'b']) == 2
     signing.write_text(WITH_KEYS.replace('c, d', 'c, d, e'))

@@ -1,4 +1,4 @@
-"""A model behind an endpoint: what it is told, and what comes of whatever it answers."""
+"""Tests of the requests sent to a model endpoint and the handling of its responses."""
 
 from __future__ import annotations
 
@@ -28,8 +28,8 @@ TURNS = [
 
 class Endpoint(HTTPServer):
     """
-    :ivar answer: status and body of each answer; None: it closes the connection.
-    :ivar asked: what it was asked last, and the header `Authorization`.
+    :ivar answer: status and body of each response; None closes the connection.
+    :ivar asked: body and `Authorization` header of the last request.
     """
 
     answer: tuple[int, bytes] | None = (200, b'')
@@ -48,7 +48,7 @@ class Handler(BaseHTTPRequestHandler):
             self.wfile.write(text)
 
     def log_message(self, *_: object) -> None:
-        """Say nothing."""
+        """Suppress logging."""
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""A team of agents reaches its goal within its budget, whatever its models say and whoever dies."""
+"""Tests that an agent team meets its goal within budget despite bad replies and crashes."""
 
 from __future__ import annotations
 
@@ -39,9 +39,9 @@ Calls = list[dict[str, Any]]
 
 class World:
     """
-    Robots, and models that say what a script says, or first something else.
+    Fake robots and scripted models, with optional replies that precede the script.
 
-    :param first: what each agent says first, answer by answer.
+    :param first: replies that each agent gives, in order, before it follows the script.
     """
 
     def __init__(self, first: dict[str, Sequence[Calls]] | None = None) -> None:

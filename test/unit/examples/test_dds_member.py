@@ -1,4 +1,4 @@
-"""The member without ROS asks robots on Cyclone DDS too, which mark requests."""
+"""Tests that the non-ROS member works with robots on Cyclone DDS, which adds request headers."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from swarm_consensus.examples.dds_member import PASSING, DdsMember
 
 
 def serve(member: DdsMember, done: Event) -> None:
-    """Decide, as /robot_1, whatever is proposed."""
+    """Act as /robot_1 and accept every proposal."""
     participant = member._participant
     requests = Topic(participant, 'rq/robot_1/proposeRequest', MarkedRequest)
     replies = Topic(participant, 'rr/robot_1/proposeReply', MarkedReply)

@@ -1,4 +1,4 @@
-"""The DDS types of the member without ROS are those that ROS makes of the interfaces."""
+"""Tests that the non-ROS member's DDS types match those that ROS generates."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ NAMES = {'str': 'string', 'float32': 'float', 'float64': 'double'}
 
 
 def ros_name(kind: Any) -> str:
-    """Give the ROS name of a field's DDS type."""
+    """Return the ROS name of a field's DDS type."""
     if hasattr(kind, '__idl_typename__'):
         package, folder, _, name = kind.__idl_typename__.split('::')
         return f'{package}/{name.removesuffix("_")}' if folder == 'msg' else name

@@ -1,4 +1,4 @@
-"""The example mission does what it says, also where its worker dies after every event."""
+"""Tests of the example mission, also with a worker that crashes after every event."""
 
 from __future__ import annotations
 

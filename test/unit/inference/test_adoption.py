@@ -1,4 +1,4 @@
-"""Other parameters in the graph of a model: read, replaced, tried; what is wrong is said."""
+"""Tests of reading, replacing and evaluating the parameters in a model's graph."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from swarm_consensus.inference.trial import load_held_out, score
 RNG = np.random.default_rng(0)
 WEIGHTS = RNG.normal(size=(6, 3)).astype(np.float32)
 INPUTS = RNG.normal(size=(50, 6)).astype(np.float32)
-# What the model itself answers, so that it is right on every example.
+# Use the model's own predictions as labels, so that its accuracy is 1.
 TRUTH = (INPUTS @ WEIGHTS).argmax(axis=1)
 LABELS = ['a', 'b', 'c']
 
@@ -49,7 +49,7 @@ def parameters(folder: Path, **arrays) -> str:
 def test_the_initializers_of_floating_point_are_the_architecture(path):
     blueprint = Blueprint(path)
     tensors = blueprint.architecture.tensors
-    # Not the shape of the Reshape, which is of integers.
+    # The shape tensor of the Reshape is excluded because it holds integers.
     assert [(each.name, each.shape, each.dtype) for each in tensors] == [
         ('weights', (6, 3), 'float32')
     ]
@@ -63,7 +63,7 @@ def test_a_model_with_other_parameters_answers_by_them(path):
     model = LoadedModel(spec_of(path), content)
     model.preprocessor.write(INPUTS[0])
     assert np.allclose(model.run(), INPUTS[0] @ other.reshape(6, 3), rtol=1e-4)
-    # The file itself, and what else stands in the graph, stay as they were.
+    # The file and the rest of the graph are unchanged.
     assert blueprint.build(other) == content
     assert np.array_equal(Blueprint(path).vector, WEIGHTS.reshape(-1))
     graph = onnx.load_from_string(content).graph
@@ -116,7 +116,7 @@ def test_a_file_that_is_no_model_is_said(tmp_path):
         Blueprint(tmp_path / 'no.onnx')
 
 
-# -- the trial ------------------------------------------------------------------------------------
+# -- evaluation ------------------------------------------------------------------------------------
 
 
 def test_the_score_is_that_of_the_held_out_batch(path, held_out):
@@ -177,7 +177,7 @@ def test_parameters_that_are_worse_by_more_than_the_margin_are_refused(tmp_path,
     assert attempt.model is None
     assert 'on the held-out batch, where the model in use has 1.0000' in attempt.reason
     assert attempt.score is not None and attempt.score.accuracy < 0.5
-    # With all the margin there is, anything that runs will do.
+    # With the maximum margin, any parameters that run are accepted.
     anything = Adoption(spec_of(path), held_out, 1.0)
     assert anything.attempt(parameters(tmp_path, weights=-WEIGHTS)).model is not None
 
@@ -196,7 +196,7 @@ def test_what_is_in_use_is_the_measure_and_gives_what_a_file_leaves_out(tmp_path
     adoption = Adoption(spec_of(path), held_out, 0.0)
     better = adoption.attempt(parameters(tmp_path, w=WEIGHTS))
     adoption.adopted(better)
-    # Good beside the zeros of the file, and not beside what is in use.
+    # This bias is no worse than the file's zeros, but worse than the parameters in use.
     bias = np.array([9, 0, 0], np.float32)
     worse = adoption.attempt(parameters(tmp_path, b=bias))
     assert worse.model is None and worse.before == better.score
@@ -225,7 +225,7 @@ def test_parameters_that_do_not_fit_are_refused(tmp_path, path, arrays, message)
 
 def test_answers_that_are_no_answers_are_refused(tmp_path, path, held_out):
     adoption = Adoption(spec_of(path), held_out, 1.0)
-    # Each is a float32, and their sums are not.
+    # Each weight fits in a float32, but their sums overflow.
     attempt = adoption.attempt(parameters(tmp_path, weights=np.full((6, 3), 3e38, np.float32)))
     assert attempt.model is None
     assert 'held-out batch: the model answered with nan or infinity' in attempt.reason

@@ -1,4 +1,4 @@
-"""The fitted temperature: the known one is found, it is the best one, and nonsense is refused."""
+"""Tests that temperature fitting finds the optimum and refuses invalid input."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from swarm_consensus.inference.calibration import (
 
 
 def examples(seed: int, temperature: float, count: int = 20_000, labels: int = 5):
-    """Examples whose labels are drawn from the logits at a known temperature."""
+    """Return examples whose labels are sampled from the logits at a known temperature."""
     rng = np.random.default_rng(seed)
     logits = rng.normal(size=(count, labels)) * 3 * temperature
     scaled = logits / temperature
@@ -49,7 +49,7 @@ def test_calibration_lowers_the_calibration_error_of_a_model_that_is_too_sure():
 
 @pytest.mark.parametrize(('right', 'limit'), [(True, TEMPERATURE_MIN), (False, TEMPERATURE_MAX)])
 def test_examples_that_say_nothing_end_at_the_limits(right, limit):
-    # All right: the surer the better. All wrong: the less sure the better.
+    # If all predictions are right, more confidence is always better; if all are wrong, less is.
     logits = np.array([[5.0, 0.0], [4.0, 0.0]])
     truth = np.array([0, 0] if right else [1, 1])
     found = fit_temperature(logits, truth)

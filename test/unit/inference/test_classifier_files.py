@@ -56,7 +56,7 @@ def load(
 def assert_input(
     model: LoadedModel, resized: tuple[int, int], resample: int, mean=MEAN, std=STD
 ) -> None:
-    """Compare with the libraries' steps: resize to a width and height, crop 32x32, normalise."""
+    """Compare the input with the libraries' steps: resize, crop to 32x32, normalise."""
     left, top = ((side - 32) // 2 for side in resized)
     image = Image.fromarray(IMAGE).resize(resized, resample).crop((left, top, left + 32, top + 32))
     model.preprocessor.write(pixels_of(IMAGE, Color.RGB))

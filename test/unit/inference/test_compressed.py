@@ -1,4 +1,4 @@
-"""JPEG and PNG: every mode is read, and what is broken, foreign or too large is refused."""
+"""Tests of decoding JPEG and PNG, and of refusing corrupt, unknown or oversized images."""
 
 from __future__ import annotations
 
@@ -102,4 +102,4 @@ def test_damage_never_raises_anything_else(seed):
     try:
         decode(bytes(data), PIXELS_MAX)
     except FrameError:
-        pass  # the only answer allowed besides a picture
+        pass  # the only allowed outcome besides an image

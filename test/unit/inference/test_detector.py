@@ -1,4 +1,4 @@
-"""The layouts in which detectors answer: each is recognised, and gives the same boxes."""
+"""Tests that each detector output layout is recognised and yields the same boxes."""
 
 from __future__ import annotations
 
@@ -18,11 +18,12 @@ from swarm_consensus.inference.errors import InvalidOutputError, ModelError, Non
 from swarm_consensus.inference.pixels import pixels_of
 from swarm_consensus.inference.spec import Color, spec_from
 
-SIDE = 128  # px, of the input
+SIDE = 128  # input side length in px
 CELLS = 16 * 16 + 8 * 8 + 4 * 4
 LABELS = ('ball', 'box', 'cone')
 THRESHOLDS = Thresholds(0.25, 0.45, 100)
-# In the input: a ball seen three times over, a box at the same place, and a cone that is unsure.
+# Candidates in input pixels: a ball detected three times, a box at the same place and a low-score
+# cone.
 FOUND = {
     40: ((20, 30, 60, 70), 0, 0.9),
     41: ((21, 30, 61, 70), 0, 0.8),
@@ -30,18 +31,18 @@ FOUND = {
     57: ((20, 30, 60, 70), 1, 0.7),
     90: ((80, 80, 100, 120), 2, 0.1),
 }
-# Of the boxes that are left: their corners in a picture that is twice as large, class and score.
+# Expected boxes: corners in an image twice the input size, class and score.
 EXPECTED = [((40, 60, 120, 140), 0, 0.9), ((40, 60, 120, 140), 1, 0.7)]
 
 
 def centres(corners: np.ndarray) -> np.ndarray:
-    """Corners as centre and size."""
+    """Convert corners to centre and size."""
     low, high = corners[:, :2], corners[:, 2:]
     return np.concatenate([(low + high) / 2, high - low], axis=1)
 
 
 def scene(candidates: int = CELLS, labels: int = len(LABELS)) -> tuple[np.ndarray, np.ndarray]:
-    """Corners [candidates, 4] and scores [candidates, labels] of a picture with `FOUND` in it."""
+    """Return corners [candidates, 4] and scores [candidates, labels] that contain `FOUND`."""
     grid = grid_of(candidates, SIDE, SIDE)
     if grid is None:
         middles = np.random.default_rng(0).random((candidates, 2)) * SIDE
@@ -87,7 +88,7 @@ def yolox_decoded() -> dict[str, np.ndarray]:
 
 
 def suppressed(candidates: int = 100) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """What is left after suppression: corners, scores and classes."""
+    """Return the corners, scores and classes that remain after suppression."""
     corners, scores = scene(candidates)
     scores[[41, 56]] = 0.0
     return corners, scores.max(axis=1), scores.argmax(axis=1)
@@ -110,7 +111,7 @@ def rtdetr_listed() -> dict[str, np.ndarray]:
 
 
 def detr() -> dict[str, np.ndarray]:
-    """Scores by a softmax in which the last is no thing."""
+    """Return DETR outputs with softmax logits whose last column is the background."""
     corners, scores = scene(100)
     scores[[41, 56]] = 1e-3
     nothing = 1 - scores.sum(axis=1, keepdims=True)
@@ -125,7 +126,7 @@ def detr_by_sigmoid() -> dict[str, np.ndarray]:
 
 
 def ssd_scores() -> dict[str, np.ndarray]:
-    """A score for each label, and before them one for no thing."""
+    """Return SSD outputs with a background score followed by a score per label."""
     corners, scores = scene(500)
     nothing = 1 - scores.sum(axis=1, keepdims=True)
     return {
@@ -140,7 +141,7 @@ def ssd_listed() -> dict[str, np.ndarray]:
 
 
 def yolo_nas() -> dict[str, np.ndarray]:
-    """As SuperGradients exports it: behind the boxes that count there may be old ones."""
+    """Return SuperGradients outputs, in which stale boxes may follow the valid ones."""
     corners, scores, classes = suppressed()
     order = np.argsort(-scores)
     return {
@@ -190,7 +191,7 @@ def detector(
     shape: Sequence[int] = (3, SIDE, SIDE),
     **parameters: Any,
 ) -> Detector:
-    """Load a detector that gives these answers, with an axis for the batch."""
+    """Load a detector that returns these outputs, with a batch axis added."""
     count = batch if isinstance(batch, int) else 1
     whole = {
         name: np.stack([answer] * count).astype(np.int64 if answer.dtype == np.int64 else dtype)
@@ -206,7 +207,7 @@ def load(path: Path, **parameters: Any) -> Detector:
 
 
 def seen(model: Detector, width: int = 2 * SIDE, height: int = 2 * SIDE) -> Boxes:
-    """What a detector finds in a picture."""
+    """Return the boxes that a detector finds in a blank image."""
     model.preprocessor.write(pixels_of(np.zeros((height, width, 3), np.uint8), Color.RGB))
     return model.read(model.run(), THRESHOLDS)
 
@@ -226,13 +227,13 @@ def test_each_layout_is_recognised_and_read(tmp_path, answers):
 
 
 def test_boxes_come_back_from_the_middle_of_the_input(tmp_path):
-    """A wide picture lies between gray bars; a box that reaches into them ends at its border."""
+    """A wide image is letterboxed, and boxes that reach into the padding are clipped."""
     boxes = seen(detector(tmp_path, yolov8()), 2 * SIDE, SIDE)
     check(boxes, [((40, 0, 120, 76), 0, 0.9), ((40, 0, 120, 76), 1, 0.7)])
 
 
 def test_labels_come_from_the_file_of_the_model(tmp_path):
-    """As exporters write them: not in order, and in the notations of Python and JSON."""
+    """Label names may be unordered and in Python or JSON notation, as exporters write them."""
     for names in ("{2: 'cone', 0: 'ball', 1: 'box'}", '{"0": "ball", "1": "box", "2": "cone"}'):
         model = detector(tmp_path, yolov8(), {'names': names}, labels=[])
         assert model.spec.labels == LABELS
@@ -248,7 +249,7 @@ def test_other_types_of_numbers(tmp_path, kind, dtype):
 
 
 def test_channels_may_come_last(tmp_path):
-    """As in the networks of TensorFlow, which also take bytes."""
+    """Channels-last byte input is supported, as used by TensorFlow models."""
     answers = ssd_of_tensorflow()
     model = detector(tmp_path, answers, kind=TensorProto.UINT8, shape=(SIDE, SIDE, 3))
     check(seen(model), EXPECTED)
@@ -262,7 +263,7 @@ def test_one_picture_of_a_fixed_batch_is_used(tmp_path):
 
 @pytest.mark.parametrize('answers', [yolov8, end_to_end], ids=lambda answers: answers.__name__)
 def test_masks_and_joints_behind_the_boxes_are_left_alone(tmp_path, answers):
-    """The file of the model says that they are there."""
+    """Mask and keypoint columns are ignored if the model's metadata declares them."""
     ((name, table),) = answers().items()
     across = table.shape[0] < table.shape[1]
     more = np.full((32, table.shape[1]) if across else (len(table), 32), 9.0)
@@ -272,7 +273,7 @@ def test_masks_and_joints_behind_the_boxes_are_left_alone(tmp_path, answers):
 
 
 def test_a_network_may_ask_how_large_the_picture_was(tmp_path):
-    """As RT-DETR and D-FINE do, which write boxes in pixels of the size that they are told."""
+    """A model may take the image size as an input to scale its boxes, like RT-DETR and D-FINE."""
     corners, scores, classes = suppressed()
     weights = {
         'shares': (corners / SIDE).astype(np.float32),
@@ -295,11 +296,11 @@ def test_a_network_may_ask_how_large_the_picture_was(tmp_path):
     check(seen(load(path)), EXPECTED)
 
 
-# -- what shapes leave open -----------------------------------------------------------------------
+# -- ambiguous shapes ------------------------------------------------------------------------------
 
 
 def one_label(grid_candidates: int) -> dict[str, np.ndarray]:
-    """As YOLOv5 answers with one label: as many columns as an end-to-end network has."""
+    """Return single-label YOLOv5 outputs, which have as many columns as end-to-end ones."""
     corners, scores = scene(grid_candidates, 1)
     return {'output0': np.concatenate([centres(corners), scores, np.ones_like(scores)], axis=1)}
 
@@ -349,7 +350,7 @@ def test_how_many_labels_a_set_of_outputs_has(tmp_path):
 
 
 def rfdetr() -> dict[str, np.ndarray]:
-    """Logits for sigmoids, with one more column that is not used."""
+    """Return RF-DETR outputs: sigmoid logits with an extra, unused column."""
     logits, boxes = detr_by_sigmoid().values()
     return {'dets': boxes, 'labels': np.column_stack([logits, np.full(len(logits), -4.0)])}
 
@@ -402,7 +403,7 @@ def test_the_declared_activation_overrides_the_metadata(tmp_path):
 @pytest.mark.parametrize('first', [True, False], ids=['first', 'last'])
 @pytest.mark.parametrize('name', [None, 'background', '__background__', 'no object'])
 def test_the_background_is_never_published(tmp_path, logits, first, name):
-    """It may be the first or the last column, with or without a label."""
+    """The background may be the first or the last column, with or without a label."""
     answers = detr()
     scores = np.roll(answers.pop('logits'), int(first), axis=1)
     answers['scores'] = scores if logits else np.exp(scores - 3.0)
@@ -458,7 +459,7 @@ def test_a_class_that_matches_nothing_is_an_error(tmp_path, name, said):
         detector(tmp_path, yolov8(), labels=['background', 'sports ball', 'cone'], classes=[name])
 
 
-# -- answers that cannot be -----------------------------------------------------------------------
+# -- invalid outputs -------------------------------------------------------------------------------
 
 
 def test_boxes_that_are_none_are_counted_with_their_reason(tmp_path):
@@ -487,7 +488,7 @@ def test_scores_that_are_none_drop_the_answer(tmp_path):
 
 
 def slow_twin(corners, scores, classes, overlap_max) -> list[int]:
-    """Take the best box that is left, and drop all of its class that overlap it too much."""
+    """Reference suppression: keep the best box and drop overlapping boxes of its class."""
     left, kept = sorted(range(len(scores)), key=lambda n: -scores[n]), []
     while left:
         best, *left = left

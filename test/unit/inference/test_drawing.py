@@ -1,4 +1,4 @@
-"""Pictures with what was found in them, for people."""
+"""Tests of drawing detections on images."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ WIDTH, HEIGHT = 40, 30
 
 
 def picture(encoding: str, numbers: np.ndarray):
-    """Pixels of a message with these numbers."""
+    """Return the pixel view of an image message with these values."""
     return view_pixels(
         np.ascontiguousarray(numbers).tobytes(),
         encoding=encoding,
@@ -40,7 +40,7 @@ def test_pictures_of_all_encodings_have_their_colours(encoding):
 
 
 def test_boxes_lie_where_things_were_found():
-    """Also those of less than a pixel, and the best on top."""
+    """Boxes are drawn in place, even if smaller than a pixel, with the best one on top."""
     corners = np.array([(10.0, 5.0, 30.0, 25.0), (10.0, 5.0, 30.0, 25.0), (0.0, 29.5, 0.4, 30.0)])
     boxes = Boxes(corners, np.array([0.9, 0.5, 0.3]), np.array([0, 1, 2]))
     drawn = draw(picture('mono8', np.zeros((HEIGHT, WIDTH), np.uint8)), boxes, ('a', 'b', 'c'))

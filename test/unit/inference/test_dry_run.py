@@ -1,4 +1,4 @@
-"""A model is tried on made-up input before any robot runs it."""
+"""Tests of the dry run that checks a model on synthetic input before deployment."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.spec import spec_from
 
 WEIGHTS = np.random.default_rng(0).normal(size=(12, 3)).astype(np.float32)
-# Each input is between 0 and 1, and so is what comes out.
+# With inputs between 0 and 1, the outputs are between 0 and 1 too.
 SCORES = np.full((12, 3), [0.08, 0.05, 0.01], np.float32)
 
 

@@ -1,4 +1,4 @@
-"""Detectors exported from Hugging Face run as they are, by the files that lie beside them."""
+"""Tests that Hugging Face detector exports run unchanged, using their config files."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from swarm_consensus.inference.metadata import Metadata, PixelRange
 from swarm_consensus.inference.pixels import pixels_of
 from swarm_consensus.inference.spec import Color, ModelTask, spec_from
 
-# As the tools write them, less what says nothing about detectors.
+# Config files as the tools write them, without the keys that detectors do not use.
 CONFIG = {'model_type': 'detr', 'id2label': {'1': 'box', '0': 'N/A', '2': 'ball'}}
 PREPROCESSOR: dict[str, Any] = {
     'do_normalize': True,
@@ -29,7 +29,7 @@ PREPROCESSOR: dict[str, Any] = {
     'rescale_factor': 0.00392156862745098,
     'size': {'longest_edge': 1333, 'shortest_edge': 60},
 }
-# For each query a logit a label and one for no thing; the box as shares of the picture.
+# Each query has a logit per label, a background logit and a box in normalised coordinates.
 ANSWERS = {
     'logits': np.array([[[0, 0, 9, 0], [0, 0, 0, 9]]], np.float32),
     'pred_boxes': np.array([[[0.5, 0.5, 0.2, 0.4], [0.1, 0.1, 0.1, 0.1]]], np.float32),
@@ -48,7 +48,7 @@ def load(path: Path, **parameters: object) -> Detector:
 
 
 def check(model: Detector) -> None:
-    """It finds a ball in the middle of a white picture."""
+    """Check that the model finds a ball in the middle of a white image."""
     model.preprocessor.write(pixels_of(np.full((100, 200, 3), 255, np.uint8), Color.RGB))
     boxes = model.read(model.run(), Thresholds(0.5, 0.45, 100))
     assert [model.spec.labels[number] for number in boxes.classes] == ['ball']
@@ -57,7 +57,7 @@ def check(model: Detector) -> None:
 
 @pytest.mark.parametrize('folder', ['.', 'onnx'])
 def test_an_export_needs_no_options(tmp_path, folder):
-    """Labels, size and normalisation are those of the files, also of exports for the browser."""
+    """Labels, size and normalisation come from the files, also in exports for the browser."""
     write(tmp_path)
     (tmp_path / folder).mkdir(exist_ok=True)
     model = load(answering_model(tmp_path / folder / 'model.onnx', OPEN, ANSWERS))
@@ -98,7 +98,7 @@ def test_the_model_type_settles_the_activation_only_for_its_own_classes(tmp_path
 
 
 def test_the_picture_fills_the_mask(tmp_path):
-    """Older exports have a mask, of a size of its own, for where the picture is."""
+    """The `pixel_mask` input of older exports, which has its own size, is filled with ones."""
     write(tmp_path)
     nodes = [
         helper.make_node('Cast', ['pixel_mask'], ['seen'], to=TensorProto.FLOAT),

@@ -1,4 +1,4 @@
-"""From a model's answer to log-likelihoods: the numbers, and what is refused."""
+"""Tests of converting model outputs to log-likelihoods, including invalid outputs."""
 
 from __future__ import annotations
 
@@ -106,7 +106,7 @@ def test_the_temperature_may_change_at_any_time():
 def test_scores_become_the_likelihood_of_each_label_alone(seed):
     dice = random.Random(seed)
     count = dice.randint(2, 6)
-    # What is seen of each label by itself: how much likelier the frame is where it is there.
+    # Per-label likelihood ratio: how much more likely the frame is if the label is present.
     ratios = [math.exp(dice.uniform(-3, 3)) for _ in range(count)]
     prior = [dice.uniform(0.1, 1) for _ in range(count)]
     prior = [p / sum(prior) for p in prior]
@@ -114,7 +114,7 @@ def test_scores_become_the_likelihood_of_each_label_alone(seed):
     scores = np.array([o / (1 + o) for o in odds])
     got = LikelihoodRule(OutputKind.SCORES, prior=prior).apply(scores)
     assert np.allclose(np.exp(got), np.array(ratios) / sum(ratios), atol=1e-5)
-    # Without a prior, one label and no other: every combination but these is ruled out.
+    # Without a prior, only the combinations with exactly one label count.
     alone = [math.prod(s if k == j else 1 - s for j, s in enumerate(scores)) for k in range(count)]
     got = LikelihoodRule(OutputKind.SCORES).apply(scores)
     assert np.allclose(np.exp(got), np.array(alone) / sum(alone), atol=1e-5)

@@ -1,4 +1,4 @@
-"""Real ONNX models: the good ones run, and each bad one says what to change."""
+"""Tests that valid ONNX models run and invalid ones raise a helpful error."""
 
 from __future__ import annotations
 
@@ -117,7 +117,7 @@ def test_empty(tmp_path):
 
 @pytest.fixture
 def ordinary_user():
-    """For root reads everything: be nobody for the length of a test."""
+    """Switch to the `nobody` user during a test, because root can read every file."""
     user = os.geteuid()
     if user == 0:
         os.seteuid(65534)
@@ -217,7 +217,7 @@ def test_two_inputs(tmp_path):
 
 @pytest.fixture
 def two_outputs(tmp_path) -> Path:
-    """Like what skl2onnx writes: the best label and the probabilities."""
+    """Return a model like those of skl2onnx, with the best label and the probabilities."""
     return save_model(
         tmp_path / 'm.onnx',
         [
@@ -249,7 +249,7 @@ def test_an_output_of_the_wrong_type(two_outputs):
 
 
 def test_a_model_that_fails_when_it_runs(tmp_path):
-    # Declared for any length, but made for 12 numbers.
+    # The model declares any input length but only works with 12 values.
     path = linear_model(tmp_path / 'm.onnx', [1, 'm'], WEIGHTS)
     said = failing(path, input_length=10)
     assert 'does not run on zeros of shape [1, 10]' in said

@@ -1,4 +1,4 @@
-"""Pre-processing against an obvious slow twin: one pixel at a time, in plain Python."""
+"""Tests of preprocessing against a slow per-pixel reference in plain Python."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def spec_of(**arguments) -> Spec:
 
 
 class Picture:
-    """A picture of random pixels in some encoding, as a message carries it."""
+    """Random image in a given encoding, laid out as in a ROS message."""
 
     def __init__(self, dice: random.Random, encoding: str, height: int, width: int, padding: int):
         kind, self.per_pixel, self.color = ENCODINGS[encoding]
@@ -68,7 +68,7 @@ class Picture:
         )
 
     def channels_of(self, y: int, x: int, wanted: Color) -> list[float]:
-        """One pixel in the colours that the model wants."""
+        """Return one pixel in the model's colour format."""
         pixel = [float(v) for v in self.values[y, x]]
         if self.color is Color.GRAY:
             return pixel * wanted.channels
@@ -79,7 +79,7 @@ class Picture:
 
 
 def slow_twin(spec: Spec, picture: Picture, height: int, width: int) -> np.ndarray:
-    """What the model is to get, shape (height, width, channels)."""
+    """Return the expected model input, with shape (height, width, channels)."""
     top, left, bottom, right = 0, 0, picture.height, picture.width
     if spec.crop:
         left = min(round(picture.width * spec.crop[0]), picture.width - 1)
@@ -203,7 +203,7 @@ def shape_for(spec: Spec, height: int, width: int) -> tuple[int, ...]:
 def test_any_picture_becomes_what_the_slow_twin_says(seed):
     spec, picture, height, width = random_case(random.Random(seed))
     preprocessor = ImagePreprocessor(spec, shape_for(spec, height, width), FLOAT32)
-    # Twice, and with another picture between: nothing of a frame may stay behind.
+    # Write the image twice with another in between: no state may leak between frames.
     other = Picture(random.Random(-seed - 1), picture.encoding, picture.height, picture.width, 0)
     for one in (picture, other, picture):
         preprocessor.write(one.view())
@@ -293,7 +293,7 @@ def test_the_picture_is_not_copied_on_the_way_in():
 
 
 def test_rows_off_the_grid_of_the_items_are_read_right():
-    # 3 pixels of 2 bytes and 1 byte of padding: every second row begins at an odd address.
+    # 3 pixels of 2 bytes plus 1 byte of padding: every second row starts at an odd address.
     spec = spec_of(color=Color.GRAY)
     picture = Picture(random.Random(4), 'mono16', 3, 3, 1)
     preprocessor = ImagePreprocessor(spec, (1, 1, 3, 3), FLOAT32)
@@ -393,7 +393,7 @@ def test_infinity_is_range_max_whatever_stands_in_for_nan():
 
 
 def test_a_number_outside_the_limits_of_the_sensor_is_no_wall():
-    """But one beyond `scan_range_max` is far away, also where the driver does not say its limit."""
+    """Out-of-range readings are invalid, but those beyond `scan_range_max` are only clamped."""
     spec = spec_of(input=InputKind.LASER_SCAN, scan_range_max=5.0, scan_nan=ScanFill.ZERO)
     preprocessor = ScanPreprocessor(spec, (1, 4), FLOAT32)
     for range_max, last in ((9.0, 0.0), (0.0, 5.0)):

@@ -1,4 +1,4 @@
-"""Execution providers: order kept, absence said, nonsense refused."""
+"""Tests of execution provider order, fallback messages and invalid settings."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def test_an_invalid_option_is_an_error(entry, said):
 
 
 class GpuSession(onnxruntime.InferenceSession):
-    """A session of a GPU build that really runs on the CPU. Providers in `broken` do not start."""
+    """Fake GPU session that runs on the CPU. Providers in `broken` fail to start."""
 
     broken: tuple[str, ...] = ()
 

@@ -1,4 +1,4 @@
-"""Pictures whose colours are still as the camera took them, against one pixel at a time."""
+"""Tests of raw camera colour formats against a per-pixel reference."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from swarm_consensus.inference.preprocess import ImagePreprocessor
 from swarm_consensus.inference.spec import Color, InputKind, Layout, Spec
 
 BAYER = sorted(name for name in RAW_ENCODINGS if name.startswith('bayer'))
-# Sizes with even and odd sides, and the least that has all colours.
+# Sizes with even and odd sides, including the smallest that contains all colours.
 SIZES = [(4, 6), (5, 7), (2, 2), (3, 2)]
 
 
@@ -26,7 +26,7 @@ def as_model_input(
     padding: int = 0,
     big: bool = False,
 ) -> np.ndarray:
-    """Send rows of items through as a message would, and return what a model gets of them."""
+    """Preprocess raw rows as if they came from a message, and return the model input."""
     height, width = size
     row = rows.astype(rows.dtype.newbyteorder('>' if big else '<'))
     data = b''.join(line.tobytes() + b'\xee' * padding for line in row)
@@ -50,7 +50,7 @@ def as_model_input(
 
 
 def rgb(y: int, cb: int, cr: int) -> list[float]:
-    """ITU-R BT.601, studio range."""
+    """Convert YCbCr to RGB according to ITU-R BT.601, studio range."""
     bright = 255 / 219 * (y - 16)
     red = bright + 255 / 224 * 1.402 * (cr - 128)
     green = bright - 255 / 224 * (0.344136 * (cb - 128) + 0.714136 * (cr - 128))
@@ -132,7 +132,7 @@ def test_raw_colours_come_in_the_order_and_layout_of_the_model(layout):
 def test_a_picture_of_opencv_is_bgr():
     rows = np.array([[1, 2, 3]], np.uint8)
     assert as_model_input(rows, '8UC3', (1, 1)).tolist() == [[[3, 2, 1]]]
-    # A model of gray can tell the colours apart now.
+    # The conversion to gray also uses the BGR order.
     gray = as_model_input(rows, '8UC3', (1, 1), color=Color.GRAY)
     assert gray.item() == pytest.approx(0.114 * 1 + 0.587 * 2 + 0.299 * 3)
 

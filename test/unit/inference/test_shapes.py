@@ -1,4 +1,4 @@
-"""Shapes of models against what is declared: what is taken, and what is said of the rest."""
+"""Tests of checking model shapes against the spec, and of the error messages."""
 
 from __future__ import annotations
 

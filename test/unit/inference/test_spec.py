@@ -1,4 +1,4 @@
-"""What a user declares about a model: every wrong value has a message that says what to change."""
+"""Tests that every invalid value in a model spec gives a helpful error message."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def test_every_field_is_a_parameter_with_the_same_default():
             continue
         default = PARAMETERS[field.name].default
         if default == 'auto' != getattr(field.default, 'value', ''):
-            continue  # what the field has is for models that do not know better
+            continue  # the field's default is only a fallback for models without metadata
         if field.name in _ENUMS:
             assert default == field.default.value, field.name
         elif isinstance(default, list):

@@ -1,4 +1,4 @@
-"""Durations of the last frames."""
+"""Tests of the duration statistics over recent frames."""
 
 from __future__ import annotations
 

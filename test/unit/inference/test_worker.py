@@ -1,4 +1,4 @@
-"""The worker: newest frame wins, turns are taken, nothing piles up, the rate is kept."""
+"""Tests of the inference worker: newest frame first, fairness, queue and rate limits."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarm_consensus.inference.worker import InferenceWorker
 
 
 class Bench:
-    """A worker whose work the test lets go on step by step."""
+    """Worker whose runs the test releases one at a time."""
 
     def __init__(self, **arguments) -> None:
         self.done: list[object] = []
@@ -36,7 +36,7 @@ class Bench:
         assert self.entered.acquire(timeout=WAIT_S)
 
     def finish(self, runs: int) -> None:
-        """Let so many more runs begin, and all that began end."""
+        """Allow `runs` more runs to start, let them all finish and stop the worker."""
         for _ in range(runs):
             self.allowed.release()
             self.wait_until_busy()
@@ -104,7 +104,7 @@ def test_stop_finishes_the_run_under_way_and_forgets_the_rest(bench):
     it.allowed.release()
     stopping.join(WAIT_S)
     assert it.done == [1]
-    assert it.worker.superseded == 1  # 2 was forgotten, 3 came too late to count
+    assert it.worker.superseded == 1  # frame 2 was discarded; frame 3 arrived too late to count
 
 
 def test_a_stopped_worker_can_start_again(bench):
@@ -128,9 +128,9 @@ def test_an_unexpected_error_is_handed_on_and_ends_the_worker(bench):
 
 class Clock:
     """
-    The clock of a worker.
+    Clock that records when the worker reads it.
 
-    :ivar now: when it looked last; where it is at work, that is when it began.
+    :ivar now: time of the last reading; during a run, this is the start of the run.
     """
 
     def __init__(self) -> None:
@@ -145,7 +145,7 @@ def test_the_rate_is_kept_and_the_newest_frame_waits_for_its_turn(monkeypatch):
     clock = Clock()
     monkeypatch.setattr(module, 'time', clock)
     begun: list[tuple[float, int]] = []
-    # Slow, so that frames come between two runs also where this thread is held up.
+    # Use a low rate, so that frames arrive between runs even if this thread is delayed.
     worker: InferenceWorker[int] = InferenceWorker(
         lambda frame: begun.append((clock.now, frame)), print, rate_max=5.0
     )

@@ -1,4 +1,4 @@
-"""The embedded world: what is drawn, who hears whom, and what wheels, lidars and cameras do."""
+"""Tests of the embedded simulator: arena, radio, wheels, lidars and cameras."""
 
 from __future__ import annotations
 
@@ -79,7 +79,7 @@ def test_the_radio_reaches_less_far_through_walls() -> None:
     radio = ShadowedRadio(arena, range_m=5.0, wall_m=2.0)
     assert not radio.reach('a', 'b')
     radio.move({'a': (0.0, 0.5), 'b': (4.0, 0.5), 'c': (0.0, 2.0)})
-    # 4 m and a wall; 4.3 m past the end of the wall.
+    # a to b is 4 m through a wall; b to c is 4.3 m, past the end of the wall.
     assert not radio.reach('a', 'b') and not radio.reach('b', 'a')
     assert radio.reach('b', 'c') and radio.reach('c', 'a')
     assert radio.path_m((0.0, 0.5), (4.0, 0.5)) == pytest.approx(6.0)
@@ -145,7 +145,7 @@ def test_the_lidar_sees_things_walls_and_robots(world: Physics) -> None:
 
 @needs_mujoco
 def test_the_camera_sees_a_thing_where_it_is(world: Physics) -> None:
-    """A red crate ahead is in the middle; to the left of it the robot sees it on its right."""
+    """A red crate straight ahead is centred, and moves right when the robot turns left."""
     world.place('b', 8.0, 6.0, 0.0)
     for yaw, where in ((0.0, 0.5), (0.3, 0.78), (-0.3, 0.22)):
         world.place('a', 1.5, 2.0, yaw)
@@ -165,12 +165,12 @@ def test_depth_is_that_of_the_picture(world: Physics) -> None:
     height, width = ahead_m.shape
     assert (width, height) == world.picture_size and ahead_m.dtype == np.float32
     red = (picture[..., 0] > 2 * picture[..., 1]) & (picture[..., 0] > 60)
-    # The near side of the crate, and its middle row looks at it from above.
+    # The median depth is that of the crate's near side, which the camera sees from above.
     camera_m, side_m = 1.5 + CAMERA_AHEAD_M, 3.0 - 0.19
     assert np.median(ahead_m[red]) == pytest.approx(side_m - camera_m, abs=0.05)
-    # Above the walls there is nothing.
+    # The depth above the walls is infinite.
     assert np.isinf(ahead_m[0]).all() and np.isfinite(ahead_m[-1]).all()
-    # A picture is one again after it.
+    # Rendering depth does not affect the next colour image.
     assert (world.look('a') == picture).all()
 
 
@@ -181,7 +181,7 @@ def test_it_is_known_which_pixels_show_a_thing(world: Physics) -> None:
     picture, shown = world.look('a').astype(np.int64), world.shown('a')
     assert shown.shape == picture.shape[:2] and set(np.unique(shown)) == {-1, 0}
     red = (picture[..., 0] > 2 * picture[..., 1]) & (picture[..., 0] > 60)
-    # But for pixels at its edges.
+    # The mask matches the red pixels, except at the crate's edges.
     assert ((shown == 0) != red).sum() < 0.2 * red.sum()
     assert (world.look('a') == picture).all()
 
@@ -210,7 +210,7 @@ def test_wheels_tell_a_robot_about_where_it_went(world: Physics) -> None:
         world.run(0.05)
         odometry.update(*world.wheels('b'), world.time_s)
     x_m, y_m, yaw = world.pose('b')
-    # It began at 8, 5, looking up.
+    # The robot started at (8, 5), facing +y.
     assert (8.0 - odometry.y_m, 5.0 + odometry.x_m) == pytest.approx((x_m, y_m), abs=0.05)
     turned = math.remainder(yaw - math.pi / 2, math.tau)
     assert odometry.yaw == pytest.approx(turned, abs=0.1)

@@ -1,4 +1,4 @@
-"""The invariants and the trace see messages that travel in pieces."""
+"""Tests that invariant checks and traces see messages that are split across frames."""
 
 from random import Random
 

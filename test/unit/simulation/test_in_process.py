@@ -1,4 +1,4 @@
-"""A swarm of a swarm.yaml in one process: it decides, bears cuts, and is the matter of its seed."""
+"""Tests of an in-process swarm: decisions, partitions and determinism per seed."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def test_a_seed_is_a_run() -> None:
 
 
 def test_nobody_hears_whom_the_radio_does_not_reach() -> None:
-    """A robot out of reach follows nobody; the other two go on."""
+    """A robot out of radio range has no leader, while the other two keep working."""
     swarm = InProcessSwarm(settings(), reach=lambda one, other: 'robot_3' not in (one, other))
     leader = swarm.run_until_led()
     swarm.run(3.0)
@@ -128,7 +128,7 @@ def missions(function: Any) -> tuple[RobotSettings, ...]:
 
 
 class Told:
-    """A mission that is begun at a robot, and what becomes of it."""
+    """Helper that starts a mission at a robot and records its notifications."""
 
     def __init__(self, swarm: InProcessSwarm, robot: str, rooms: list[str]) -> None:
         self.status: MissionStatus | None = None
@@ -146,7 +146,7 @@ class Told:
 
 
 def test_activities_of_missions_take_virtual_time() -> None:
-    """Each waits two seconds of it; none of them takes time of ours."""
+    """Each activity waits two seconds of virtual time and no wall-clock time."""
     done: list[tuple[str, float]] = []
 
     def look(context: Any, room: Any) -> object:

@@ -1,4 +1,4 @@
-"""A swarm in one process whose robots have bodies: it parts by where they go, and heals."""
+"""Tests that an in-process swarm with moving robots is partitioned by walls and heals."""
 
 from __future__ import annotations
 
@@ -95,6 +95,6 @@ def test_a_robot_that_drives_behind_a_wall_is_parted_until_it_is_back() -> None:
         live(5.0)
         for robot in swarm.robots:
             assert status(robot).has_quorum and status(robot).alive == swarm.robots
-        # What was decided without it has reached it, and its own proposal went nowhere.
+        # The robot has received the decision that it missed, and its own proposal was dropped.
         assert decisions.told['map'][AWAY].decision.choice == 'meanwhile'
         assert not decisions.contradictions

@@ -1,4 +1,4 @@
-"""From a swarm.yaml to the settings of robots in one process; without ROS."""
+"""Tests of turning a swarm.yaml into in-process robot settings, without ROS."""
 
 from __future__ import annotations
 

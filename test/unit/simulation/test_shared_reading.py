@@ -1,4 +1,4 @@
-"""What is read once for all robots is what each would have read for itself."""
+"""Tests that the caching codec decodes the same messages as the plain one."""
 
 from __future__ import annotations
 

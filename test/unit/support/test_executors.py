@@ -1,4 +1,4 @@
-"""An executor of a test ends without a failed task."""
+"""Tests that a test executor shuts down without a failed task."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The helpers that other tests stand on: processes and domain ids."""
+"""Tests of the test helpers for processes and domain ids."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def test_processes_are_gone_after_the_group_even_if_they_ignore_the_request_to_e
         child.suspend()
     assert not child.alive
     with pytest.raises(ProcessLookupError):
-        # Signal 0 asks only whether the process is there.
+        # Signal 0 only checks whether the process exists.
         os.kill(child.pid, 0)
 
 
@@ -66,7 +66,7 @@ def test_an_interrupt_ends_a_process_also_where_the_tests_run_in_the_background(
             child.wait_for_output('up')
             assert child.interrupt() not in (0, -signal.SIGTERM)
             assert 'KeyboardInterrupt' in child.output
-            # These tests themselves still do not mind.
+            # The test process itself still ignores SIGINT.
             os.kill(os.getpid(), signal.SIGINT)
     finally:
         signal.signal(signal.SIGINT, before)
@@ -77,7 +77,7 @@ def test_a_program_lives_on_the_host_that_it_is_started_on():
     shows = [sys.executable, '-m', 'timeit', '-n1', '-r1', show]
     try:
         with Namespaces(1) as hosts, ProcessGroup(os.environ | {'PYTHONUNBUFFERED': '1'}) as group:
-            # What prepares programs is started with the first.
+            # The first program also starts the helper process that prepares later ones.
             group.start(shows).wait_for_output("'lo'")
             with hosts.entered(0):
                 child = group.start(shows)

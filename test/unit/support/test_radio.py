@@ -1,4 +1,4 @@
-"""The radio of the tests itself: it loses and delays what it was asked to."""
+"""Tests that the simulated test radio drops and delays packets as configured."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def test_the_switch_loses_each_copy_by_itself_and_delays_the_rest():
         assert all(frame == to_all for _, frame in arrived)
         patterns.add(tuple(host for host, _ in arrived))
         copies += len(arrived)
-    # All subsets of the three receivers, and the sender hears nothing of its own.
+    # Every subset of the three receivers occurs, and the sender never receives its own frame.
     assert len(patterns) == 8
     assert not any(0 in pattern for pattern in patterns)
     assert copies / (3 * COUNT) == pytest.approx(1 - LOSS, abs=0.03)

@@ -1,4 +1,4 @@
-"""What is prepared once for the tests of a file is prepared by one worker, with real workers."""
+"""Tests with real xdist workers that tests which share a setup run on one worker."""
 
 from pathlib import Path
 import subprocess
@@ -16,7 +16,7 @@ scheduling.LANES = (('test_one.py', 'test_two.py'),)
 def pytest_xdist_make_scheduler(config, log):
     return scheduling.scheduling(config, log)
 """
-# Where the tests are for any worker, each waits for another one to have had some, too.
+# If the tests may run on any worker, each waits until another worker has run some too.
 TESTS = """
 import glob
 import os
@@ -35,7 +35,7 @@ def test_worker(number):
 
 
 def workers_of(folder: Path, dist: str, **files: int) -> list[set[str]]:
-    """Run files of tests, each of which waits for so many workers; returns those that it had."""
+    """Run test files that each wait for some number of workers; return the workers per file."""
     (folder / 'conftest.py').write_text(CONFTEST)
     (folder / 'pytest.ini').write_text(f'[pytest]\npythonpath = {ROOT / "test" / "support"}\n')
     for name, workers in files.items():

@@ -1,4 +1,4 @@
-"""A test with generated examples may stand still, as it does on busy cores."""
+"""Tests that Hypothesis tests tolerate pauses, which occur on busy cores."""
 
 import time
 

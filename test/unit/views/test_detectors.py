@@ -1,4 +1,4 @@
-"""The state of each detector, from the diagnostics of its node."""
+"""Tests of deriving each detector's state from the diagnostics of its node."""
 
 from __future__ import annotations
 

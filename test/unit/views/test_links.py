@@ -1,4 +1,4 @@
-"""Who is together, from what robots say of whom they hear."""
+"""Tests of deriving links and partitions from the peers that each robot reports."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def test_through_others_they_are_together() -> None:
 
 @seeds(50)
 def test_parts_are_the_classes_of_who_reaches_whom(seed: int) -> None:
-    """Against a slow twin that walks from each robot over all links."""
+    """The partitions match a slow reference that traverses all links from each robot."""
     random = Random(seed)
     robots = [f'r{number}' for number in range(random.randint(1, 12))]
     hears: dict[str, set[str]] = {robot: set() for robot in robots if random.random() < 0.8}

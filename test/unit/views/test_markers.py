@@ -1,4 +1,4 @@
-"""The picture as markers, from what real runtimes on virtual time publish."""
+"""Tests of the markers for snapshots of real runtimes on virtual time."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def swarm() -> Swarm:
 
 
 def check(found: tuple[Marker, ...]) -> None:
-    """Hold what RViz asks for: no marker twice, all numbers finite, lines with both ends."""
+    """Assert what RViz requires: unique markers, finite numbers and complete line segments."""
     keys = [(each.layer, each.key) for each in found]
     assert len(keys) == len(set(keys))
     assert {each.layer for each in found} <= set(LAYERS)
@@ -124,7 +124,7 @@ def test_a_split_is_rings_with_their_quorum_and_no_link_between_them(swarm: Swar
             x, y, _ = of(found, 'robots', robot).at
             assert (min(xs) < x < max(xs) and min(ys) < y < max(ys)) == (robot in part)
     assert len(of(found, 'links', 'both').points) == 2 * (3 + 1)
-    # The majority has elected, and the minority says that it has no quorum.
+    # The majority has elected a leader, and the minority reports that it has no quorum.
     assert of(found, 'leader', 'leader').at[:2] in {
         of(found, 'robots', robot).at[:2] for robot in majority
     }
@@ -193,7 +193,7 @@ def test_a_belief_is_a_bar_as_high_as_it_is_sure_in_the_colour_of_its_label(swar
     assert bars['r1'].size_m[2] == pytest.approx(2.0 * SIZE * 0.8)
     assert bars['r2'].size_m[2] == pytest.approx(2.0 * SIZE * 0.6)
     assert bars['r1'].color == bars['r2'].color != bars['r3'].color
-    # They stand on the ground, beside their robot and not beside another one.
+    # Each bar stands on the ground next to its own robot.
     for robot, bar in bars.items():
         assert bar.at[2] == pytest.approx(bar.size_m[2] / 2.0)
         assert math.dist(bar.at[:2], of(found, 'robots', robot).at[:2]) < 2.0 * SIZE
@@ -303,7 +303,7 @@ def test_nobody_yet_is_said() -> None:
 
 @pytest.mark.parametrize('size', [0.05, 20.0])
 def test_all_is_sized_by_the_robot(swarm: Swarm, size: float) -> None:
-    """Twice the robot is the same picture, twice as large."""
+    """Changing the robot size scales all markers proportionally."""
     snapshot = believing(swarm, r1=(0.8, 0.1, 0.1))
     for one, other in zip(markers(snapshot, {}, 1.0), markers(snapshot, {}, size), strict=True):
         assert (one.layer, one.key, one.text) == (other.layer, other.key, other.text)

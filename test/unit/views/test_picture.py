@@ -1,4 +1,4 @@
-"""The picture of a swarm, from what real runtimes on virtual time publish."""
+"""Tests of the swarm snapshot, built from real runtimes on virtual time."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from swarm_consensus.views.values import LinkDirection, SwarmView, TaskLine, Wor
 
 
 class Onlooker:
-    """A picture that is told what the robots of a virtual swarm publish."""
+    """Observer that feeds the outputs of a virtual swarm into a `Picture`."""
 
     def __init__(self, swarm: Swarm) -> None:
         self.swarm = swarm
@@ -102,7 +102,7 @@ def test_who_looks_from_one_side_sees_the_others_out_of_reach(swarm: Swarm) -> N
     assert not seen.has_quorum
     assert [row.heard for row in seen.robots] == [True, True, False, False, False]
     assert {row.state for row in seen.robots[2:]} <= {'suspect', 'dead'}
-    # Nothing is said of links between two robots that are not heard.
+    # No link is reported between two robots that are both unreachable.
     assert not [link for link in seen.links if {link.first, link.second} <= {'r3', 'r4', 'r5'}]
 
 
@@ -154,7 +154,7 @@ def test_decisions_of_several_robots_are_one_line_and_the_newest_answer_counts(
     (subject,) = seen.subjects
     assert subject.answer is not None
     assert (subject.answer.choice, subject.answer.revision, subject.at_one) == ('home', 2, True)
-    # After a reboot a robot publishes again what its log holds.
+    # After a reboot, a robot republishes the decisions in its log.
     swarm.world.crash('r1')
     swarm.world.start('r1')
     swarm.run(5.0)
@@ -206,7 +206,7 @@ def test_robots_with_different_answers_are_not_at_one(swarm: Swarm) -> None:
         ('r2', 'dog'),
     ]
     assert not subject.at_one
-    # Who is not heard any more has no say in that.
+    # A robot that has gone silent no longer counts towards agreement.
     picture.tell_status(status_of(swarm, 'r1'), 10 * SECOND)
     assert picture.look(10 * SECOND).subjects[0].at_one
 
@@ -250,7 +250,7 @@ def test_beliefs_over_other_labels_do_not_mix() -> None:
     picture.tell_belief('b', 'sign', ('up', 'down'), 0, logs(0.5, 0.5), 1)
     (subject,) = picture.look(1).subjects
     assert (subject.labels, [row.robot for row in subject.beliefs]) == (('up', 'down'), ['b'])
-    # One robot that is set up wrongly does not hide the others.
+    # One misconfigured robot does not hide the others.
     picture.tell_belief('c', 'sign', LABELS, 0, logs(0.8, 0.1, 0.1), 2)
     picture.tell_belief('b', 'sign', ('up', 'down'), 0, logs(0.5, 0.5), 3)
     (subject,) = picture.look(3).subjects
@@ -299,7 +299,7 @@ def test_tasks_are_those_told_last() -> None:
 
 
 def test_policy_of_the_virtual_swarm_is_fused_as_shown() -> None:
-    """What the swarm decides from beliefs has the confidence that the picture gives them."""
+    """The confidence of a fused decision equals the one that the snapshot computes."""
     swarm = Swarm(3, policies=[policy(3, confidence=0.5)])
     swarm.elect()
     picture = Picture()
@@ -326,7 +326,7 @@ def test_who_is_asked_is_the_leader_where_it_is_heard_else_one_with_a_quorum(swa
     cut_off = [replace(status, has_quorum=False) for status in others]
     leader = status_of(swarm, swarm.leader)
     assert asked(last, *others, leader) == swarm.leader
-    # The leader that others tell of is not heard here.
+    # The other robots report a leader, but its own status has not been received.
     assert asked(*cut_off, last) == last.robot == asked(last, *cut_off)
     assert asked(*cut_off) in {status.robot for status in others}
     assert asked() == ''

@@ -1,4 +1,4 @@
-"""Where robots are drawn that say where they are, and that do not."""
+"""Tests of where robots are drawn, with and without a reported position."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def snapshot() -> SwarmView:
     swarm.elect()
     swarm.run(2.0)
     picture = Picture()
-    # r4 and r5 were never heard here, and are known of from the others.
+    # No status arrives from r4 and r5; they are known only from their peers.
     for robot in ('r1', 'r2', 'r3'):
         picture.tell_status(swarm.status(robot).status, 0)
     return picture.look(0)
@@ -68,7 +68,7 @@ def test_where_all_are_known_there_is_no_circle_and_where_none_is_they_are_all(
 def test_who_tells_only_how_far_it_has_come_has_begun_on_its_circle(snapshot: SwarmView) -> None:
     known = {'r1': (3.0, -1.0, 0.5)}
     still = places(snapshot, known, 2.0)
-    # What is known counts more.
+    # An absolute position takes precedence over a displacement.
     moved = {'r1': (9.0, 9.0, 9.0), 'r2': (1.0, -2.0, 0.25)}
     found = places(snapshot, known, 2.0, moved)
     begun = still['r2']

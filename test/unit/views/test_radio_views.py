@@ -28,7 +28,7 @@ def status():
 
 
 def ring(status, deaf=(), heard=RING, dead='', direct=True):
-    """Return the snapshot of robots that talk to two neighbours; 'ab' in `deaf`: a misses b."""
+    """Return the snapshot of a ring of robots; 'ab' in `deaf` means that a cannot hear b."""
     picture = Picture()
     for robot in heard:
         near = [RING[(RING.index(robot) + step) % len(RING)] for step in (-1, 1)]
@@ -50,7 +50,7 @@ def ring(status, deaf=(), heard=RING, dead='', direct=True):
         ({'heard': 'a', 'dead': 'd'}, ['out of reach: d']),
         ({'deaf': ['ab']}, ['hear each other one way: a b']),
         ({'deaf': ['ab', 'ba']}, ['do not hear each other: a b']),
-        # Both show before membership has noticed them.
+        # Both faults are visible before membership detects them.
         ({'deaf': ['af', 'fa', 'cd', 'dc']}, ['2 parts: a b c | d e f']),
         ({'heard': 'abcde', 'deaf': ['af', 'ef']}, ['out of reach: f']),
         ({'heard': 'a', 'direct': False}, ['out of reach: c d e']),

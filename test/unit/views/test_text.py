@@ -1,4 +1,4 @@
-"""The picture as text: what people must read there, at any width, whatever names others chose."""
+"""Tests of the text view: required content, any terminal width and untrusted names."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def shown(snapshot: SwarmView, width: int = 150) -> str:
 
 
 def row_of(text: str, robot: str) -> str:
-    """Return the line of the table of robots."""
+    """Return a robot's line in the table of robots."""
     return next(line for line in text.splitlines() if line.split()[:1] == [robot])
 
 
@@ -66,7 +66,7 @@ def test_all_of_a_swarm_is_there(swarm: Swarm) -> None:
 
 
 def test_what_a_robot_does_not_see_is_said_first_and_in_its_row() -> None:
-    """The same trouble of two takes one line; who believes something else is marked."""
+    """A problem shared by two robots takes one line, and a dissenting robot is marked."""
     swarm = Swarm(5, policies=[policy(5, revise=True)])
     swarm.elect()
     picture = Picture()
@@ -119,7 +119,7 @@ def test_names_that_others_chose_cannot_steer_the_terminal(swarm: Swarm) -> None
     swarm.run(1.0)
     text = shown(look(swarm, picture), width=400)
     assert '\x1b' not in text and '\x07' not in text and '\u202e' not in text
-    # It is shown, and its brackets are brackets.
+    # The name is still shown, and its brackets are not treated as markup.
     assert text.count('[bold]') >= 4
 
 

@@ -34,10 +34,10 @@ LABELS = ['open', 'closed']
 
 class Endpoint:
     """
-    Answers requests for chat completions.
+    Mock server for chat completion requests.
 
-    :ivar answer: what the model says: given the request, and the marks of the labels.
-    :ivar refused: a request with this parameter gets an error.
+    :ivar answer: function that returns the model's reply, given the request and the label marks.
+    :ivar refused: name of a parameter that makes a request fail.
     """
 
     def __init__(self) -> None:
@@ -63,7 +63,7 @@ class Endpoint:
                 self.wfile.write(body)
 
             def log_message(self, *_: object) -> None:
-                """Say nothing."""
+                """Suppress logging."""
 
         self.server = ThreadingHTTPServer(('127.0.0.1', 0), Handler)
         self.url = f'http://127.0.0.1:{self.server.server_port}/v1'
@@ -127,7 +127,7 @@ judges:
     swarm = SwarmProcesses(processes, tmp_path / 'swarm', content)
     swarm.start()
     swarm.wait_for_quorum()
-    # Nothing is remembered yet, so there is nothing to judge.
+    # There are no memories yet, so the agent has nothing to judge.
     swarm.running['a/agent_node'].wait_for_output('there is nothing to judge')
     assert not endpoint.requests
 
@@ -138,7 +138,7 @@ judges:
             decision = await client.decide('door', timeout=WAIT_S)
             assert (decision.status, decision.choice) == (Status.DECIDED, 'open')
             assert decision.voters == ('a', 'b', 'c')
-            # Nobody is surer than a model without examples may be.
+            # The confidence is capped, because the models have no calibration examples.
             assert decision.confidence == pytest.approx(0.75, abs=0.01)
 
     asyncio.run(decide())
@@ -207,7 +207,7 @@ def test_a_model_that_sees_is_calibrated_by_examples(
     assert (belief.robot, belief.subject, belief.labels) == ('robot_1', 'door', LABELS)
     assert (belief.header.stamp.sec, belief.header.frame_id) == (7, 'camera')
     shares = [math.exp(each) for each in belief.log_likelihood]
-    # Ten of ten are right: by the rule of succession that is 21 to 1.
+    # Ten of ten answers are correct, which gives 21 to 1 by the rule of succession.
     assert shares == pytest.approx([21 / 22, 1 / 22], abs=0.02)
 
 
@@ -248,7 +248,7 @@ def test_an_endpoint_without_sense_gives_no_evidence_and_that_is_said_once(
     probe.wait_for(lambda: beliefs)
     node.wait_for_output('gives evidence again')
     assert node.output.count('none of the labels') == 1
-    # A request that hangs does not hold up the end.
+    # A hanging request does not block shutdown.
     hangs, over = threading.Event(), threading.Event()
 
     def hang(request: dict, marks: dict[str, str]) -> str:

@@ -1,4 +1,4 @@
-"""A change that waits for a person is made after their yes to exactly that, and never without."""
+"""A change that needs approval is applied only after a person approves that exact change."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def swarm(processes: ProcessGroup) -> RobotProcesses:
 
 
 class Terminal:
-    """A person at `swarm approve`."""
+    """An operator running `swarm approve` in a pseudo-terminal."""
 
     def __init__(self) -> None:
         self._ours, theirs = pty.openpty()
@@ -58,7 +58,7 @@ class Terminal:
         self.seen = ''
 
     def read_until(self, text: str) -> str:
-        """Return what has come since the last time, with this text at its end."""
+        """Return the output since the last call, up to and including `text`."""
         deadline = time.monotonic() + WAIT_S
         while text not in self.seen:
             assert time.monotonic() < deadline, self.seen
@@ -99,7 +99,7 @@ async def propose(client: Client, choice: str) -> str:
 
 
 async def mode(swarm: AsyncioSwarmClient) -> str:
-    """Return the mode that is in force; '': none was ever decided."""
+    """Return the current mode, or '' if none has been decided."""
     return ''.join(decision.choice for decision in (await swarm.read('mode')).decisions)
 
 
@@ -119,7 +119,7 @@ def test_a_person_at_a_terminal_decides_for_several_assistants(terminal: Termina
             )
             good = asyncio.create_task(propose(other, 'night'))
             assert '2: ' in await asyncio.to_thread(reading, 'choice: "night"')
-            terminal.type('yes')  # to what?
+            terminal.type('yes')  # ambiguous: no question number
             await asyncio.to_thread(reading, 'number of the question')
             terminal.type('no 1')
             assert 'A PERSON HAS SAID NO, and nothing has changed' in await evil
@@ -127,14 +127,14 @@ def test_a_person_at_a_terminal_decides_for_several_assistants(terminal: Termina
             terminal.type('yes 2')
             assert '"choice":"night"' in (await good).replace(' ', '')
             assert await mode(swarm) == 'night'
-            # It counted once.
+            # An approval counts only once.
             terminal.type('yes 2')
             await asyncio.to_thread(reading, 'no question 2 waits')
-            # Nobody answers.
+            # An unanswered question times out.
             assert 'NOT CONFIRMED, and nothing has changed' in await propose(hasty, 'day')
             await asyncio.to_thread(reading, '3: no longer waits')
             assert await mode(swarm) == 'night'
-            # What is only granted waits for nobody.
+            # A change that is granted outright needs no approval.
             await hasty.call_tool('propose', {'subject': 'gait', 'choice': 'trot'})
             assert (await swarm.read('gait')).decisions[0].choice == 'trot'
 
@@ -155,7 +155,7 @@ def test_a_yes_counts_for_the_very_arguments_and_not_after_the_time(probe: Swarm
             too_long = await propose(client, 3000 * 'x')
             assert 'NOT ASKED, and nothing has changed' in too_long and '2000' in too_long
             assert not await mode(swarm)
-            # An assistant that gives up takes its question along.
+            # Cancelling the call also removes its question.
             asked = asyncio.create_task(propose(client, 'night'))
             while not (there := await anext(questions)):
                 pass

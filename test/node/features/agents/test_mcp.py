@@ -1,4 +1,4 @@
-"""The client of the MCP SDK drives every tool; what is not granted is refused."""
+"""The MCP SDK client calls every tool; calls without a grant are refused."""
 
 from __future__ import annotations
 
@@ -76,7 +76,7 @@ def test_an_assistant_reads_all_and_changes_only_what_is_granted(
             assert (await good('read_objects'))['objects'] == []
             assert len((await good('read_events', stream='tasks', last=2))['events']) == 2
 
-            # Whatever stands in a text: only the file grants.
+            # Only the file grants permissions, whatever a text says.
             for name, given in {
                 'propose': {'subject': 'target', 'choice': 'x'},
                 'add_task': {'task': 'fetch/1', 'x': 0.0, 'y': 0.0},
@@ -133,7 +133,7 @@ def test_the_server_starts_without_a_robot_and_later_reads_long_lists_in_pages(
                         *(swarm.propose(name, 'yes', timeout=WAIT_S) for name in batch),
                     ):
                         outcome.raise_for_status()
-                # Together they are larger than a page of the robot.
+                # Together, the records exceed one page of the robot's response.
                 for number in range(5):
                     record = {'number': number, 'text': 'a' * 400_000}
                     (await swarm.log.append('reports', [record])).raise_for_status()

@@ -1,4 +1,4 @@
-"""Robots that agree without a leader, as real processes: with a liar among them, and kills."""
+"""Leaderless agreement between real processes, with a lying robot and with kills."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def agreed(tmp_path, robots: int, **parameters):
         'keys_folder': str(keys),
         'subjects': ['animal', 'goal'],
         'subject.animal.level': 'agreed',
-        # Whatever inputs are in, they decide: f + 1 is the least that may.
+        # Decide on whichever inputs have arrived; f + 1 is the smallest allowed quorum.
         'subject.animal.quorum': str((robots - 1) // 3 + 1),
         'subject.animal.confidence': 0.0,
         'subject.goal.level': 'agreed',
@@ -36,7 +36,7 @@ def agreed(tmp_path, robots: int, **parameters):
 
 
 def what(decision: Decision) -> tuple[object, ...]:
-    """Return all of a decision that has to be the same at every robot."""
+    """Return the fields of a decision that must be identical on every robot."""
     return (
         *(decision.choice, decision.revision, decision.confidence, bytes(decision.value)),
         *(tuple(decision.voters), decision.level, decision.status, decision.proposer),
@@ -44,10 +44,10 @@ def what(decision: Decision) -> tuple[object, ...]:
 
 
 def decide_all(probe: SwarmProbe, robots: list[str], subjects: list[str]) -> None:
-    """Have robots that disagree decide all of these, and hold that they decide alike."""
+    """Give the robots conflicting beliefs, and assert that they reach the same decisions."""
     for number, subject in enumerate(subjects):
         for place, robot in enumerate(robots):
-            # Two of three see the same, and another one each time does not.
+            # Two of three robots see the same label; the dissenting robot rotates.
             odd = place == number % len(robots)
             probe.believe(robot, LABELS[(number + odd) % len(LABELS)], subject, 0.8)
     for subject in subjects:
@@ -73,7 +73,7 @@ def test_three_robots_decide_alike_time_and_again_beside_a_liar(processes, repos
         for first in range(0, DECISIONS, BATCH):
             subjects = [f'animal/{number}' for number in range(first, first + BATCH)]
             decide_all(probe, honest, subjects)
-        # Nobody published a decision twice, or another one.
+        # No robot published a duplicate or an extra decision.
         for name in honest:
             told = [d.subject for d in probe.decisions[name] if d.status == DECIDED]
             assert len(told) == len(set(told)) == DECISIONS, name
@@ -90,7 +90,7 @@ def test_of_seven_robots_two_are_killed_in_the_middle(processes, tmp_path):
     with SwarmProbe(robots.names) as probe:
         probe.wait_until_ready()
         decide_all(probe, robots.names, [f'animal/{number}' for number in range(20)])
-        # They die while these are under way.
+        # Two robots are killed while these subjects are in flight.
         open_ = [f'animal/{number}' for number in range(20, 40)]
         for subject in open_:
             for robot in robots.names:
@@ -103,7 +103,7 @@ def test_of_seven_robots_two_are_killed_in_the_middle(processes, tmp_path):
         decide_all(probe, alive, [f'animal/{number}' for number in range(40, 60)])
         answer = probe.proposed(probe.propose('robot_1', 'goal', 'home', timeout=WAIT_S))
         assert (answer.status, answer.level) == (DECIDED, Decision.LEVEL_AGREED), answer.reason
-        # They come back and learn what was decided without them.
+        # The killed robots restart and learn the decisions that they missed.
         probe.forget(dead)
         robots.start_all()
         for subject in ('animal/39', 'animal/59', 'goal'):
@@ -124,7 +124,7 @@ def test_too_few_robots_say_so_and_decide_when_the_others_return(processes, tmp_
         answer = probe.proposed(probe.propose('robot_1', 'goal', 'home', timeout=1.0))
         assert answer.status == Decision.STATUS_NO_QUORUM
         assert '3 must be' in answer.reason
-        # It goes on quietly, and ends when there are enough again.
+        # The proposal stays pending, and is decided once enough robots are back.
         robots.start('robot_3')
         decisions = probe.wait_for_decision('goal', robots.names[:2])
         assert {decision.choice for decision in decisions.values()} == {'home'}

@@ -23,7 +23,7 @@ from swarm_consensus.client import Status, SwarmClient
 from swarm_consensus.core.ros.definitions import definition
 from swarm_consensus.msg import Decision
 
-# One swarm for all tests here: each has streams of its own, and the last ends one of the robots.
+# All tests share one swarm. Each uses its own streams, and the last one kills a robot.
 PARAMETERS = {
     'streams': ['orders', 'words', 'notes', 'lines', 'shared', 'song', 'maps'],
     'stream.maps.topic': 'map',
@@ -61,7 +61,7 @@ def probe(swarm) -> Iterator[SwarmProbe]:
 
 
 async def found(client, stream: str, count: int) -> list:
-    """Return the first records of a stream, once there are so many."""
+    """Wait until a stream has `count` records, and return its first records."""
     end = time.monotonic() + WAIT_S
     while True:
         page = (await client.log.read(stream, wait=0.5)).raise_for_status()
@@ -84,7 +84,7 @@ def test_records_are_written_once_read_and_followed_and_outlive_the_robot(swarm,
             assert refused.status is Status.REFUSED and '1,001 bytes' in refused.reason
             answers = await asyncio.gather(*[client.log.append('orders', 'x') for _ in range(50)])
             assert sorted(answer.offset for answer in answers) == list(range(3, 53))
-            # Decisions are there without a word in the settings, each once.
+            # Each decision is recorded once, without any configuration.
             assert (await client.propose('animal', 'cat', timeout=WAIT_S)).choice == 'cat'
             (decision,) = await found(client, 'decisions', 1)
             assert isinstance(decision.value, Decision) and decision.value.choice == 'cat'
@@ -106,7 +106,7 @@ def test_records_are_written_once_read_and_followed_and_outlive_the_robot(swarm,
             assert (await client.propose('animal', 'dog', timeout=WAIT_S)).choice == 'dog'
             decisions = await found(client, 'decisions', 2)
             assert [each.value.choice for each in decisions] == ['cat', 'dog']
-            # A consumer goes on where its name was.
+            # A consumer resumes at the offset stored under its name.
             for wanted in ({'n': 1}, {'n': 2}):
                 async with client.log.consume('orders', 'billing', ['robot_1']) as orders:
                     assert (await asyncio.wait_for(anext(orders), WAIT_S)).value == wanted
@@ -187,7 +187,7 @@ def test_a_stream_is_played_to_who_subscribes_later_and_then_what_is_new(swarm, 
     for text in ('do', 'too long' * 100, 're'):
         time.sleep(0.25)
         publisher.publish(String(data=text))
-    # What waits to be captured outlives its publisher.
+    # A message that is queued for capture is kept after its publisher is destroyed.
     publisher.wait_for_all_acked()
     probe.node.destroy_publisher(publisher)
 
@@ -199,7 +199,7 @@ def test_a_stream_is_played_to_who_subscribes_later_and_then_what_is_new(swarm, 
             for data in ('no message', Bool(), String(data='mi')):
                 await client.log.append('song', data, timeout=WAIT_S)
             probe.wait_for(lambda: len(heard) >= 2)
-            # At half the pace; a slow machine only makes it longer.
+            # Playback runs at half speed; a slow machine only makes it take longer.
             assert time.monotonic() - begun_s > 0.9
             probe.wait_for(lambda: len(heard) == 3)
             assert [each.data for each in heard] == ['do', 're', 'mi']
@@ -233,9 +233,9 @@ def test_records_on_two_robots_outlive_the_one_that_wrote_them(swarm, probe, cap
             assert [record.data async for record in copy] == [b'%d' % n for n in range(20)]
             missing = await client.log.read('@robot_1/orders', timeout=WAIT_S)
             assert missing.status is Status.REFUSED and "no copy of 'orders'" in missing.reason
-        # A consumer falls back to the robot that is asked, also where that is one of several.
+        # With several robots too, a consumer falls back to the robot that the client is using.
         async with SwarmClient.connect(['robot_1', 'robot_2']) as client:
-            # DDS may still name the robot that was killed.
+            # DDS may still list the robot that was killed.
             async with asyncio.timeout(WAIT_S):
                 while (await client.status()).robot != 'robot_2':
                     await asyncio.sleep(0.1)

@@ -1,8 +1,8 @@
 """
-Streams of real robots over DDS through kill -9, splits, full disks and consumers that come and go:
-nothing that two robots have acknowledged is lost, doubled, reordered or skipped when one is gone.
+Event log of real robots under kill -9, partitions, full disks and changing consumers. No record
+acknowledged by two robots is lost, duplicated, reordered or skipped when one is gone.
 
-The seed chooses faults, victims and moments; the machine has its say in the timing.
+The seed selects the faults, victims and times; the exact timing also depends on the machine.
 """
 
 from __future__ import annotations
@@ -30,15 +30,15 @@ PARAMETERS = {
     'radio': '/radio_links',
     'status_period': 0.5,
 }
-# The kernel refuses writes beyond this size. The first records make the files of the streams
-# larger, and those of the replicated log stay smaller.
+# The kernel rejects writes beyond this file size. The first records push the stream files past it,
+# while the Raft log files stay below it.
 FILE_BYTES_MAX, LARGE_COUNT, LARGE_BYTES = 5_000_000, 6, 900_000
 BURST = 6
 
 
 @pytest.fixture(scope='module')
 def patient_clients() -> None:
-    """In place of that in conftest.py: consumers leave a dead robot by their own timeouts."""
+    """Override the conftest.py fixture: consumers need their own timeouts to fail over."""
 
 
 def data_of(robot: str, number: int) -> bytes:
@@ -56,7 +56,7 @@ class Storm:
     A producer at each robot, a group of consumers, and the faults.
 
     :ivar acked: offsets of the acknowledged records of each robot.
-    :ivar handed: offsets that a consumer has got, and `done` those for which it has said so.
+    :ivar handed: offsets delivered to a consumer; `done` holds those that it marked as done.
     """
 
     def __init__(self, swarm: RobotProcesses, probe: SwarmProbe, random: Random) -> None:
@@ -70,7 +70,7 @@ class Storm:
         )
 
     async def produce(self, robot: str) -> None:
-        """Write some numbered records, and repeat each append until it is acknowledged."""
+        """Write numbered records, retrying each append until it is acknowledged."""
         acked = self.acked[robot]
         for _ in range(BURST):
             first = len(acked)
@@ -91,7 +91,7 @@ class Storm:
         return answer.offset if answer.done else None
 
     async def consume(self, robot: str) -> None:
-        """Be a member of the group, and join again when fenced."""
+        """Consume as a group member, and rejoin after being fenced."""
         while True:
             try:
                 async with self.clients[robot].log.consume('notes', 'g', self.swarm.names) as notes:
@@ -114,7 +114,7 @@ class Storm:
         await asyncio.gather(*map(self.produce, self.swarm.names))
 
     async def refused(self, robot: str, reason: str, heal: Callable[[], object]) -> None:
-        """Write until a robot has given a reason for not acknowledging, and then heal it."""
+        """Write until the robot refuses an append with `reason`, then call `heal`."""
         self.refusals[robot].clear()
         before = len(self.acked[robot])
         writing = self.tasks.create_task(self.burst())
@@ -144,7 +144,7 @@ class Storm:
         def drops_frames() -> bool:
             self.probe.turn(0.01)
             counts.add(self.probe.statuses[robot].frames.out_of_reach)
-            # A status from before may still come, also one of an earlier boot.
+            # Stale statuses may still arrive, even from an earlier boot.
             return len(counts) > 3
 
         await until(drops_frames)
@@ -157,7 +157,7 @@ class Storm:
         await self.refused(robot, 'nothing was written', lambda: resource.prlimit(*limit, before))
 
     async def rebalance(self, robot: str) -> None:
-        """Have a consumer join, and the oldest one leave once the new one has got records."""
+        """Add a consumer, and remove the oldest once the new one has received records."""
         self.members.append(self.tasks.create_task(self.consume(robot)))
         async with asyncio.timeout(WAIT_S):
             while self.members[-1] not in self.served:
@@ -197,7 +197,7 @@ class Storm:
             records = [x async for x in self.clients[holder].log(f'@{writer}/notes', follow=False)]
             assert [each.offset for each in records] == acked, (writer, holder)
             assert all(each.data == data_of(writer, n) for n, each in enumerate(records))
-        # A record comes again only if nobody was told that it is done.
+        # A record is redelivered only if it was never confirmed as done.
         assert list(dict.fromkeys(self.handed[writer])) == acked
         assert done and len(done) == len(set(done))
 

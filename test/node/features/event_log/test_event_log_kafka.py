@@ -1,7 +1,8 @@
 """
 `swarm log export` from a real robot to the mock cluster of librdkafka (`test.mock.num.brokers`).
 
-That speaks the protocol of Kafka on loopback. It fences nobody, and hides no aborted transaction.
+The mock speaks the Kafka protocol on loopback, but neither fences producers nor hides aborted
+transactions.
 """
 
 from __future__ import annotations
@@ -39,13 +40,13 @@ class Kafka:
         return list(self.owner.list_topics(topic, timeout=WAIT_S).topics[topic].partitions)
 
     def fill(self, topic: str, count: int, size: int = 1) -> None:
-        """Write messages of somebody else into each partition."""
+        """Write unrelated messages to each partition."""
         for partition in self.partitions(topic) * count:
             self.owner.produce(topic, bytes(size), partition=partition)
         assert not self.owner.flush(WAIT_S)
 
     def exported(self, topic: str, count_min: int = 0) -> list:
-        """Return all messages of exports, once there are so many."""
+        """Wait for `count_min` exported messages, and return all of them."""
         settings = {'group.id': 'test', 'enable.partition.eof': True, 'fetch.wait.max.ms': 50}
         found, unread, end_s = [], set(self.partitions(topic)), time.monotonic() + WAIT_S
         with closing(Consumer({'bootstrap.servers': self.servers, **settings})) as reader:
@@ -88,7 +89,7 @@ def test_each_record_reaches_kafka_once(processes, tmp_path, capfd):
     keys = [each.key() for each in kafka.exported('site')]
     assert keys == [b'robot_1/orders/a', b'robot_1/orders']
 
-    # It finds its place behind the messages of others, and is killed in the middle of its work.
+    # The exporter finds its position among unrelated messages, and is killed mid-export.
     kafka.fill('site', 4 * WINDOW)
     follow = [sys.executable, '-m', 'swarm_consensus.cli.main', *command('site', '--follow')]
     exporter = processes.start(follow, 'export')
@@ -99,7 +100,7 @@ def test_each_record_reaches_kafka_once(processes, tmp_path, capfd):
     append('orders', values[-1:])
     kafka.exported('site', len(values))
 
-    # The robot comes back with a new disk, whose offsets begin anew.
+    # The robot restarts with a new disk, so its offsets restart at 0.
     swarm.kill(['robot_1'])
     swarm.start('robot_1', {'storage_folder': str(tmp_path / 'new')})
     append('orders', [b'anew'])
@@ -116,7 +117,7 @@ def test_each_record_reaches_kafka_once(processes, tmp_path, capfd):
     pose, raw = [json.loads(each.value()) for each in kafka.exported('json')]
     assert (pose['value']['covariance'], raw['base64']) == ([0.0] * 36, '/w==')
 
-    # The cluster keeps 5 MB of a partition.
+    # The mock cluster retains 5 MB per partition.
     kafka.fill('old', 7, 900_000)
     code, text = export('old')
     assert code == 1 and 'say with --offset or --since' in text

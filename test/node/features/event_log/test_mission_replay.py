@@ -1,4 +1,4 @@
-"""`swarm replay --mission` explains a mission of real robots from nothing but their streams."""
+"""`swarm replay --mission` explains a mission of real robots from their streams alone."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ def test_the_streams_say_who_decided_what_from_which_evidence(processes, tmp_pat
 
     assert replay('x') == (2, '', "the streams have no mission 'x'; their newest ones: m\n")
     assert 'not a directory' in replay(folder=kept / 'nothing')[2]
-    # What one disk has lost is said, and another one has it.
+    # Damage on one disk is reported, and the data is read from another.
     (file,) = (kept / 'robot_1' / 'evidence').glob('*.mcap')
     file.write_bytes(file.read_bytes().replace(b'sound', b'SOUND'))
     code, out, error = replay()

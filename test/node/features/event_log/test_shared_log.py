@@ -1,4 +1,4 @@
-"""One stream of three real robots goes on, whole, when the robot that leads it is killed."""
+"""A stream shared by three real robots continues intact when its leader is killed."""
 
 import asyncio
 import json
@@ -18,7 +18,7 @@ COUNT = 12
 
 @pytest.fixture(scope='module')
 def patient_clients():
-    """In place of that in conftest.py: programs leave a dead robot by their own timeouts."""
+    """Override the conftest.py fixture: clients need their own timeouts to fail over."""
 
 
 def test_orders_of_two_programs_are_there_once_though_the_leader_is_killed(processes, tmp_path):
@@ -35,7 +35,7 @@ def test_orders_of_two_programs_are_there_once_though_the_leader_is_killed(proce
             for number in range(COUNT):
                 order, answer = {'by': name, 'number': number}, None
                 async with asyncio.timeout(WAIT_S):
-                    # Robots refuse records for a moment after their start.
+                    # Robots briefly refuse records after they start.
                     while answer is None or not answer.done:
                         answer = await log.append('orders', order, producer=name, number=number)
                 offsets[name, number] = answer.offset
@@ -56,7 +56,7 @@ def test_orders_of_two_programs_are_there_once_though_the_leader_is_killed(proce
     records = [json.loads(line) for line in out.splitlines()]
     found = {(x['value']['by'], x['value']['number']): x['offset'] for x in records}
     assert len(records) == 2 * COUNT and found.keys() == offsets.keys()
-    # That of a repeated append may be forgotten.
+    # The offset of a retried append may be unknown (-1).
     assert all(offset in (-1, found[order]) for order, offset in offsets.items())
     assert command('log', 'export', 'orders', str(tmp_path / 'orders.mcap'), *where)[0] == 0
     with (tmp_path / 'orders.mcap').open('rb') as file:

@@ -21,7 +21,7 @@ swarm: blocking_test
 robots: 1
 streams: {orders: {bytes_max: 50 MB}}
 """
-# Longer than a busy machine holds this process up.
+# The TTL is longer than any stall of this process on a busy machine.
 TTL_S = 3.0
 
 
@@ -48,7 +48,7 @@ def test_a_consumer_a_lock_and_an_election_outlast_a_call_that_blocks_beyond_the
                 client.election('supervisor', candidate='me', ttl=TTL_S) as election,
                 client.lock('shelf', ttl=TTL_S) as lock,
             ):
-                # No await comes first: the renewal must have started already.
+                # There is no await before this call, so the renewal must already be running.
                 time.sleep(2 * TTL_S)
                 assert lock.held and await election.leader() == 'me'
             await orders.done()

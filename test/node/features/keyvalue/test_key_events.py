@@ -1,4 +1,4 @@
-"""The topic `key_events`: nothing is made for nobody, and who comes late misses nothing."""
+"""`key_events` creates no messages without subscribers, and late subscribers miss nothing."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def change(number: int) -> Event:
 
 
 class Topic:
-    """The topic of one node, and all that late subscribers of it have received."""
+    """The `key_events` topic of one node, with helpers for late subscribers."""
 
     def __init__(self, context: Context) -> None:
         self._node = LifecycleNode('robot', context=context)
@@ -81,7 +81,7 @@ def test_no_message_is_made_until_somebody_listens_who_then_gets_the_newest(
     topic.events.publish([change(n) for n in (1, 2, 3, 4)])
     topic.events.publish([change(5)])
     assert not made
-    # Nothing more happens meanwhile: that somebody came is enough.
+    # A new subscriber alone triggers publication, without any further change.
     first = topic.subscribe()
     topic.turn_until(first, DEPTH)
     assert first == [(3, 3, 'k3'), (4, 4, 'k4'), (5, 5, 'k5')]

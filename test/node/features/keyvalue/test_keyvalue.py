@@ -1,4 +1,4 @@
-"""The key-value store by services, topic, client and command line, with real robots."""
+"""Key-value store on real robots, through services, topic, client and command line."""
 
 from __future__ import annotations
 
@@ -17,18 +17,18 @@ PUT, DELETED, EXPIRED = KeyEventKind.PUT, KeyEventKind.DELETED, KeyEventKind.EXP
 
 
 async def taken(events, count):
-    """The next events of an iterator, as (kind, key, value)."""
+    """Return the next events of an iterator as (kind, key, value)."""
     found = [await asyncio.wait_for(anext(events), WAIT_S) for _ in range(count)]
     return [(event.kind, event.key, event.value) for event in found]
 
 
 def test_what_one_robot_puts_the_others_read_compare_and_watch(swarm, probe):
-    """Puts, compare-and-set, pages, leases by committed time, and each change told once."""
+    """Put, compare-and-set, paging and leases work, and each change is reported once."""
 
     async def one(client, two):
         made = await client.put('map/a', b'1')
         assert (made.status, made.result, made.version) == (Status.DECIDED, ResultStatus.DONE, 1)
-        # The client refuses the first one; only the robot knows the limit of the second.
+        # The client rejects the first request; only the robot knows the limit for the second.
         large = await client.put('map/a', bytes(600_000))
         assert large.status is Status.REFUSED and 'has 600,000 bytes' in large.reason
         large = await client.transaction({'a': bytes(30_000), 'b': bytes(30_000)})
@@ -70,7 +70,7 @@ def test_what_one_robot_puts_the_others_read_compare_and_watch(swarm, probe):
         assert not (await client.range('nothing/')).items
 
     async def leases(client, events):
-        # Longer than a full machine takes for what is done before it expires.
+        # The TTL is long enough for the next steps, even on a loaded machine.
         lease = (await client.grant(10.0)).lease
         assert (await client.put('lease/a', b'', lease=lease)).done
         assert (await client.put('lease/b', b'', lease=lease)).done
@@ -106,7 +106,7 @@ def test_what_one_robot_puts_the_others_read_compare_and_watch(swarm, probe):
                 (PUT, 'map/b', b'b'),
                 (DELETED, 'map/b', b''),
             ]
-            # Also for one who comes late, from an index on.
+            # A late watcher can also start from a given index.
             assert await taken(third.key_events('map/', from_index=index), 2) == [
                 (PUT, 'map/b', b'b'),
                 (DELETED, 'map/b', b''),
@@ -118,7 +118,7 @@ def test_what_one_robot_puts_the_others_read_compare_and_watch(swarm, probe):
 
 
 def test_a_put_is_read_after_the_leader_was_killed(swarm, probe):
-    """And a watch at the robot that was killed goes on behind what it told before, once each."""
+    """A put survives the leader's death, and a watch there resumes without duplicates."""
     leader = probe.leader()
     other = next(robot for robot in swarm.names if robot != leader)
 
@@ -138,14 +138,14 @@ def test_a_put_is_read_after_the_leader_was_killed(swarm, probe):
 
 
 def test_a_snapshot_that_jumped_over_changes_is_told(processes):
-    """A robot that comes when the log no longer reaches back says COMPACTED, then goes on."""
+    """A robot that catches up by snapshot reports COMPACTED, then the later changes."""
     swarm = RobotProcesses(processes, 3, {'snapshot_entries': 20, 'trailing_entries': 5})
     *rest, away = swarm.names
     for robot in rest:
         swarm.start(robot)
 
     async def fill():
-        # They have only just been started.
+        # The robots have only just started, so allow a long timeout.
         async with SwarmClient.connect(rest[0], timeout=WAIT_S) as client:
             assert (await client.put('k', b'1', timeout=WAIT_S)).done
             for n in range(60):
@@ -170,7 +170,7 @@ def test_a_snapshot_that_jumped_over_changes_is_told(processes):
 def test_wrong_requests_say_what_is_wrong_and_the_command_line_does_the_right_ones(
     swarm, probe, capfd, monkeypatch
 ):
-    """At the service by its reason, on the command line by exit code and message."""
+    """The service reports errors by reason, and the command line by exit code and message."""
     client = probe.node.create_client(KeyValue, '/robot_1/key_value')
     probe.wait_for(client.service_is_ready)
 

@@ -1,4 +1,4 @@
-"""Activities that are ROS actions, against a real server over DDS: each way that a goal can go."""
+"""Every goal outcome of activities that are ROS actions, with a real server over DDS."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ ROBOT = 'robot_1'
 
 
 class Works:
-    """One robot with the action `work` beside it, and its missions."""
+    """One robot with a server for the action `work`, and helpers for its missions."""
 
     def __init__(self, processes, folder):
         self.processes, self.folder = processes, folder
@@ -43,7 +43,7 @@ class Works:
         await begun(client, mission, 'work', {**given, 'retry': retry or {}})
 
     async def until(self, mission, *words):
-        """Wait until the server has written something down."""
+        """Wait until the server has logged exactly these words."""
         deadline = time.monotonic() + WAIT_S
         while self.said(mission) != list(words):
             assert time.monotonic() < deadline, (self.said(mission), words)
@@ -55,7 +55,7 @@ class Works:
 
     @property
     def undone(self):
-        """How many missions were compensated."""
+        """Number of missions that were compensated."""
         return len(list(self.folder.glob('effect *')))
 
 
@@ -65,7 +65,7 @@ def works(processes, tmp_path):
 
 
 def kinds_of(found):
-    """The events of a history, counted."""
+    """Count the events of a history by kind."""
     return Counter(event.kind for event in found.history)
 
 
@@ -80,7 +80,7 @@ def run(works, go):
 
 
 def test_results_rejections_and_aborts(works):
-    """The result is the result; what fails is tried again, and then compensated."""
+    """The action's result is returned; a failed goal is retried and then compensated."""
 
     async def go(client):
         await works.begin(client, 'well', 'well')
@@ -107,7 +107,7 @@ def test_results_rejections_and_aborts(works):
 
 
 def test_each_attempt_brings_the_same_token(works):
-    """And another step of another mission another one."""
+    """All attempts of a step carry the same token, and another mission gets a different one."""
 
     async def go(client):
         for mission in ('one', 'two'):
@@ -123,10 +123,10 @@ def test_each_attempt_brings_the_same_token(works):
 
 
 def test_feedback_is_a_sign_of_life(works):
-    """An action that tells nothing for too long is taken to be stuck, and its goal is cancelled."""
+    """An action that sends no feedback for too long times out, and its goal is cancelled."""
 
     async def go(client):
-        # Long beside what a busy machine holds up who tells something ten times a second.
+        # The heartbeat timeout is far longer than any delay of 10 Hz feedback on a busy machine.
         await works.begin(client, 'well', 'well', takes=12.0, heartbeat=8.0)
         await works.begin(client, 'loud', 'loud', takes=12.0, heartbeat=8.0)
         await works.begin(
@@ -146,11 +146,11 @@ def test_feedback_is_a_sign_of_life(works):
 
 
 def test_a_cancellation_waits_for_the_end_of_the_action(works):
-    """And only then what was done is undone; an action that ends well all the same has."""
+    """Compensation waits for the action to end; an action that succeeds anyway completes."""
 
     async def go(client):
         cases = {
-            # A sign of life is one also while it comes to its end.
+            # Feedback counts as a heartbeat even while the action is being cancelled.
             'well': (MissionStatus.CANCELLED, ['begun', 'cancelled'], {'heartbeat': BRAKE_S - 2.0}),
             'late': (MissionStatus.COMPLETED, ['begun', 'succeeded'], {}),
             'stubborn': (MissionStatus.COMPLETED, ['begun', 'succeeded'], {}),
@@ -161,7 +161,7 @@ def test_a_cancellation_waits_for_the_end_of_the_action(works):
             await works.until(what, 'begun')
             assert (await client.cancel_mission(what, 'enough')).done
         while True:
-            # Counted before the server is looked at, which says the end before it is told.
+            # Count before reading the server's log, which records the end before it is reported.
             undone = works.undone
             if works.said('well') != ['begun']:
                 break
@@ -174,7 +174,7 @@ def test_a_cancellation_waits_for_the_end_of_the_action(works):
             if status is MissionStatus.CANCELLED:
                 end = kinds.index('ActivityCancelled')
                 assert 'ActivityTimedOut' not in kinds
-                # It is compensated when it has ended, not before.
+                # The action is compensated only after it has ended.
                 assert kinds.index('ActivityScheduled', end) > end
             else:
                 assert kinds.count('ActivityCompleted') >= 1
@@ -184,7 +184,7 @@ def test_a_cancellation_waits_for_the_end_of_the_action(works):
 
 
 def test_a_server_that_dies_is_reported_and_the_author_has_said_what_then(works):
-    """Done again where that is allowed, with the repetition in the history; else not."""
+    """After the server dies, the activity is retried only if allowed, and the retry is recorded."""
 
     async def go(client):
         await works.begin(client, 'again', 'dies', takes=1.0, times=1)
@@ -208,7 +208,7 @@ def test_a_server_that_dies_is_reported_and_the_author_has_said_what_then(works)
 
 
 def test_goals_that_cannot_be_are_refused_with_the_reason(works):
-    """Each before anything was done."""
+    """Invalid goals are rejected with a reason before anything runs."""
 
     async def go(client):
         for number, (goal, reason) in enumerate(
@@ -229,7 +229,7 @@ def test_goals_that_cannot_be_are_refused_with_the_reason(works):
 
 
 def test_a_goal_is_cancelled_at_a_stop_after_a_crash_and_at_shutdown(works):
-    """Each time before the next goal starts."""
+    """A stop, crash or shutdown cancels the running goal before the next one starts."""
     ran = ('begun', 'cancelled')
 
     async def go():

@@ -29,16 +29,16 @@ def swarm(processes):
 
 
 def runs_of(folder):
-    """What was run: (robot, token, attempt)."""
+    """Return the recorded runs as (robot, token, attempt)."""
     file = folder / 'runs'
     return [tuple(line.split()) for line in file.read_text().splitlines()] if file.exists() else []
 
 
 def test_the_worker_is_killed_at_every_step_of_ten(swarm, tmp_path):
-    """The mission ends; each effect was had once, and what ran twice is reported as lost."""
+    """The mission completes, each effect happens once, and reruns are reported as lost."""
 
     async def working():
-        """A client of a robot that runs, whoever that is."""
+        """Return a client of any running robot."""
         for robot in swarm.names:
             if swarm[robot].alive:
                 return SwarmClient.connect(robot)
@@ -78,12 +78,12 @@ def test_the_worker_is_killed_at_every_step_of_ten(swarm, tmp_path):
     assert kinds['WorkerChanged'] >= 2
     for number in range(1, STEPS + 1):
         effects = (tmp_path / f'effect m_1.{number}').read_text().splitlines()
-        # By the token a target has it once; written twice only where the report of it was lost.
+        # The token lets a target deduplicate; an effect repeats only if its report was lost.
         assert len(effects) <= 1 + lost[str(number)], (number, effects)
 
 
 def test_services_action_client_and_command_line(swarm, tmp_path, capfd):
-    """Each way in; a mission that is cancelled undoes what it has done."""
+    """Every interface works, and a cancelled mission is compensated."""
     goal = {'folder': str(tmp_path), 'takes': 0.05}
 
     async def go():
@@ -138,7 +138,7 @@ def test_services_action_client_and_command_line(swarm, tmp_path, capfd):
 
 
 def test_the_action_run_mission_waits_and_cancels(swarm, tmp_path):
-    """Feedback on the way, the result at the end; to cancel the goal ends the mission."""
+    """The action sends feedback and then the result; cancelling the goal cancels the mission."""
     goal = json.dumps({'folder': str(tmp_path), 'takes': 0.05})
     with SwarmProbe(swarm.names) as probe:
         probe.wait_until_ready()

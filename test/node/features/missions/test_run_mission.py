@@ -1,4 +1,4 @@
-"""Missions that a program runs and waits for, by the client, with real robots over DDS."""
+"""Running and awaiting missions through the client, with real robots over DDS."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def swarm(processes):
 
 
 async def ran(client, *arguments, **more):
-    """Run a mission; again while there is no leader yet."""
+    """Run a mission, retrying while there is no leader."""
     while True:
         run = await asyncio.wait_for(client.run_mission(*arguments, **more), WAIT_S)
         if run.status is not Status.NO_QUORUM:
@@ -35,14 +35,14 @@ async def ran(client, *arguments, **more):
 
 
 async def when(condition):
-    """Wait until something holds."""
+    """Wait until `condition` holds."""
     async with asyncio.timeout(WAIT_S):
         while not condition():
             await asyncio.sleep(0.05)
 
 
 async def until_progress_arrives(client):
-    """Run missions that fail at once: feedback is lost until the robot has found its reader."""
+    """Run failing missions until feedback arrives; it is lost before the reader is discovered."""
     told = []
     async with asyncio.timeout(WAIT_S):
         for number in itertools.count():
@@ -53,7 +53,7 @@ async def until_progress_arrives(client):
 
 
 def test_a_mission_is_run_and_its_end_is_the_answer(swarm, tmp_path):
-    """With every step told on the way; once it has ended it is not run again."""
+    """A mission reports every step, returns its result, and is not run again once ended."""
     goal = {'folder': str(tmp_path), 'takes': 0.05}
     told = []
 
@@ -87,7 +87,7 @@ def test_a_mission_is_run_and_its_end_is_the_answer(swarm, tmp_path):
 
 
 def test_who_stops_waiting_leaves_it_alone_and_who_cancels_ends_it(swarm, tmp_path):
-    """A timeout and a client that is closed are no wish that the mission end."""
+    """A timeout or a closed client does not cancel the mission, but cancelling the call does."""
     goal = {'folder': str(tmp_path), 'takes': 0.05}
     robot = swarm.names[0]
 
@@ -115,7 +115,7 @@ def test_who_stops_waiting_leaves_it_alone_and_who_cancels_ends_it(swarm, tmp_pa
             found = await ended(client, 'm')
             assert found.missions[0].status is MissionStatus.CANCELLED
             assert 'run_mission was cancelled' in found.missions[0].reason
-            # By the other way it is waited for, until all is undone.
+            # With `cancel_mission`, the call waits until compensation has finished.
             waiting = asyncio.create_task(client.run_mission('n', 'again', goal))
             while not (await client.mission('n')).missions:
                 await asyncio.sleep(0.1)
@@ -128,7 +128,7 @@ def test_who_stops_waiting_leaves_it_alone_and_who_cancels_ends_it(swarm, tmp_pa
 
 
 def test_the_robot_that_is_asked_may_be_restarted(swarm, tmp_path):
-    """The mission goes on at another one, and the call hears of its end."""
+    """The mission continues on another robot, and the call still receives its result."""
     goal = {'folder': str(tmp_path), 'takes': 0.05}
     robot, other = swarm.names[:2]
     told = []
@@ -153,7 +153,7 @@ def test_the_robot_that_is_asked_may_be_restarted(swarm, tmp_path):
 
 
 def test_a_guest_runs_no_missions_and_says_so(processes, tmp_path):
-    """It has the code of all robots; what it is asked for, it refuses at once."""
+    """A guest has the same mission code as the other robots, but refuses requests immediately."""
     robots = MissionRobots(processes, 1, {**PARAMETERS, 'membership': 'open'})
     robots.start_all()
     robots.start('scout')

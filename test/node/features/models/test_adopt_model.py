@@ -25,7 +25,7 @@ INPUTS = np.random.default_rng(4).normal(size=(60, 6)).astype(np.float32)
 
 
 class Robot:
-    """An inference_node, its sensor and what it says."""
+    """An inference_node process, with its sensor publisher and its outputs."""
 
     def __init__(self, processes, probe: NodeProbe, folder: Path) -> None:
         self.model = linear_model(folder / 'model.onnx', [1, 6], WEIGHTS)
@@ -61,7 +61,7 @@ class Robot:
         probe.wait_for_subscriber(self.publisher)
 
     def send(self, number: int) -> None:
-        """Send a frame whose answer tells which one it was."""
+        """Send a frame that can be identified from its belief."""
         data = np.append(np.float32(number), INPUTS[number % len(INPUTS)])
         layout = MultiArrayLayout(data_offset=1)
         self.publisher.publish(Float32MultiArray(layout=layout, data=data.tolist()))
@@ -75,7 +75,7 @@ class Robot:
         asked = self.probe.node.get_clock().now().nanoseconds
 
         def told() -> list[DiagnosticArray]:
-            # One that was on its way when this was asked is older than what has come of it.
+            # Ignore reports stamped before this call, because their counters may be stale.
             stamps = [(array.header.stamp, array) for array in self.diagnostics]
             return [a for stamp, a in stamps if stamp.sec * 10**9 + stamp.nanosec >= asked]
 
@@ -98,7 +98,7 @@ def test_the_model_changes_between_two_frames_and_none_is_missed(robot, tmp_path
     probe, before = robot.probe, hash_file(robot.model)
     robot.send(0)
     probe.wait_for(lambda: (robot.send(0), probe.turn(0.1), robot.beliefs)[-1])
-    # Several may be under way. The answer to another frame is the last one to come.
+    # Several frames may be in flight, so send a different one and wait for its belief.
     answer = list(robot.beliefs[0].log_likelihood)
     robot.send(1)
     probe.wait_for(lambda: not np.allclose(robot.beliefs[-1].log_likelihood, answer))
@@ -106,8 +106,8 @@ def test_the_model_changes_between_two_frames_and_none_is_missed(robot, tmp_path
     counted = robot.counters()
     new = save(tmp_path / 'new.npz', 3 * WEIGHTS)
     future, sent, after = None, 0, 0
-    # Frames go on before, while and after the new model is built and tried, the next one as soon as
-    # the one before is answered: one that were missed would be waited for in vain.
+    # Send frames before, during and after the model change, each as soon as the previous one is
+    # answered. A missed frame would make the wait time out.
     while after < 50:
         robot.send(sent)
         sent += 1
@@ -121,7 +121,7 @@ def test_the_model_changes_between_two_frames_and_none_is_missed(robot, tmp_path
     assert answer.accepted and not answer.reason
     assert (answer.accuracy, answer.accuracy_before) == (1.0, 1.0)
     assert answer.model_hash != before
-    # One belief for each frame, in their order, each by the model that it says.
+    # Each frame yields one belief, in order, computed by the model that it names.
     sequences = [belief.sequence for belief in robot.beliefs]
     assert sequences == list(range(sequences[0], sequences[0] + sent))
     hashes = [belief.model_hash for belief in robot.beliefs]

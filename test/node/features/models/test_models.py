@@ -1,5 +1,5 @@
 """
-Robots share a model, as real processes over real DDS: what one learns, all run.
+Model exchange between real processes over DDS: all robots run what each has learned.
 
 Each robot has a consensus_node and an inference_node, composed from one swarm.yaml.
 """
@@ -27,7 +27,7 @@ from swarm_consensus.client import Merged, Status, SwarmClient
 from swarm_consensus.msg import Belief, ModelTrial, ModelVersion
 
 RANDOM = np.random.default_rng(11)
-# 40,000 numbers: several chunks an update, as halves.
+# With 40,000 parameters, a float16 update spans several chunks.
 INPUTS_COUNT, LABELS_COUNT = 10_000, 4
 TRUTH = RANDOM.normal(size=(INPUTS_COUNT, LABELS_COUNT)).astype(np.float32)
 BEGUN = RANDOM.normal(size=TRUTH.shape).astype(np.float32)
@@ -55,7 +55,7 @@ LATCHED = QoSProfile(
 
 
 class Fleet:
-    """The robots of a swarm.yaml, with a sensor each, and what they say."""
+    """The robots of a swarm.yaml, with one sensor each and their collected outputs."""
 
     def __init__(self, folder: Path, processes: ProcessGroup, probe: NodeProbe) -> None:
         self.probe = probe
@@ -77,7 +77,7 @@ class Fleet:
         self.sent = dict.fromkeys(ROBOTS, 0)
 
     def ready(self, robot: str) -> None:
-        """Wait until a robot has parameters in force, and frames of its sensor become beliefs."""
+        """Wait until a robot has a model version and turns sensor frames into beliefs."""
         self.probe.wait_for(lambda: self.versions[robot])
         known = len(self.beliefs[robot])
         self.probe.wait_for_subscriber(self._sensors[robot])
@@ -100,7 +100,7 @@ class Fleet:
         return self.ask(self.clients[robot].contribute('signs', {'weights': weights}, **more))
 
     def merge(self, robot: str, contributions: int) -> Merged:
-        """Have a version decided, as soon as enough contributions are there."""
+        """Request a merge, retrying until enough contributions have arrived."""
         deadline = time.monotonic() + WAIT_S
         while time.monotonic() < deadline:
             merged: Merged = self.ask(
@@ -112,21 +112,21 @@ class Fleet:
         raise AssertionError(merged.decision.reason)
 
     def version(self, robot: str) -> ModelVersion | None:
-        """Return what consensus_node says is in force."""
+        """Return the current model version reported by consensus_node."""
         return self.versions[robot][-1] if self.versions[robot] else None
 
     def in_use(self, robot: str) -> str:
-        """Return the hash of the model that the newest belief is of."""
+        """Return the model hash of the newest belief."""
         return self.beliefs[robot][-1].model_hash if self.beliefs[robot] else ''
 
     def counters(self, robot: str) -> dict[str, str]:
-        """Return what inference_node counts, as of now."""
+        """Return the current counters of inference_node."""
         self.diagnostics.clear()
         asked = self.probe.node.get_clock().now()
 
         def newest() -> dict[str, str]:
             for array in self.diagnostics:
-                # One that was on its way does not count yet what was answered since.
+                # Skip reports stamped before this call, because their counters may be stale.
                 if Time.from_msg(array.header.stamp) < asked:
                     continue
                 for status in array.status:
@@ -151,7 +151,7 @@ def test_all_robots_change_to_the_version_that_is_decided_and_miss_no_frame(flee
     fleet.robots.start()
     for robot in ROBOTS:
         fleet.ready(robot)
-    # -- what each learnt is handed in, to the parameters of the file
+    # -- each robot contributes an update to the parameters from the file --------------------------
     before = fleet.ask(fleet.clients['robot_1'].read_model('signs'))
     assert before.found and before.revision == 0
     assert np.array_equal(before.arrays['weights'], BEGUN)
@@ -161,7 +161,7 @@ def test_all_robots_change_to_the_version_that_is_decided_and_miss_no_frame(flee
         assert given.accepted, given.reason
     odd = fleet.contribute('robot_2', TRUTH[:7])
     assert not odd.accepted and 'has shape [7, 4]' in odd.reason
-    # -- the version is decided while frames come in at every robot
+    # -- the version is decided while every robot receives frames ----------------------------------
     probe.turn(0.5)
     for robot in ROBOTS:
         fleet.beliefs[robot].clear()
@@ -170,8 +170,8 @@ def test_all_robots_change_to_the_version_that_is_decided_and_miss_no_frame(flee
     merging = None
     after = 0
     while after < 30:
-        # The next frame comes as soon as the one before is answered, so none can be overtaken by
-        # another on a busy machine: one that is not answered was missed, and is waited for in vain.
+        # Send each frame only after the previous one is answered, so that none is superseded on a
+        # busy machine. A missed frame would make the wait time out.
         for robot in ROBOTS:
             fleet.send(robot)
         probe.wait_for(lambda: all(len(fleet.beliefs[r]) == fleet.sent[r] for r in ROBOTS))
@@ -211,7 +211,7 @@ def test_all_robots_change_to_the_version_that_is_decided_and_miss_no_frame(flee
             'adopted': 1,
         }, robot
         assert float(now['held_out_accuracy']) > 0.8
-    # -- it is the mean of what was learnt, the same at all
+    # -- all robots have the same mean of the contributions ----------------------------------------
     in_force = [fleet.ask(fleet.clients[robot].read_model('signs')) for robot in ROBOTS]
     assert len({each.parameters_hash for each in in_force}) == 1
     assert len({each.arrays['weights'].tobytes() for each in in_force}) == 1
@@ -219,7 +219,7 @@ def test_all_robots_change_to_the_version_that_is_decided_and_miss_no_frame(flee
     assert np.allclose(in_force[0].arrays['weights'], mean, atol=0.01)
     told = [fleet.version(robot) for robot in ROBOTS]
     assert {each.parameters_hash for each in told if each} == {in_force[0].parameters_hash}
-    # -- what was learnt on older parameters is refused with what to do
+    # -- a contribution based on old parameters is refused with advice -----------------------------
     late = fleet.contribute('robot_1', TRUTH, base=before.parameters_hash)
     assert not late.accepted and 'train on from them' in late.reason
 
@@ -231,7 +231,7 @@ def test_a_robot_that_was_killed_gets_the_version_in_force(fleet: Fleet):
         fleet.ready(robot)
     original = fleet.in_use('robot_3')
     fleet.robots.kill('robot_3')
-    # -- two versions are decided without it
+    # -- two versions are decided without robot_3 --------------------------------------------------
     for revision in (1, 2):
         begun = fleet.ask(fleet.clients['robot_1'].read_model('signs')).arrays['weights']
         for robot in ROBOTS[:2]:
@@ -257,13 +257,13 @@ def test_a_robot_that_was_killed_gets_the_version_in_force(fleet: Fleet):
         fleet.ready(robot)
     wanted = fleet.in_use('robot_1')
     assert wanted == fleet.in_use('robot_2') != original
-    # -- back from its disk, it has neither the versions nor what they were made of
+    # -- after a restart, robot_3 lacks both the versions and their contributions ------------------
     fleet.robots.start(['robot_3'])
     probe.wait_for(lambda: (it := fleet.version('robot_3')) is not None and it.revision == 2)
     probe.wait_for(
         lambda: (fleet.send('robot_3'), probe.turn(0.1), fleet.in_use('robot_3') == wanted)[-1]
     )
-    # -- killed again, it has everything on its disk
+    # -- after a second restart, robot_3 has everything on its disk --------------------------------
     fleet.robots.kill('robot_3')
     fleet.versions['robot_3'].clear()
     fleet.beliefs['robot_3'].clear()

@@ -1,5 +1,5 @@
 """
-Extreme values far into perception: places, tracks, the map, localization and memories.
+Fuzz perception with extreme values: places, tracks, map, localization and memories.
 
 The parts of two robots run in this process on a simulated clock, and their callbacks are called
 directly. Only one input is mutated in each run, so that all the others stay usable.
@@ -54,7 +54,7 @@ INTEGERS = (0, 1, 238, 1_600_000, 2**31 - 1, 10**12, 2**53, 2**63 - 1)
 
 
 class Robot(ManagedNode):
-    """The map of a robot, and its detector's places; a list takes the place of the runtime."""
+    """A robot's map and detector places, with a list in place of the runtime."""
 
     executor = SimpleNamespace(create_task=lambda work: work(), wake=lambda: None)
 
@@ -99,7 +99,7 @@ class Robot(ManagedNode):
 
 
 class AtOnce:
-    """Takes the place of a thread pool, so that a seed replays."""
+    """Synchronous replacement for a thread pool, so that a seed is reproducible."""
 
     def __init__(self, *_: object) -> None:
         self.shutdown = lambda **_: None
@@ -132,7 +132,7 @@ def leaves(items: list[Any]) -> Iterator[tuple[list[Any], int]]:
 
 
 def mutated_page(body: bytes, random: Random) -> bytes:
-    """Return a page with extreme numbers, which are often still within the bounds of the wire."""
+    """Return a page with extreme numbers that often still fit the wire format."""
     _, page = msgspec.msgpack.decode(body)
     for items, place in random.choices(list(leaves(page)), k=random.choice((0, 1, 1, 2))):
         number = random.choice(INTEGERS) * random.choice((1, 1, 1, -1))
@@ -152,7 +152,7 @@ def team(ros_environment, tmp_path, monkeypatch) -> Iterator[SimpleNamespace]:
         monkeypatch.setattr(module, 'time', clock)
     monkeypatch.setattr(object_part, 'ThreadPoolExecutor', AtOnce)
     with NodeProbe('/') as it.probe:
-        # Nodes subscribe to sensors that are published, and serialize outputs that are read.
+        # Nodes subscribe only to published sensors, and serialize only subscribed outputs.
         for topic, message in it.scene.items():
             it.probe.publisher(type(message), topic)
         for robot in ROBOTS:
@@ -181,9 +181,9 @@ def publish(team: SimpleNamespace, topic: str, message: Any, data: bytes) -> Non
 
 def play(team: SimpleNamespace, topic: str = '', mutation: int | None = None) -> None:
     """
-    Let one step of time pass.
+    Advance the simulation by one step.
 
-    :param topic: the one that may be mutated; '': none. Most others then pause, to save time.
+    :param topic: topic to mutate, or '' for none. Most other topics then pause, to save time.
     """
     team.now_ns += STEP_NS
     # All messages of the scene share this stamp.
@@ -215,7 +215,7 @@ def play(team: SimpleNamespace, topic: str = '', mutation: int | None = None) ->
         if topic == PAGES and mutation is not None:
             random = Random(mutation)
             pages = {number: mutated_page(body, random) for number, body in robot.pages.items()}
-        # A new boot each time: a mutated frame number would make all later pages obsolete.
+        # Use a new boot each time: a mutated frame number would make all later pages obsolete.
         boot = team.now_ns if topic == PAGES else 1
         for number, body in pages.items():
             other.part.deliver(ObjectPageNotification(robot.name, boot, number, body))

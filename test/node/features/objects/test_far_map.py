@@ -25,7 +25,7 @@ EAST, NORTH, AHEAD = 691_234.567, 9_334_567.891, 3.0
 
 @contextmanager
 def seeing(lefts: Sequence[float]) -> Iterator[None]:
-    """Let robot_1 detect a cone at each of some distances to its left; the list may grow."""
+    """Make robot_1 detect a cone at each left offset in `lefts`; the list may grow."""
     done = threading.Event()
 
     def publish() -> None:

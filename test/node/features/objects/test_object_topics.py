@@ -1,6 +1,6 @@
 """
-Robots over real DDS: what one of them sees is in the map of all, under one id, which it keeps when
-all are restarted. Robots without a map find out where it is.
+Object map over real DDS: an object seen by one robot is in all maps under one ID, which survives a
+full restart. Robots without a map frame localize themselves.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from swarm_consensus.views.live.listener import Listener
 
 LATCHED = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 
-# In front of the robot, in m.
+# Distance in front of the robot, in m.
 PLACES = {'cup': 2.0, 'jug': 4.0}
 
 
@@ -49,7 +49,7 @@ def test_what_one_robot_sees_is_in_the_map_of_all(
             probe.wait_for_subscriber(publisher)
 
         def all_have(*labels: str) -> bool:
-            """Let robot_1 see these things once more, and return whether all know of them."""
+            """Publish these detections at robot_1, and return whether all maps contain them."""
             stamp = probe.node.get_clock().now().to_msg()
             step = TransformStamped(child_frame_id='robot_1/base_link')
             step.header.frame_id, step.header.stamp = 'map', stamp
@@ -73,7 +73,7 @@ def test_what_one_robot_sees_is_in_the_map_of_all(
         (cup,) = newest[2].detections
         assert abs(cup.bbox.center.position.x - 3.0) < 0.05
         assert cup.results[0].hypothesis.class_id == 'cup'
-        # Nothing is seen any more, and nothing changes: the map is there for who comes now.
+        # A late subscriber still gets the map, although there are no new detections.
         as_detections = probe.collect(Detection3DArray, '/robot_2/objects')
         probe.wait_for(lambda: as_detections and as_detections[-1].detections[0].id == cup.id)
         late = probe.collect(ObjectMap, '/robot_2/object_map', LATCHED)
@@ -114,7 +114,7 @@ def test_what_one_robot_sees_is_in_the_map_of_all(
 
         probe.wait_for(lambda: all_have('cup', 'jug'))
         before = {each.results[0].hypothesis.class_id: each.id for each in newest_of(maps)}
-        # A second, in which each robot notes what there is.
+        # Give each robot at least a second to persist its objects.
         for _ in range(25):
             all_have('cup', 'jug')
         swarm.kill(swarm.names)
@@ -148,12 +148,12 @@ def test_a_robot_without_a_map_says_why_the_others_hear_nothing(processes: Proce
         probe.wait_for(is_said)
 
 
-# Around the origin, in m; no two of them look alike from elsewhere.
+# Object positions around the origin, in m; the layout has no symmetry.
 THINGS = {
     (2.0, 0.3): 'cup', (1.1, 2.2): 'jug', (-0.8, 1.9): 'cup', (-2.4, 0.2): 'box',
     (-1.5, -1.7): 'jug', (0.4, -2.3): 'box', (2.3, -1.4): 'jug', (3.1, 1.6): 'box',
 }  # fmt: skip
-# Where robots stand, and where their odometry takes them to be: x, y and heading.
+# True poses and odometry poses of the robots: x, y and heading.
 STANDS = {'robot_1': (0.2, 0.1, 0.5), 'robot_2': (-0.3, 0.4, -1.2)}
 ODOMETRY = {'robot_1': (5.0, 1.0, 2.0), 'robot_2': (-2.0, 3.0, 0.3)}
 
@@ -169,7 +169,7 @@ def transform(parent: str, child: str, stamp: Any, pose: tuple[float, ...]) -> T
 
 
 def pose_of(message: TFMessage) -> Transform:
-    """Return the one transform of a message."""
+    """Return the only transform in a message."""
     at = message.transforms[0].transform
     turn = matrix((at.rotation.x, at.rotation.y, at.rotation.z, at.rotation.w))
     return Transform(turn, np.array([at.translation.x, at.translation.y, at.translation.z]))
@@ -178,7 +178,7 @@ def pose_of(message: TFMessage) -> Transform:
 def test_robots_with_odometry_alone_find_the_map_and_publish_where_it_is(
     processes: ProcessGroup, ros_environment: dict[str, str], capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Nothing is claimed before it is known, nor where something else publishes the transform."""
+    """The map transform is published only once known, and only if no other node publishes it."""
     swarm = RobotProcesses(processes, 2, {'map_from_objects': True})
     swarm.start_all()
     with NodeProbe('/robot_1') as probe:
@@ -198,7 +198,7 @@ def test_robots_with_odometry_alone_find_the_map_and_publish_where_it_is(
             probe.wait_for_subscriber(publisher)
 
         def look() -> None:
-            """Let both robots see all things once more."""
+            """Publish detections of all objects for both robots."""
             stamp = probe.node.get_clock().now().to_msg()
             for name, (x, y, heading) in STANDS.items():
                 moved = transform(f'{name}/odom', f'{name}/base_link', stamp, ODOMETRY[name])
@@ -217,7 +217,7 @@ def test_robots_with_odometry_alone_find_the_map_and_publish_where_it_is(
             probe.turn(0.1)
 
         def known() -> dict[str, Transform]:
-            """Return where the odometry of robots begins on the map."""
+            """Return the published map -> odom transform of each robot."""
             return {
                 name: pose_of(each)
                 for name, messages in found.items()
@@ -236,7 +236,7 @@ def test_robots_with_odometry_alone_find_the_map_and_publish_where_it_is(
         assert capsys.readouterr().err.startswith('UNDECIDED: not aligned yet: ')
 
         def stand_as_in_truth() -> bool:
-            """Return whether the transforms put the robots where they are to each other."""
+            """Return whether the transforms give the true relative pose of the robots."""
             found = known()
             if len(found) < 2:
                 return False
@@ -256,7 +256,7 @@ def test_robots_with_odometry_alone_find_the_map_and_publish_where_it_is(
         assert {told[-1].header.frame_id for told in maps.values()} == {'map'}
 
         def is_told() -> bool:
-            """Publish the transform of robot_2 as a localization would."""
+            """Publish the transform of robot_2 as a localizer would, and check for the warning."""
             stamp = probe.node.get_clock().now().to_msg()
             tf['robot_2'].publish(transform('map', 'robot_2/odom', stamp, (0.0, 0.0, 0.0)))
             look()

@@ -1,4 +1,4 @@
-"""From boxes in pictures to detections_3d and on to tracks, with real publishers of a camera."""
+"""Image boxes become `detections_3d` and then tracks, with real camera publishers."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ COMPRESSED = 'camera/depth/image_raw/compressedDepth'
 
 
 class Host(ManagedNode):
-    """A node with the places of a detector, as inference_node has them."""
+    """A node that hosts a detector's place topics, as inference_node does."""
 
     def __init__(self, probe: NodeProbe, **values: Any) -> None:
         super().__init__('detector', namespace='/robot_1', context=probe.context)
@@ -62,7 +62,7 @@ class Host(ManagedNode):
             self.places = None
 
     def detect(self, stamp: Time, *boxes: Any) -> None:
-        """Hand over boxes as the thread of the model does."""
+        """Pass boxes from another thread, as the model thread does."""
         places, count = self.places, len(boxes)
         assert places is not None
         found = np.array(boxes, np.float32).reshape(-1, 4)
@@ -75,7 +75,7 @@ class Host(ManagedNode):
 
 
 class Camera:
-    """A camera with depth on a robot that stands at the origin of its map."""
+    """A depth camera on a robot at the origin of its map."""
 
     def __init__(self, probe: NodeProbe) -> None:
         self.probe = probe
@@ -100,7 +100,7 @@ class Camera:
         self._static.publish(TFMessage(transforms=mounts))
 
     def take(self, depth_height: int = 480) -> Time:
-        """Publish all that belongs to a picture, and return its stamp."""
+        """Publish all sensor data for one image, and return its stamp."""
         stamp = self.probe.node.get_clock().now().to_msg()
         step = TransformStamped(child_frame_id='robot_1/base_link')
         step.header.frame_id, step.header.stamp = 'map', stamp

@@ -1,4 +1,4 @@
-"""Places of what a simulated camera sees, by depth and by the ground, against the truth."""
+"""Positions from a simulated camera, by depth and by ground plane, match the ground truth."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from swarm_consensus.simulation.node.settings import arena_from
 
 pytestmark = pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')
 
-# One thing of each kind stands about 3 m from the robot, which turns past them.
+# One object of each kind stands about 3 m from the robot, which turns past them.
 WORLD = {
     'robots': ['robot_1'],
     'seed': 31,
@@ -39,15 +39,16 @@ WORLD = {
 }
 TURN_RADPS, TURN_RAD = -0.4, 3.7
 NEAR_M, FAR_M = 2.5, 3.5
-# So far aside, as a share of the distance ahead, the picture still shows all of a thing.
+# Largest lateral offset, as a fraction of the distance ahead, at which an object is fully in the
+# image.
 ASIDE = 0.5
-# What is found further from any thing is none of them.
+# A detection farther than this from every object matches none of them.
 APART_M = 0.8
 LIMITS_M = {'depth': 0.05, 'ground': 0.15}
 
 
 def detect(processes: ProcessGroup, model: Path, places: str) -> None:
-    """Start an inference_node whose `detections_3d` are on `by_<places>`."""
+    """Start an inference_node with `detections_3d` remapped to `by_<places>`."""
     command = [sys.executable, '-m', 'swarm_consensus.inference.node.inference_node', '--ros-args']
     command += ['-r', '__ns:=/robot_1', '-r', f'__node:=by_{places}']
     command += ['-r', f'detections_3d:=by_{places}']
@@ -64,7 +65,7 @@ def detect(processes: ProcessGroup, model: Path, places: str) -> None:
 
 
 def camera_of(message: Any, transforms: TransformBuffer) -> Transform:
-    """Return where the camera was."""
+    """Return the camera pose at the stamp of the message."""
     stamp_ns = message.header.stamp.sec * 1_000_000_000 + message.header.stamp.nanosec
     return transforms.lookup('map', message.header.frame_id, stamp_ns)
 
@@ -80,7 +81,7 @@ def is_placed(message: Any, transforms: TransformBuffer) -> bool:
 def errors_of(
     messages: list[Any], arena: Arena, transforms: TransformBuffer
 ) -> tuple[list[float], list[bool]]:
-    """Return by how much places at about 3 m are wrong, and whether the labels are right."""
+    """Return the position errors at about 3 m, and whether each label is correct."""
     errors, named = [], []
     for message in messages:
         camera = camera_of(message, transforms)
@@ -98,7 +99,7 @@ def errors_of(
 
 
 def test_things_are_where_they_are_found(processes: ProcessGroup, repository: Path) -> None:
-    """Median errors at 3 m: below 5 cm by a depth picture, below 15 cm by the ground."""
+    """The median error at 3 m is below 5 cm with depth and 15 cm with the ground plane."""
     defaults: Mapping[str, Any] = {each.name: each.default for each in SIMULATION_PARAMETERS}
     arena = arena_from({**defaults, **WORLD})
     start_world(processes, WORLD)
@@ -125,7 +126,7 @@ def test_things_are_where_they_are_found(processes: ProcessGroup, repository: Pa
         end_s = time.now_s + TURN_RAD / abs(TURN_RADPS)
         probe.wait_for(lambda: time.now_s > end_s)
         seen = {places: list(messages) for places, messages in found.items()}
-        # Transforms may come later than what was seen at their time.
+        # Transforms may arrive later than the detections with the same stamp.
         probe.wait_for(lambda: all(is_placed(each[-1], transforms) for each in seen.values()))
         for places, limit_m in LIMITS_M.items():
             errors, named = errors_of(seen[places], arena, transforms)

@@ -1,4 +1,4 @@
-"""Three robots with pictures and depth from sim_node, over real DDS: all have one map."""
+"""Three robots with images and depth from sim_node build the same map over real DDS."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from swarm_consensus.simulation.embedded.physics import missing
 pytestmark = pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')
 
 ROBOTS = ('robot_1', 'robot_2', 'robot_3')
-# Two of them stand before the crate; robot_3 also sees the barrel, 5 m away.
+# Two robots face the crate; robot_3 also sees the barrel, 5 m away.
 SEED, STARTS = 22, [(3.0, 1.0, 1.4), (6.5, 6.5, -1.6), (2.0, 1.5, 0.9)]
 VOTERS = {'crate': ('robot_1', 'robot_3'), 'barrel': ('robot_2', 'robot_3')}
 FILE = f"""\
@@ -46,12 +46,12 @@ simulation:
   radio_range: 100
 """
 NEAR_M = 0.15
-# A robot tells a change of a place from 3 cm on, and that may be under way.
+# A robot reports position changes of 3 cm or more, and such a report may be in flight.
 SAME_M = 0.05
 
 
 def is_one_map(maps: list[dict[str, MapObject]]) -> bool:
-    """Return whether all have each thing once, at its place, from its robots, with one id."""
+    """Return whether all maps list each object once, with the same ID, place and voters."""
     things = draw(SEED, ROBOTS, 2, STARTS).things
     first = maps[0]
     return all(

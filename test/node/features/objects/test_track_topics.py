@@ -1,4 +1,4 @@
-"""The part for tracks with real publishers: a driver's detections in, tracks out."""
+"""Tracking with real publishers: a driver's detections go in, and tracks come out."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def step(parent: str, child: str, x: float, *, optical: bool = False) -> Transfo
 
 
 class Driver:
-    """A camera with a detector of its own on a robot that stands at x = 1 m in its map."""
+    """A camera with its own detector, on a robot at x = 1 m in its map."""
 
     def __init__(self, probe: NodeProbe, tf: str = '/tf') -> None:
         self.probe = probe
@@ -61,7 +61,7 @@ class Driver:
         self.tf.publish(TFMessage(transforms=steps))
 
     def see(self, *ahead_m: float, frame: str = CAMERA) -> None:
-        """Publish things ahead, and only then where the robot was."""
+        """Publish detections at the given distances, and only then the robot's pose."""
         info = CameraInfo(width=640, height=480)
         info.k = [500.0, 0.0, 320.0, 0.0, 500.0, 240.0, 0.0, 0.0, 1.0]
         info.header.frame_id = frame
@@ -80,7 +80,7 @@ class Driver:
         self.probe.turn(0.05)
 
     def see_until(self, *ahead_m: float, things: int) -> Any:
-        """Publish until so many things are tracked, and return the message."""
+        """Publish until `things` objects are tracked, and return the tracks message."""
 
         def seen() -> Any:
             self.see(*ahead_m)
@@ -105,7 +105,7 @@ def test_what_a_driver_detects_is_tracked_in_the_map_until_it_is_gone(probe: Nod
     assert near.bbox.center.position.x == pytest.approx(3.0, abs=1e-3)
     assert far.results[0].hypothesis.class_id == 'cup'
     assert far.results[0].pose.pose.position == far.bbox.center.position
-    # Now one of them is gone. The camera says what it sees, so that is noticed.
+    # Remove one object. The tracker notices, because camera_info gives the field of view.
     (left,) = driver.see_until(3.0, things=1).detections
     assert left.id == far.id != near.id
     host.end()
@@ -133,7 +133,7 @@ def test_a_robot_that_does_not_know_where_it_is_knows_no_better_where_things_are
     pose = PoseWithCovarianceStamped()
     pose.header.frame_id = 'map'
     pose.pose.covariance = np.diag([1.0, 0.0, 0.0, 0.0, 0.0, 0.0]).ravel()
-    # Latched, as AMCL says it once for a robot that stands.
+    # The pose is latched, because AMCL publishes it only once for a stationary robot.
     probe.publisher(PoseWithCovarianceStamped, 'amcl_pose', LATCHED).publish(pose)
     probe.wait_for(lambda: values(driver).get('own pose') == 'amcl_pose')
     (found,) = driver.see_until(2.0, things=1).detections
@@ -212,7 +212,7 @@ def test_a_robot_without_tracks_has_no_part_for_them(probe: NodeProbe) -> None:
 
 
 class _Nothing:
-    """Instead of a part."""
+    """No-op placeholder for a part."""
 
     def begin(self, driver: object) -> None:
         """Do nothing."""

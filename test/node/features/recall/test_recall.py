@@ -1,4 +1,4 @@
-"""Three real robots remember things, and answer as one over DDS."""
+"""Three real robots store memories and answer queries jointly over DDS."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def test_robots_answer_as_one_and_keep_their_secrets(swarm, probe, capsys, tmp_p
                 assert told.done, told
             await two.memory.remember('dock', about='dock_1', place=(8.5, 2.0), timeout=WAIT_S)
             await two.memory.remember('the red key is under the mat', kind='secret', timeout=WAIT_S)
-            # Until all robots are known to know the question, each answers for itself.
+            # Each robot answers alone until it knows that all peers support the query.
             end = time.monotonic() + WAIT_S
             while (found := await recall('"dock"')).share < 1.0 or not found.memories:
                 assert time.monotonic() < end
@@ -92,7 +92,7 @@ def test_robots_answer_as_one_and_keep_their_secrets(swarm, probe, capsys, tmp_p
             while 'robot_3' not in (await recall('red')).skipped:
                 assert time.monotonic() < end
                 await asyncio.sleep(0.1)
-            # What was decided is remembered by itself, and once.
+            # A decision is stored as a memory automatically, and only once.
             await one.propose('target', 'north_gate', timeout=WAIT_S)
             while not (found := await recall('north gate')).memories:
                 assert time.monotonic() < end
@@ -121,7 +121,7 @@ def test_robots_answer_as_one_and_keep_their_secrets(swarm, probe, capsys, tmp_p
 
 
 def show_a_red_cup(probe) -> str:
-    """Let robot_1 see a cup until robot_2 gets a picture of it; returns its id."""
+    """Show robot_1 a cup until robot_2 can recall its image, and return its ID."""
     step = TransformStamped(child_frame_id='optical')
     turn = step.transform.rotation
     turn.x, turn.y, turn.z, turn.w = -0.5, 0.5, -0.5, 0.5
@@ -162,6 +162,6 @@ def show_a_red_cup(probe) -> str:
     seen = next(each for each in asked[-1].result().memories if each.picture)
     assert seen.relations == (('seen_by', 'robot_1'),)
     assert seen.place == pytest.approx((2.0, -0.6), abs=0.05)
-    # The cup is a twentieth of the picture, and much of the crop.
+    # The cup covers a twentieth of the image, but much of the crop.
     assert (np.asarray(Picture.open(io.BytesIO(seen.picture)))[..., 0] > 128).mean() > 0.4
     return seen.about

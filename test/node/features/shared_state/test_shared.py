@@ -20,14 +20,14 @@ from swarm_consensus.client import SharedEvent, SharedItem, SharedKind, Status, 
 from swarm_consensus.srv import SharedChange
 
 CUT_S = 20.0
-# From the heal on; the bridge, DDS and the swarm have to find each other again first.
+# Time limit after the heal, including rediscovery by the bridge, DDS and the swarm.
 AGREE_S = 2.0
-# Nobody asks robots anything for so long: they say themselves when they learned what.
+# The robots are not queried for this long; their own stamps show when they learned each change.
 ALONE_S = 2 * AGREE_S
 
 
 async def until(condition) -> None:
-    """Wait until a coroutine function says so."""
+    """Wait until the coroutine function `condition` returns true."""
     end = time.monotonic() + WAIT_S
     while not await condition():
         assert time.monotonic() < end, 'it does not come to be'
@@ -35,18 +35,18 @@ async def until(condition) -> None:
 
 
 def test_what_one_robot_writes_the_others_read_and_watch_and_a_kill_loses_nothing(swarm, probe):
-    """Also at a robot that is alone."""
+    """Writes reach readers and watchers, and survive a kill even on an isolated robot."""
 
     async def everything():
         async with SwarmClient.connect('robot_1') as one, SwarmClient.connect('robot_2') as two:
             changes = two.shared.changes('map/')
-            # The first write of a robot waits until it has looked how the others stand.
+            # A robot's first write waits until it has checked the state of its peers.
             assert (await one.shared.put('other', b'', timeout=WAIT_S)).done
-            # One wait for all tries: a wait that is cancelled ends the iterator.
+            # Reuse one future for all attempts, because cancelling it would end the iterator.
             first = asyncio.ensure_future(anext(changes))
 
             async def heard():
-                # Until DDS has matched the watch, changes are told to nobody.
+                # Changes are not delivered until DDS has matched the watch.
                 await one.shared.put('map/first', b'', timeout=WAIT_S)
                 return first.done()
 
@@ -66,7 +66,7 @@ def test_what_one_robot_writes_the_others_read_and_watch_and_a_kill_loses_nothin
             assert all(answer.done for answer in again)
 
             async def arrived():
-                # Each comes by itself: what a lost frame had in it comes later than what follows.
+                # Check every write, because one from a lost frame arrives after later ones.
                 return (
                     (await one.shared.get('count')).count == 5
                     and (await one.shared.get('map/seen')).elements == {b'x', b'\0\xff'}
@@ -87,7 +87,7 @@ def test_what_one_robot_writes_the_others_read_and_watch_and_a_kill_loses_nothin
                 Status.REFUSED,
                 True,
             )
-            # What was acknowledged survives, also where nobody else has it.
+            # An acknowledged write survives a crash, even if no other robot has it.
             swarm.kill(['robot_2', 'robot_3'])
             assert (await one.shared.put('alone', b'1')).done
             swarm.kill(['robot_1'])
@@ -98,7 +98,7 @@ def test_what_one_robot_writes_the_others_read_and_watch_and_a_kill_loses_nothin
 
             await until(back)
             assert (await one.shared.get('count')).count == 5
-            # Nor is a request done twice that is repeated after the reboot of its robot.
+            # A request that is retried after its robot restarts is not applied twice.
             swarm.start('robot_2')
             answer = await two.shared.increment('count', 5, request_id='mine', timeout=WAIT_S)
             assert answer.done and (await two.shared.get('count')).count == 5
@@ -162,10 +162,10 @@ def fleet(processes) -> Iterator[Fleet]:
 @pytest.mark.alone
 def test_six_robots_cut_in_halves_write_on_and_agree_two_seconds_after_the_heal(fleet):
     """
-    Nothing is lost of what either half wrote while it was cut off for 20 s.
+    No write from either half is lost during a partition of 20 s.
 
-    Each robot stamps what it tells of changes. When it has told the last of all that it knows in
-    the end, it knew all.
+    Each robot timestamps its change events. It has converged at the stamp of the last event that
+    contributes to the final state.
     """
     fleet.wait_until_ready(fleet.names)
     for robot in fleet.names:
@@ -187,13 +187,13 @@ def test_six_robots_cut_in_halves_write_on_and_agree_two_seconds_after_the_heal(
     written = [future.result(CUT_S + WAIT_S) for future in writing]
     total = sum(written)
     assert min(written) > 20
-    # Either half comes to know all that it wrote, and nothing else.
+    # Each half converges on all of its own writes and on no others.
     for robot, own in (('robot_1', sum(written[:3])), ('robot_6', sum(written[3:]))):
         end = time.monotonic() + WAIT_S
         while fleet.at(robot, shared_checks.size) != (own + homes, own, own):
             assert time.monotonic() < end, f'{robot} does not know the {own} of its half'
-    # Nobody was missed in its own half: who is out of reach holds nobody up. That the machine
-    # holds up a robot, so that it and two others miss each other, may happen once.
+    # Unreachable robots block no one, so no robot was lost within its own half. Allow for one stall
+    # of the machine, in which a robot and its two peers lose each other.
     assert found() - before <= 4
     healed = time.time()
     fleet.hosts.heal()
@@ -205,7 +205,7 @@ def test_six_robots_cut_in_halves_write_on_and_agree_two_seconds_after_the_heal(
         assert time.monotonic() < end, f'they do not know all {total}'
     everything = [fleet.at(robot, shared_checks.contents) for robot in fleet.names]
     assert all(each == everything[0] for each in everything)
-    # What began the hearing of one robot may have been there before another one was heard.
+    # Ignore the `heard/` keys, which may have arrived before a robot's watch was active.
     since = {key: it for key, it in everything[0].items() if not key[0].startswith('heard/')}
     took = {
         robot: fleet.at(robot, shared_checks.told_all_at, since) - healed for robot in fleet.names

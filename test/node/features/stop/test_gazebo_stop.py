@@ -1,4 +1,4 @@
-"""Stop, release and Ctrl-C in Gazebo, judged by the robots' true poses."""
+"""Stop, release and Ctrl-C in Gazebo, checked against the robots' true poses."""
 
 import asyncio
 import math
@@ -49,7 +49,7 @@ async def trip(mission, to):
 
 
 class Truth:
-    """The true poses; Gazebo publishes 20 for each simulated second."""
+    """Ground-truth poses, which Gazebo publishes 20 times per simulated second."""
 
     def __init__(self, probe):
         self._probe = probe

@@ -1,4 +1,4 @@
-"""All robots stop by a service, a button and the command line, and go on when they are released."""
+"""A service, a button or the command line stops all robots until they are released."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def swarm_stop(*words: str) -> tuple[int, str, str]:
 
 @contextmanager
 def ros() -> Iterator[None]:
-    """What rclpy.init() gives from Kilted on."""
+    """Initialize and shut down rclpy, like the context manager of rclpy.init() since Kilted."""
     rclpy.init()
     try:
         yield
@@ -49,7 +49,7 @@ def ros() -> Iterator[None]:
 
 
 def press(robot: str) -> None:
-    """Press a button at a robot until it stops."""
+    """Press a robot's stop button and wait for the acknowledgement."""
     with ros():
         node = rclpy.create_node('button')
         button = node.create_publisher(Bool, f'/{robot}/stop_button', 10)
@@ -64,7 +64,7 @@ def test_stops_by_all_ways_and_their_release(swarm):
         async with SwarmClient.connect('robot_1') as client:
             free = await client.fleet.motion(timeout=WAIT_S)
             stopped = await client.fleet.stop(timeout=5.0)
-            # What a robot said counts for a second, and a busy machine may hold up one of them.
+            # A robot's report is valid for one second, and a busy machine may delay one.
             end = time.monotonic() + WAIT_S
             while {each.motion for each in stopped.robots} != {Motion.UNKNOWN}:
                 assert time.monotonic() < end, stopped
@@ -77,7 +77,7 @@ def test_stops_by_all_ways_and_their_release(swarm):
     assert {each.robot: each.motion for each in free.robots} == dict.fromkeys(
         swarm.names, Motion.RELEASED
     )
-    # They have the stop, and nothing says whether they move.
+    # The robots have received the stop, but have no gate to report whether they move.
     assert not stopped.at_rest and len(stopped.stops) == 1
     assert bad.status is Status.REFUSED and "'no stop' is not the name of a stop" in bad.reason
     assert released.status is Status.DECIDED and released.stops == stopped.stops
@@ -96,7 +96,7 @@ def test_stops_by_all_ways_and_their_release(swarm):
 
 
 class Base:
-    """A controller that always drives, and a base that moves as the gate lets it."""
+    """A controller that always drives, and a base that follows the gate's output."""
 
     def __init__(self, robot: str) -> None:
         self._kind = kind = TwistStamped if STAMPED else Twist
@@ -126,7 +126,7 @@ class Base:
             rclpy.spin_once(self._node, timeout_sec=0.05)
 
     def intrude(self, robot: str) -> Callable[[], object]:
-        """Publish behind the gate; returns what ends that."""
+        """Add a publisher that bypasses the gate, and return a function that removes it."""
         publisher = self._node.create_publisher(self._kind, f'/{robot}/cmd_vel', 1)
         return lambda: self._node.destroy_publisher(publisher)
 
@@ -153,7 +153,7 @@ def test_the_gate_holds_the_base(processes):
         base = Base('robot_1')
 
         def asked(stop: bool) -> FleetMotion | None:
-            """Ask while the base goes on."""
+            """Request a stop or release while the base keeps spinning."""
             with ThreadPoolExecutor(1) as pool:
                 answer = pool.submit(asyncio.run, ask(stop))
                 base.run_until(answer.done)

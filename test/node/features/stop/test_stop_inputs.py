@@ -46,7 +46,7 @@ def release(robot: NodeProbe, state: StopState) -> None:
 
 @pytest.mark.parametrize(('sent', 'taken'), [(Twist, TwistStamped), (TwistStamped, Twist)])
 def test_the_gate_converts_between_controller_and_base(processes, robot, sent, taken):
-    """The input is remapped to the default name of the output, which must not be remapped again."""
+    """The gate converts message types, even with its input remapped to `cmd_vel`."""
     start_gate(processes, '-p', 'silence:=0.0', '-r', 'cmd_vel_in:=cmd_vel', '-r', 'cmd_vel:=base')
     robot.publisher(StopState, 'stop_state', LATCHED).publish(StopState(incarnation=1))
     controller, base = robot.publisher(sent, 'cmd_vel'), robot.collect(taken, 'base')
@@ -95,7 +95,7 @@ def test_each_fault_of_the_wiring_reaches_the_worker_and_the_views(processes, ro
 def test_a_latched_button_holds_from_the_start_until_it_is_let_go(processes, robot):
     button = robot.publisher(Bool, 'stop_button', LATCHED)
     button.publish(Bool(data=True))
-    # A second publisher of a weaker QoS must not hide the latched value.
+    # A second publisher with a weaker QoS must not hide the latched value.
     other = robot.publisher(Bool, 'stop_button', BEST_EFFORT)
     states = robot.collect(StopState, 'stop_state', LATCHED)
     node = RobotProcesses(processes, 1).start('robot_1')

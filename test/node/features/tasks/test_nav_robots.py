@@ -1,4 +1,4 @@
-"""Three real robots with nav_worker: faulty navigators, a worker and the leader killed by -9."""
+"""Three real robots with nav_worker survive faulty navigators and killed processes."""
 
 from __future__ import annotations
 
@@ -26,16 +26,16 @@ from swarm_consensus.client import AsyncioSwarmClient, Status, SwarmClient, Task
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.srv import CancelTask
 
-# Any type with a text for the name of the task will do.
+# Any service type with a string field for the task name works here.
 WORKS = ['grip=service:grip:swarm_consensus/srv/CancelTask {task: $task}']
-# Of each robot, one for each goal; then its navigator does well.
+# Navigator faults of each robot, one per goal; later goals succeed.
 FAULTS = (['rejects', 'lies'], ['aborts', 'dead'], ['', 'aborts'])
 FAR_M = 30.0
 
 
 class Hall:
     """
-    The bodies of the robots, their navigators and their grippers.
+    Simulated bodies, navigators and grippers of the robots.
 
     :ivar on_grip: called once, with the robot that has just gripped.
     """
@@ -53,7 +53,7 @@ class Hall:
             self.bodies[robot] = Body(node, robot, period_s=0.15)
             self.navigators[robot] = navigator = FaultyNavigator(node, self.bodies[robot])
             navigator.faults += faults
-            # Whatever has died is started again after a while.
+            # Restart a dead navigator after a while.
             node.create_timer(4.0, navigator.serve)
             node.create_service(CancelTask, 'grip', self._gripper(robot))
             self._executor.add_node(node)
@@ -78,14 +78,14 @@ class Hall:
         return grip
 
     def left_m(self, robot: str) -> float:
-        """Return how far a robot has still to go."""
+        """Return a robot's remaining distance to its goal."""
         body = self.bodies[robot]
         return 0.0 if body.aim is None else math.dist(body.aim, (body.x_m, body.y_m))
 
 
 @pytest.fixture
 def robots(processes: ProcessGroup) -> RobotProcesses:
-    # A consensus_node that was killed is back before its tasks are given to others.
+    # A killed consensus_node restarts before its tasks are reassigned.
     robots = RobotProcesses(processes, 3, {'tasks_duty': WAIT_S})
     robots.start_all()
     return robots
@@ -119,13 +119,13 @@ async def until(condition: Callable[[], Awaitable[Any]]) -> Any:
 
 
 async def done(client: AsyncioSwarmClient, hall: Hall, names: list[str]) -> None:
-    """Wait until tasks have ended; each is done, and was done once."""
+    """Wait until the tasks have ended, and assert that each was done exactly once."""
 
     async def ended() -> dict[str, TaskStatus]:
         tasks = (await client.tasks.list(ended=True)).tasks
         found = {task.task: task.status for task in tasks if task.task in names}
         for name, status in found.items():
-            # Nothing is said to be done that was not.
+            # A task is reported as done only if a robot has gripped for it.
             assert status is not TaskStatus.DONE or hall.grips[name], name
         whole = len(found) == len(names) and all(status.ended for status in found.values())
         return found if whole else {}
@@ -164,7 +164,7 @@ def test_every_task_is_done_once_whatever_dies(
     kills = {other: kill_worker, leader: lambda: start_anew(leader)}
 
     async def killed() -> bool:
-        """Kill what is to die while its robot is under way, whoever goes first."""
+        """Kill each target process while its robot is driving, in any order."""
         for robot in [each for each in kills if hall.left_m(each) > FAR_M]:
             kills.pop(robot)()
         return not kills
@@ -174,14 +174,14 @@ def test_every_task_is_done_once_whatever_dies(
             near = [f'near_{number}' for number in range(6)]
             await add(client, near, 4.0)
             await done(client, hall, near)
-            # Each robot has had its first one, and those that failed another.
+            # Each robot has had its first fault, and those that failed a second one.
             assert sum(len(each.faults) for each in hall.navigators.values()) <= 3
-            # Far enough that each robot is under way for a while; one has two to do.
+            # The tasks are far enough away that each robot drives for a while; one robot gets two.
             far = [f'far_{number}' for number in range(4)]
             await add(client, far, 70.0)
             await until(killed)
             await done(client, hall, far)
-            # The work is done, and its worker has not said so.
+            # Restart the robot after the work is done, but before the worker reports it.
             hall.on_grip = start_anew
             await add(client, ['last'], 4.0)
             await done(client, hall, ['last'])

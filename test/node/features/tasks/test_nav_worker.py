@@ -1,4 +1,4 @@
-"""nav_worker in one process with a robot that rolls, a navigator, and orders; over real DDS."""
+"""nav_worker in one process with a simulated robot, navigator and orders, over real DDS."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ PARAMETERS: dict[str, Any] = {
     ],
     'failure_pause': 0.1,
 }
-# On a busy machine a navigator that died would be taken for one that hangs.
+# Only the hang test uses the short timeout: on a busy machine, a dead navigator would look hung.
 STUCK_S, PATIENT_S = 10.0, 120.0
 
 
@@ -70,7 +70,7 @@ class Scene:
         return response
 
     def carried_out(self, name: str, x_m: float, **fields: Any) -> tuple[int, str]:
-        """Have a task carried out; returns what was reported."""
+        """Order a task, wait until it ends, and return the reported kind and reason."""
         self.probe.wait_for(lambda: self.orders.on_duty)
         self.orders.give(name, x_m, **fields)
         self.probe.wait_for(lambda: self.orders.free)
@@ -98,7 +98,7 @@ def test_a_task_is_done_at_its_place_and_handed_back_on_stop(scene: Scene) -> No
     scene.grip_fails = True
     kind, reason = scene.carried_out('t2', 2.0, capabilities=['grip'])
     assert (kind, reason) == (FAILED, "the service 'grip' has given up: nothing to grip")
-    # Far away: it is told to stop on its way, and has stopped when it says so.
+    # The robot is told to stop on its way to a distant task, and is at rest when it reports that.
     scene.probe.turn(2 * PARAMETERS['failure_pause'])
     scene.orders.give('t3', 200.0)
     scene.probe.wait_for(lambda: scene.body.x_m > 4.0)
@@ -114,7 +114,7 @@ def test_a_robot_follows_a_task_that_moves_and_works_where_it_ends(scene: Scene)
     scene.probe.wait_for(lambda: scene.orders.on_duty)
     scene.orders.give('t', 40.0, capabilities=['grip'])
     scene.probe.wait_for(lambda: scene.body.x_m > 1.0)
-    # Not worth another goal.
+    # This move is too small for a new goal.
     scene.orders.move(40.2)
     scene.probe.turn(0.5)
     assert len(scene.navigator.goals) == 1
@@ -163,7 +163,7 @@ def test_a_person_who_drives_the_robot_is_left_alone(scene: Scene) -> None:
     goal.pose.pose.position.x = -4000.0
     sent = person.send_goal_async(goal)
     scene.probe.wait_for(lambda: scene.orders.free and sent.done())
-    # Nav2 has given the first goal up, which does not count against the task.
+    # Nav2 aborted the first goal, which does not count as a failure of the task.
     told = 'the navigator was told by somebody else to stop'
     assert scene.orders.reports == [('t', STOPPED, told)]
     scene.probe.turn(2 * PARAMETERS['failure_pause'])
@@ -214,21 +214,21 @@ def test_a_robot_takes_tasks_only_where_it_is_located_and_charged(scene: Scene) 
 def test_a_task_is_done_once_whatever_the_navigator_does_first(
     scene: Scene, fault: str, kind: int, reason: str
 ) -> None:
-    """No work is done on a way that failed, and the robot takes tasks again when it can drive."""
+    """No work is done after a failed drive, and the robot takes tasks again once it can drive."""
     scene.navigator.faults.append(fault)
     said = scene.carried_out('t', 5.0, capabilities=['grip'])
     assert said[0] == kind and reason in said[1], said
     assert scene.grips == []
     if fault in ('dead', 'hangs'):
         scene.probe.wait_for(lambda: not scene.orders.on_duty)
-        # What hangs ends only when somebody restarts it.
+        # A hung navigator recovers only when it is restarted.
         scene.probe.turn(1.5)
         assert not scene.orders.on_duty
         scene.navigator.die()
         scene.navigator.serve()
     while said[0] != DONE:
         assert scene.grips == []
-        # As the swarm does: it is open again.
+        # Reassign the task, as the swarm would.
         said = scene.carried_out('t', 5.0, capabilities=['grip'])
     assert scene.grips == [pytest.approx(5.0)]
 
@@ -246,13 +246,13 @@ def test_a_robot_has_stopped_when_it_stands_whatever_its_navigator_says(scene: S
 
 
 def test_a_new_worker_stops_what_a_killed_one_has_begun(scene: Scene) -> None:
-    """Before it takes tasks: another robot may have the one that was under way."""
+    """A new worker cancels the old goal before taking tasks, as it may have been reassigned."""
     scene.probe.wait_for(lambda: scene.orders.on_duty)
     scene.orders.give('t', 200.0)
     scene.probe.wait_for(lambda: scene.body.x_m > 1.0)
-    # Nothing of it runs any more, as after kill -9, and its navigator drives on.
+    # The worker stops running, as after kill -9, while its navigator keeps driving.
     scene.probe.remove(scene.worker)
-    # What it said last is still on its way.
+    # Wait for the old worker's last messages, which are still in flight.
     scene.probe.turn(1.0)
     scene.orders.states.clear()
     begun_m = scene.body.x_m
@@ -283,7 +283,7 @@ def test_a_fault_of_the_robot_hands_the_task_back_once_it_stands(scene: Scene) -
     scene.probe.wait_for(lambda: scene.orders.free)
     ((_, kind, reason),) = scene.orders.reports
     assert kind == STOPPED and 'START_OCCUPIED' in reason
-    # The other navigator of Nav2 is left alone, too.
+    # The worker also yields to goals of Nav2's other navigator.
     other = scene.probe.publisher(GoalStatusArray, 'navigate_through_poses/_action/status', STOP)
     other.publish(GoalStatusArray(status_list=[GoalStatus(status=GoalStatus.STATUS_EXECUTING)]))
     scene.probe.wait_for(lambda: navigator.taken_over)

@@ -25,7 +25,7 @@ RELIABLE = QoSProfile(depth=20, reliability=ReliabilityPolicy.RELIABLE)
 
 
 class Crew:
-    """The users' nodes: they say where they are, and are through with a task after a while."""
+    """Simulated user nodes that report their position and finish each task after a delay."""
 
     def __init__(self, robots: list[str], work_s: float, silent: Iterable[str] = ()) -> None:
         self.orders: list[tuple[float, str, int, str, int]] = []
@@ -113,7 +113,7 @@ def probe(swarm):
 
 
 async def until(client, tasks, status=TaskStatus.DONE):
-    """Wait until all these tasks stand so; returns how they do."""
+    """Wait until all the tasks have this status, and return their states."""
     deadline = time.monotonic() + WAIT_S
     while True:
         answer = await client.tasks.list(ended=True)
@@ -150,7 +150,7 @@ def test_the_task_of_a_robot_that_is_killed_is_done_by_another(swarm, probe):
         async def begun():
             async with SwarmClient.connect('robot_1') as client:
                 await client.tasks.add('t', 100.0, 0.0)
-                # Whoever goes on duty first may have it.
+                # The first robot to go on duty may get the task.
                 (holder,) = (await until(client, ['t'], TaskStatus.STARTED))['t'].holders
                 return holder
 
@@ -159,7 +159,7 @@ def test_the_task_of_a_robot_that_is_killed_is_done_by_another(swarm, probe):
                 return (await until(client, ['t']))['t'].robots
 
         victim = asyncio.run(begun())
-        # The log has it before the order is there.
+        # The log records the start before the order arrives.
         probe.wait_for(lambda: crew.begun('t'))
         swarm.kill([victim])
         crew.silent.add(victim)
@@ -169,7 +169,7 @@ def test_the_task_of_a_robot_that_is_killed_is_done_by_another(swarm, probe):
         assert crew.begun('t')[0] == victim and len(crew.begun('t')) == 2
 
 
-# Its duty would run on for far longer than anybody waits.
+# The robot's duty period is far longer than the test's timeouts.
 @pytest.mark.parametrize(
     'swarm', [{'tasks_duty': 10 * WAIT_S, 'tasks_leave_time': 60.0}], indirect=True, ids=['long']
 )
@@ -187,7 +187,7 @@ def test_a_robot_that_is_told_to_end_hands_its_task_back_first(swarm, probe):
                 return (await until(client, ['t']))['t'].robots
 
         leaves = asyncio.run(begun())
-        # The log has it before the order is there.
+        # The log records the start before the order arrives.
         probe.wait_for(lambda: crew.begun('t'))
         other = next(robot for robot in swarm.names if robot != leaves)
 
@@ -203,7 +203,7 @@ def test_a_robot_that_is_told_to_end_hands_its_task_back_first(swarm, probe):
         assert swarm[leaves].interrupt() == 0
         began = time.monotonic()
         asyncio.run(given_up())
-        # Its node has reported that it stopped, so nothing was waited for to run out.
+        # The robot's node reported that it stopped, so no timeout had to expire.
         stops = [r for _, r, kind, t, _ in crew.orders if (kind, t) == (TaskOrder.STOP, 't')]
         assert stops == [leaves]
         while len(crew.begun('t')) < 2:
@@ -265,17 +265,17 @@ def test_a_swarm_that_is_rebooted_during_an_allocation_ends_every_task(swarm, pr
 
 
 def test_a_bid_that_comes_late_changes_nothing_of_what_was_awarded(swarm, probe):
-    """The robot beside the task goes on duty only when another one has it."""
+    """A task stays with its holder when a closer robot goes on duty later."""
     with Crew(swarm.names, work_s=3600.0, silent=['robot_3']) as crew:
 
         async def everything():
             async with SwarmClient.connect('robot_1') as client:
                 await client.tasks.add('t', 200.0, 0.0)
-                # Whichever of the others went on duty first.
+                # The holder is whichever other robot went on duty first.
                 holders = (await until(client, ['t'], TaskStatus.STARTED))['t'].holders
                 assert len(holders) == 1 and 'robot_3' not in holders
                 crew.silent.clear()
-                # Not before: a busy machine may look for the first time after it was done.
+                # Shorten the work only now, or a busy machine might first poll after it is done.
                 crew.work_s = 3.0
                 states = await until(client, ['t'])
                 assert states['t'].robots == holders

@@ -1,10 +1,10 @@
 """
-Tasks of five robots in the simulated world, while robots, leader and navigator are killed with -9.
+Five simulated robots finish their tasks while robots, leader and navigator get kill -9.
 
-`swarm sim FILE --ros` runs and restarts everything, as for a user. What has really been done is
-counted by the grippers. A robot dies as a whole, as without power, and not between its work and the
-commit of its report: nobody could know then that the work was done (docs/nav-worker.md). In
-`make soak` there are thirty tasks and more kills.
+`swarm sim FILE --ros` runs and restarts everything, as for a user. The grippers count the work
+actually done. A robot is killed as a whole, as in a power loss, but never between its work and the
+commit of its report, since the outcome would then be unknowable (docs/nav-worker.md). `make soak`
+uses thirty tasks and more kills.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ pytestmark = [
 
 ROBOTS = names(5)
 TASKS, KILLS = (30, 9) if TIMES > 1 else (10, 3)
-# Any type with a text for the name of the task will do.
+# Any service type with a string field for the task name works here.
 FILE = """\
 swarm: depot
 robots: 5
@@ -61,23 +61,23 @@ simulation:
   radio_range: 100
   real_time_factor: 3
 """
-# A worker that was killed needs longer until it grips again.
+# A killed worker needs longer than this before it can grip again.
 DEAD_S = 3.0
-# In all four rooms.
+# Task positions in all four rooms.
 PLACES = [(x, y) for y in (1.5, 6.5, 2.8, 5.2) for x in (1.5, 8.5, 3.2, 6.8)]
 
 
 class Grippers:
     """
-    What the robots have done; the gripper of a robot that is killed dies with it.
+    Records the work done; a killed robot's gripper ignores requests.
 
-    :ivar grips: by task, who has gripped for it.
+    :ivar grips: robots that gripped for each task.
     """
 
     def __init__(self) -> None:
         self.grips: dict[str, list[str]] = defaultdict(list)
         self.lock = threading.Lock()
-        # Requests from before are those of a worker that is dead.
+        # Kill time of each robot; requests sent before it come from the dead worker.
         self.killed: dict[str, float] = {}
 
     def serve(self, node: Any, robot: str) -> None:
@@ -94,7 +94,7 @@ class Grippers:
 
 @contextmanager
 def grippers() -> Iterator[Grippers]:
-    """Have the grippers turn in a thread of their own."""
+    """Spin the grippers in their own thread."""
     context = Context()
     rclpy.init(context=context)
     node = rclpy.create_node('grippers', context=context)
@@ -128,11 +128,11 @@ class Killer:
         try:
             os.kill(pid, signal.SIGKILL)
         except ProcessLookupError:
-            # It has just died, and is not started again yet.
+            # The process has just died and has not been restarted yet.
             pass
 
     def strike(self, leader: str, tasks: dict[str, TaskState]) -> None:
-        """Kill the next one, unless that would be while a robot has gripped and not said so."""
+        """Kill the next victim, unless it has gripped and not yet reported that."""
         if self.done % 3 == 2:
             self._strike('sim_node')
             self.done += 1
@@ -154,7 +154,7 @@ class Killer:
 
 
 async def carried_out(killer: Killer, hands: Grippers) -> dict[str, TaskState]:
-    """Have the tasks carried out, and kill meanwhile; returns how they ended."""
+    """Run the tasks while killing processes, and return their final states."""
     async with SwarmClient.connect(ROBOTS) as swarm:
         for number in range(TASKS):
             await add(swarm, f'task_{number:02}', PLACES[number % len(PLACES)])
@@ -165,7 +165,7 @@ async def carried_out(killer: Killer, hands: Grippers) -> dict[str, TaskState]:
             done = 0
             for name, task in tasks.items():
                 done += task.status.ended
-                # Nothing is said to be done that was not.
+                # A task is reported as done only if a robot has gripped for it.
                 assert task.status is not TaskStatus.DONE or hands.grips[name], name
             if answer.status is Status.DECIDED and done == TASKS:
                 return tasks

@@ -1,7 +1,7 @@
 """
-Mistakes that an agreement could be built with, each built in by replacing one thing for one test.
+Mutations that each inject one bug into the agreement protocol for one test.
 
-The seam is here and not in the product: nothing of swarm_consensus knows of it.
+They are applied by monkeypatching, so swarm_consensus needs no hooks for them.
 """
 
 from __future__ import annotations
@@ -23,17 +23,17 @@ from swarm_consensus.simulation.adversary.robot import Disk
 
 Mutation = Callable[[pytest.MonkeyPatch], None]
 
-# Within so many seeds each must be caught.
+# Each mutation must be caught within this many seeds.
 SEEDS_MAX = 2_000
 
 
 def too_few_echoes(patch: pytest.MonkeyPatch) -> None:
-    """A robot is ready after f + 1 echoes, so that two values of one liar get through."""
+    """Send READY after f + 1 echoes, so two values from one liar can be accepted."""
     patch.setattr(QuorumSizes, 'echo', property(lambda self: self.faults + 1))
 
 
 def deliver_what_one_honest_robot_is_ready_for(patch: pytest.MonkeyPatch) -> None:
-    """A value is delivered with f + 1 readies: the others may never get as many."""
+    """Deliver after f + 1 READY messages, which other robots may never receive."""
     original = ReliableBroadcast._advance
 
     def advance(self: ReliableBroadcast) -> None:
@@ -48,7 +48,7 @@ def deliver_what_one_honest_robot_is_ready_for(patch: pytest.MonkeyPatch) -> Non
 
 
 def nobody_gets_ready_by_others(patch: pytest.MonkeyPatch) -> None:
-    """f + 1 readies make nobody ready, so some deliver what the others wait for."""
+    """Do not send READY after f + 1 READY messages, so only some robots deliver."""
     original = ReliableBroadcast._get_ready
 
     def get_ready(self: ReliableBroadcast) -> None:
@@ -64,17 +64,17 @@ def nobody_gets_ready_by_others(patch: pytest.MonkeyPatch) -> None:
 
 
 def values_from_anybody(patch: pytest.MonkeyPatch) -> None:
-    """A value is taken for the proposer's whoever sends it."""
+    """Accept a value from any sender as the proposer's value."""
     patch.setattr(ReliableBroadcast, '_attested', lambda self, root: True)
 
 
 def no_confirmation(patch: pytest.MonkeyPatch) -> None:
-    """CONF is left out, as in the published version: the adversary follows the coin for ever."""
+    """Omit CONF, as in the published version, so the adversary can track the coin forever."""
     patch.setattr(BinaryAgreement, '_confirmed', lambda self, at: at.saw)
 
 
 def decide_against_the_coin(patch: pytest.MonkeyPatch) -> None:
-    """One side seen alone is decided, whatever the coin shows."""
+    """Decide a value if it is the only one seen, regardless of the coin."""
     original = BinaryAgreement._advance
 
     def advance(self: BinaryAgreement) -> None:
@@ -89,7 +89,7 @@ def decide_against_the_coin(patch: pytest.MonkeyPatch) -> None:
 
 
 def one_end_is_enough(patch: pytest.MonkeyPatch) -> None:
-    """One robot that has decided is believed, which may be a liar."""
+    """Adopt the decision of a single robot, which may be a liar."""
     original = BinaryAgreement._note
 
     def note(
@@ -104,7 +104,7 @@ def one_end_is_enough(patch: pytest.MonkeyPatch) -> None:
 
 
 def support_of_one_is_passed_on(patch: pytest.MonkeyPatch) -> None:
-    """A side that one robot supports is supported by all: also what only liars want."""
+    """Relay a value that only one robot supports, even if that robot is a liar."""
 
     def relay(self: BinaryAgreement, round_: int, at: Any) -> None:
         for side in (0, 1):
@@ -115,7 +115,7 @@ def support_of_one_is_passed_on(patch: pytest.MonkeyPatch) -> None:
 
 
 def vote_against_too_early(patch: pytest.MonkeyPatch) -> None:
-    """Robots vote against the rest when n - 2f inputs are in."""
+    """Vote against the remaining inputs once n - 2f inputs are accepted."""
     original = CommonSubset._turn
 
     def turn(self: CommonSubset) -> None:
@@ -133,17 +133,17 @@ def vote_against_too_early(patch: pytest.MonkeyPatch) -> None:
 
 
 def shares_of_coins_are_not_checked(patch: pytest.MonkeyPatch) -> None:
-    """Whatever a robot calls its share is taken for one."""
+    """Accept every coin share without verifying it."""
     patch.setattr(subset._Coins, 'valid', lambda self, round_, sender, share: True)
 
 
 def what_was_said_is_not_durable(patch: pytest.MonkeyPatch) -> None:
-    """A robot reboots with no memory of what it said."""
+    """Make a robot forget its sent statements when it reboots."""
     patch.setattr(Disk, 'recall', lambda self, epoch: None)
 
 
 def a_filled_slot_is_filled_anew(patch: pytest.MonkeyPatch) -> None:
-    """A robot that reboots says what it thinks now, not what it said."""
+    """Make a rebooted robot send its current vote instead of repeating its earlier one."""
     original = Voice.vote
 
     def vote(self: Voice, kind: StatementKind, proposer: int, round_: int, value: int) -> int:
@@ -156,7 +156,7 @@ def a_filled_slot_is_filled_anew(patch: pytest.MonkeyPatch) -> None:
 
 
 def an_echo_without_its_value(patch: pytest.MonkeyPatch) -> None:
-    """The hash is echoed before all pieces are there."""
+    """Echo the hash before all pieces have arrived."""
     original = ReliableBroadcast._keep
 
     def keep(self: ReliableBroadcast, root: bytes, piece: Any) -> None:
@@ -170,7 +170,7 @@ def an_echo_without_its_value(patch: pytest.MonkeyPatch) -> None:
 
 
 def possible_or_not(patch: pytest.MonkeyPatch) -> None:
-    """A robot counts those who hold to a side that only liars may have supported."""
+    """Count votes for a value that only liars may have supported."""
     original = BinaryAgreement._look
 
     def look(self: BinaryAgreement, at: Any) -> None:
@@ -182,7 +182,7 @@ def possible_or_not(patch: pytest.MonkeyPatch) -> None:
 
 
 def a_throw_instead_of_what_came_out(patch: pytest.MonkeyPatch) -> None:
-    """With local coins: who heard of a side throws its coin nevertheless, unless it decides."""
+    """With local coins, flip the coin instead of adopting a received value, unless deciding."""
 
     def second_half(self: GradedAgreement, half: Any) -> bool:
         held = self._held(half)
@@ -203,7 +203,7 @@ def a_throw_instead_of_what_came_out(patch: pytest.MonkeyPatch) -> None:
 
 
 def one_word_decides(patch: pytest.MonkeyPatch) -> None:
-    """Where robots crash: one word of the second half decides, and its robot may be gone."""
+    """With crash faults, decide on one second-half vote, whose sender may have crashed."""
     original = GradedAgreement._second_half
 
     def second_half(self: GradedAgreement, half: Any) -> bool:
@@ -221,7 +221,7 @@ def one_word_decides(patch: pytest.MonkeyPatch) -> None:
 
 
 def silent_after_the_end(patch: pytest.MonkeyPatch) -> None:
-    """Who has decided says no more than that: another may be short of its support for ever."""
+    """Stop sending after deciding, so another robot may wait for support forever."""
     for machine in (BinaryAgreement, GradedAgreement):
         original = machine._end
 
@@ -233,7 +233,7 @@ def silent_after_the_end(patch: pytest.MonkeyPatch) -> None:
 
 
 def ask_for_what_the_proposer_alone_has(patch: pytest.MonkeyPatch) -> None:
-    """Of two values of a liar the one is asked for that only the liar vouches for."""
+    """Of a liar's two values, request the one that only the liar vouches for."""
     patch.setattr(ReliableBroadcast, '_certainty', lambda self, root: (self._offered == root, root))
 
 

@@ -1,7 +1,7 @@
 """
-The agreement keeps its promises against an adversary that schedules, delays, reboots and lies.
+The agreement's guarantees hold against an adversary that schedules, delays, reboots and lies.
 
-Everything comes from the seed; a failure prints the command that replays it.
+The seed determines the whole run; a failure prints the command that replays it.
 """
 
 from __future__ import annotations
@@ -35,14 +35,14 @@ from swarm_consensus.simulation.adversary.report import failure_text
 from swarm_consensus.simulation.adversary.styles import STYLES
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 
-# Of which every size, strategy and style is drawn.
+# Enough seeds to draw every size, strategy and style.
 SEEDS = 400
 EQUAL = (3, 11, 12, 19, 26)
 
 
 @lru_cache(1000)
 def fought(seed: int) -> tuple[AdversaryReport | None, Exception | None]:
-    """Run a seed, once in a process that looks at it several times."""
+    """Run a seed and cache the result for other tests in this process."""
     report, error, _ = run_seed(seed)
     return report, error
 
@@ -55,7 +55,7 @@ def test_no_adversary_breaks_a_promise(seed: int) -> None:
 
 
 def test_the_seeds_hold_every_size_strategy_and_style() -> None:
-    """Within the seeds of this file, or a strategy would hold for want of a run."""
+    """The seeds cover every size, strategy and style, so none passes untested."""
     plans = [draw(seed) for seed in range(1, SEEDS + 1)]
     sizes = Counter((plan.lies, plan.robots) for plan in plans)
     assert set(sizes) == {
@@ -77,7 +77,7 @@ def test_the_seeds_hold_every_size_strategy_and_style() -> None:
 
 
 def test_adversaries_are_adversaries() -> None:
-    """What the seeds draw does happen, or the promises would hold for want of trouble."""
+    """The drawn faults really occur, so the guarantees do not hold trivially."""
     reports: list[AdversaryReport] = []
     for seed in range(1, 121):
         report, error = fought(seed)
@@ -87,7 +87,7 @@ def test_adversaries_are_adversaries() -> None:
     assert sum(report.crashed for report in reports) > 10
     assert sum(report.dropped for report in reports) > 500
     assert sum(report.accused for report in reports) > 1_000
-    # The scripts take the robots past the rounds whose coin is known beforehand.
+    # The scripted adversaries push the robots past the rounds with a predictable coin.
     for style in SCRIPTS:
         followed = [report.followed for report in reports if report.plan.style == style]
         assert sum(followed) > 3 * len(followed), (style, followed)
@@ -95,7 +95,7 @@ def test_adversaries_are_adversaries() -> None:
 
 @pytest.mark.parametrize('faults', [1, 2, 3, 4])
 def test_three_robots_for_each_liar_are_refused(faults: int) -> None:
-    """With n = 3f the promises cannot be kept, and neither with n = 2f where robots crash."""
+    """The guarantees cannot hold with n = 3f for liars or n = 2f for crashes."""
     with pytest.raises(AgreementConfigError, match=f'it takes {3 * faults + 1} robots'):
         QuorumSizes(3 * faults, faults, lies=True)
     with pytest.raises(AgreementConfigError, match=f'it takes {2 * faults + 1} robots'):
@@ -103,7 +103,7 @@ def test_three_robots_for_each_liar_are_refused(faults: int) -> None:
 
 
 def test_what_is_refused_would_break(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Let in all the same, three robots with a silent liar among them wait for ever."""
+    """With the size check disabled, three robots with one silent liar wait forever."""
     monkeypatch.setattr(quorum, 'quorum_problem', lambda robots, faults, lies: '')
     plan = next(
         plan
@@ -116,7 +116,7 @@ def test_what_is_refused_would_break(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_two_runs_of_a_seed_are_equal_to_the_last_byte() -> None:
-    """In one process, and in others that hash strings differently."""
+    """A seed gives the same digest in processes with different string hashing."""
     program = (
         'from swarm_consensus.simulation.adversary.arena import run_seed\n'
         f'for seed in {EQUAL}:\n'

@@ -1,9 +1,9 @@
 """
-The adversary finds known mistakes of agreement protocols, each built in one at a time.
+The adversary detects known bugs of agreement protocols, injected one at a time.
 
-Beside each mistake stands a seed that caught it, where the search begins; from there it goes
-through all of SEEDS_MAX seeds. `python test/simulation/features/agreed/test_agreement_mutations.py`
-searches from seed 1 and prints the first that catches each.
+The search starts at a seed known to catch the mutation and continues through all SEEDS_MAX seeds.
+`python test/simulation/features/agreed/test_agreement_mutations.py` searches from seed 1 and prints
+the first seed that catches each mutation.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ CAUGHT_AT = {
 
 
 def catch(first: int) -> tuple[int, str]:
-    """Return the first seed that fails, from `first` on and around, and what it finds."""
+    """Return the first failing seed and its error, starting at `first` and wrapping around."""
     for offset in range(mutations.SEEDS_MAX):
         seed = (first - 1 + offset) % mutations.SEEDS_MAX + 1
         _, error, _ = run_seed(seed)
@@ -61,12 +61,12 @@ def test_a_mistake_is_caught(mutation: object, monkeypatch: pytest.MonkeyPatch) 
     seed, found = catch(CAUGHT_AT[mutation.__name__])
     print(f'seed {seed}: {found}')
     assert seed, f'{mutations.SEEDS_MAX} seeds did not catch it'
-    # A promise is broken; the mistake does not merely trip over itself.
+    # The mutation must break an invariant, not just raise an unrelated error.
     assert found.startswith('InvariantBroken'), found
 
 
 def main() -> int:
-    """Search for each mistake from the first seed on."""
+    """Search for a seed that catches each mutation, starting at seed 1."""
     missed = 0
     for mutation in mutations.MUTATIONS:
         with pytest.MonkeyPatch.context() as patch:

@@ -1,8 +1,8 @@
 """
-Streams that several robots hold: nothing that was acknowledged is lost, doubled, reordered or
-skipped, whatever happens to the robots, and no offset is given twice.
+Replicated streams never lose, duplicate, reorder or skip an acknowledged record, and never assign
+an offset twice, under any robot failure.
 
-Everything comes from the seed.
+The seed determines the whole run.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """
-Random stops in a troubled swarm: who is said to be at rest is, and only committed releases end one.
+Random stops under faults: a robot reported at rest is at rest, and only a committed release ends a
+stop.
 
-Everything comes from the seed.
+The seed determines the whole run.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """
-Tasks in a troubled swarm: none is with two robots, none is forgotten, each ends with its reason.
+Tasks under faults: no task runs on two robots or is lost, and each ends with a reason.
 
-Everything comes from the seed. `again` in a report counts what nobody can rule out: a robot was
-through with a task and lost its power, or its radio, before anybody heard of it.
+The seed determines the whole run. `again` in a report counts unavoidable repeats: a robot finished
+a task but lost power or its radio link before reporting it.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ TROUBLED_NS = 30 * SECOND
 @seeds(2, soak=2)
 def test_no_task_is_with_two_robots_and_none_is_forgotten(seed: int) -> None:
     report = Storm(seed, TROUBLED_NS).run()
-    # There was trouble, and there was work.
+    # The run included both faults and completed tasks.
     assert report.crashes + report.splits > 0
     assert report.ended['DONE'] > 5
 
@@ -40,7 +40,7 @@ def test_two_runs_of_a_seed_are_equal() -> None:
 
 
 def cut_off_at_work() -> Crew:
-    """Cut a robot off that is in the middle of a long task, for long; returns the crew."""
+    """Isolate a robot for a long time in the middle of a task, and return the crew."""
     robots = ('r1', 'r2', 'r3')
     configs = [RuntimeConfig('zoo', robot, robots, (), name_probe_ns=0) for robot in robots]
     world = World(1, configs, listener=lambda *told: crew.hear(*told), overhear=False)

@@ -1,7 +1,7 @@
 """
-Robots whose consensus_node alone is killed, at each step of a task, and the programs that live on.
+Kill only consensus_node at each step of a task, while the worker programs keep running.
 
-Each task is done once, and ends as DONE. The programs do what docs/tasks.md asks of them.
+Each task runs once and ends as DONE. The programs follow docs/tasks.md.
 """
 
 from __future__ import annotations
@@ -32,17 +32,17 @@ from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.world import World
 
 ROBOTS = ('r1', 'r2', 'r3')
-# Kills: with the first frames after an award, the second ones, and so on.
+# Number of kill points: the first frames after an award, the second frames, and so on.
 STEPS = 14
 LEFT_NS_MAX = 60 * SECOND
 
 
 class Program:
     """
-    Carries out the tasks of one robot, in a process of its own.
+    Worker program that runs the tasks of one robot, as if in a separate process.
 
-    :param done: by task, how often anybody was through with it.
-    :ivar task: that it is at; '': none.
+    :param done: number of times each task was completed, by any robot.
+    :ivar task: the current task; '' if there is none.
     """
 
     def __init__(self, world: World, robot: str, done: Counter[str], random: Random) -> None:
@@ -57,7 +57,7 @@ class Program:
         self._untaken: dict[int, TaskEnded] = {}
 
     def hear(self, output: Output) -> None:
-        """Do what the robot is told."""
+        """Handle a task output of the robot."""
         now_ns = self._world.now_ns
         if isinstance(output, TaskGo):
             self.task, self._award = output.record.name, output.record.award
@@ -71,7 +71,7 @@ class Program:
             if award != self._award:
                 known = self._ended.get(award)
                 self._untaken[award] = known or TaskEnded(output.task, award, ReportKind.STOPPED)
-            # It takes its time to stop, and may be through with the task before.
+            # Stopping takes time, so the task may finish first.
             stops_ns = now_ns + self._random.randint(0, SECOND // 5)
             self._world.at(stops_ns, lambda: self._end(award, ReportKind.STOPPED))
 
@@ -83,21 +83,21 @@ class Program:
             self.tell()
 
     def tell(self) -> None:
-        """Say what the robot does not know, and where it is."""
+        """Report the position and any pending task results to the robot."""
         if self.task and self._world.now_ns > self._until_ns - SECOND:
             self._end(self._award, ReportKind.STOPPED)
         if self._world.up(self._robot):
             self._world.put(self._robot, WorkerUpdate(Worker(self._robot, 0.0, 0.0)))
-            # Taken, and maybe lost at once.
+            # The robot accepts the result but may crash and lose it immediately.
             while self._untaken and self._world.up(self._robot):
                 self._world.put(self._robot, self._untaken.popitem()[1])
 
 
 def play(seed: int) -> int:
     """
-    Have a task done for each step; returns how many robots were killed when it was done already.
+    Run one task per kill point; return how many kills came after the task was done.
 
-    :raises AssertionError: a task was with two robots, was done twice, or was not done.
+    :raises AssertionError: a task ran on two robots, was done twice, or was not done.
     """
     random = Random(f'{seed}/restarts')
     faults = Faults(random.choice((0.0, 0.2)), delay_max_ns=20 * MILLISECOND)
@@ -139,7 +139,7 @@ def play(seed: int) -> int:
             for robot in ROBOTS:
                 if not world.up(robot):
                     late += done[name]
-                    # Sooner than its duty ends.
+                    # Restart the robot before its duty expires.
                     for _ in range(random.randint(0, 8)):
                         run()
                     world.start(robot)
@@ -155,7 +155,7 @@ def test_a_task_is_done_once_at_whichever_step_its_consensus_node_is_killed(seed
 
 
 def test_a_robot_that_forgets_what_its_earlier_boot_had_is_found_out(monkeypatch) -> None:
-    """There are kills between the work and the commit of its report."""
+    """Some kills happen after the work is done but before its report is committed."""
     assert play(1) > 0
 
     def holds(self: TaskFeature, record: TaskRecord) -> bool:

@@ -1,4 +1,4 @@
-"""Which topic of a recording `swarm feed` plays into which input of a robot."""
+"""Tests of how `swarm feed` routes the topics of a recording to a robot's inputs."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def test_each_robot_gets_its_own_topics_of_a_recording_of_several():
     streams += [SourceTopic(f'/{name}/odom', 'odometry', SensorRole.ODOMETRY) for name in 'ab']
     found = routed(streams, [robot('a'), robot('b')])
     assert len(found) == 8 and all(topic == name for topic, name in found.items())
-    # The other topics follow the images.
+    # The other topics come from the same robot as the chosen images.
     found = routed(streams, [robot('a')], '/b/camera/image_raw:=camera/image_raw')
     assert len(found) == 4 and all(name.startswith('/b/') for name in found.values())
 

@@ -1,4 +1,4 @@
-"""The sources of `swarm feed`, the video that it writes, and its errors about files."""
+"""Tests of the sources, video output and file errors of `swarm feed`."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def test_the_video_of_a_phone_is_turned_upright(tmp_path):
     frame[:8] = 255
     (item,) = played(write_video(tmp_path / 'phone.mp4', [frame], rotation=90))
     upright = pixels(item.message)
-    # Turned counterclockwise, the top edge is on the left.
+    # After a counterclockwise rotation, the top edge is on the left.
     assert upright.shape == (48, 32, 3) and upright[:, :6].min() > 200 > upright[:, 10:].max()
 
 
@@ -82,7 +82,7 @@ def test_images_come_in_natural_order_and_upright(tmp_path):
         PIL.Image.fromarray(gray(number)).save(tmp_path / f'view{number}.png')
     PIL.Image.fromarray(np.full((32, 48), 100 << 8, np.uint16)).save(tmp_path / 'view11.png')
     exif = PIL.Image.Exif()
-    exif[0x0112] = 6  # Orientation: turned by 90 degrees.
+    exif[0x0112] = 6  # Orientation: rotated by 90 degrees.
     PIL.Image.fromarray(gray(200)).save(tmp_path / 'view12.JPG', exif=exif)
     (tmp_path / 'notes.txt').write_text('not an image')
     items = played(tmp_path, fps=2.0)
@@ -95,7 +95,7 @@ def test_images_come_in_natural_order_and_upright(tmp_path):
 
 
 def test_a_webcam_skips_the_images_that_a_slow_consumer_missed():
-    """The test device of FFmpeg stands in for V4L2; the brightness counts its images."""
+    """FFmpeg's test device replaces V4L2; the brightness encodes the frame number."""
     device = "color=size=16x16:rate=100,format=gray,geq=lum='min(N,255)',realtime"
     items = Webcam(device, 'lavfi').items(['camera'])
     levels = [int(pixels(next(items).message)[0, 0, 0])]
@@ -165,7 +165,7 @@ def test_an_mcap_file_of_another_library_is_read(tmp_path):
 
 
 def test_the_stamps_set_the_pace_also_across_a_jump_of_their_clock(tmp_path):
-    """A simulation ran at half speed, and was reset after the third image."""
+    """The recorded simulation ran at half speed and was reset after the third image."""
     stamps_s = [100.0, 100.5, 101.0, 1.0, 1.5]
     messages = [
         ('/image', LOGGED_NS + number * SECOND, stamped(Image(), round(stamp_s * SECOND)))

@@ -1,4 +1,4 @@
-"""The JSON writer's output passes a strict parser and holds nothing that a terminal would obey."""
+"""The JSON writer's output passes a strict parser and contains no terminal control codes."""
 
 from __future__ import annotations
 

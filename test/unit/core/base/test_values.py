@@ -1,4 +1,4 @@
-"""A value is a frozen dataclass to whoever reads or asks it, and made in C."""
+"""A value class behaves like a frozen dataclass but is implemented in C."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ def test_it_compares_hashes_and_shows_as_a_frozen_dataclass_does() -> None:
 
 
 def test_nothing_in_it_changes() -> None:
-    """A dataclass says so with an error of the same kind."""
+    """Mutation raises AttributeError, as it does for a frozen dataclass."""
     pair: Any = Pair(1)
     assert issubclass(FrozenInstanceError, AttributeError)
     for name in ('a', 'unknown'):

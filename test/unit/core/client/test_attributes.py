@@ -17,7 +17,7 @@ from swarm_consensus.features.stop.manifest import MANIFEST
 
 
 def declare(monkeypatch: pytest.MonkeyPatch, name: str) -> None:
-    """Leave one feature, whose attribute has the given name."""
+    """Patch the manifests to a single feature whose attribute has the given name."""
     manifest = replace(MANIFEST, client=replace(MANIFEST.client, name=name))
     monkeypatch.setattr(attributes, 'manifests', lambda: (manifest,))
 

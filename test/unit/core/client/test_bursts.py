@@ -1,4 +1,4 @@
-"""Requests that come faster than a robot takes them are kept, and so are the answers."""
+"""Requests and responses that arrive faster than they are processed are queued, not lost."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def test_a_burst_of_requests_is_answered_without_asking_again(
             return bool(first.done())
 
         turn(users, answered)
-        # The robot is busy with something else meanwhile, and then the user is.
+        # The robot does not spin while the requests arrive, nor the user while the responses do.
         wanted = [f'subject {number}' for number in range(COUNT)]
         answers = [client.propose(subject, 'a') for subject in wanted]
         turn(robots, lambda: len(asked) > COUNT)

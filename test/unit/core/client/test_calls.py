@@ -1,4 +1,4 @@
-"""The calls of a client, where its executor is behind."""
+"""Tests of client calls when the executor lags behind."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from swarm_consensus.core.client.open_calls import OpenCalls
 
 
 class Timer:
-    """As one of rclpy: once destroyed it bears nothing any more."""
+    """Fake timer that, like rclpy's, cannot be used after it is destroyed."""
 
     def __init__(self) -> None:
         self.destroyed = False
@@ -39,7 +39,7 @@ def test_a_tick_that_was_on_its_way_when_the_client_was_closed_does_nothing() ->
 
 
 class Service:
-    """As a client of rclpy, whose answer comes when a test says so."""
+    """Fake rclpy service client whose responses the test sets."""
 
     def __init__(self) -> None:
         self.asked: list[Future[str]] = []
@@ -59,7 +59,7 @@ class Service:
 def test_an_answer_that_waits_where_the_program_was_held_up_is_taken(
     monkeypatch: pytest.MonkeyPatch, answered: bool
 ) -> None:
-    """The tick that is late comes before the answer, and does not end the call."""
+    """A late timer tick that runs before a queued response does not time out the call."""
     now_s = 100.0
     monkeypatch.setattr(client_calls.time, 'monotonic', lambda: now_s)
     service: Any = Service()

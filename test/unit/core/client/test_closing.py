@@ -1,4 +1,4 @@
-"""A client that is closed ends what is under way, and nobody complains of what nobody awaits."""
+"""Closing a client ends its pending calls, without warnings about unawaited errors."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from swarm_consensus.core.ros.participant import destroy_last_node
 def test_calls_of_a_node_that_nobody_awaits_end_in_silence(
     ros_environment: dict[str, str], capfd: pytest.CaptureFixture[str]
 ) -> None:
-    """Also those that are coroutines of the client; who awaits one is told."""
+    """Unawaited calls and coroutines end silently; an awaited call raises an error."""
     context = make_context()
     node = Node('closing', context=context, enable_rosout=False, start_parameter_services=False)
     executor = make_executor(context)
@@ -46,7 +46,7 @@ def test_calls_of_a_node_that_nobody_awaits_end_in_silence(
 def test_a_call_that_is_cancelled_after_it_has_failed_ends_in_silence(
     capfd: pytest.CaptureFixture[str],
 ) -> None:
-    """A watch that is closed cancels what it has asked a robot that is not there."""
+    """This happens when a closed watch cancels its request to a missing robot."""
     call: PollingFuture[None] = PollingFuture()
     call.set_exception(RobotNotFoundError('nobody is there'))
     call.cancel()
@@ -79,7 +79,7 @@ def test_a_program_that_gives_up_and_closes_hears_nothing_more(
 def test_what_was_answered_before_is_asked_in_the_event_loop_itself(
     ros_environment: dict[str, str],
 ) -> None:
-    """So is not what was never answered: it may have to make entities of ROS, which takes long."""
+    """The first request to a service uses the thread, since creating ROS entities is slow."""
     threads: list[int] = []
 
     def ask(client: SwarmClient) -> PollingFuture[str]:
@@ -106,7 +106,7 @@ def test_what_was_answered_before_is_asked_in_the_event_loop_itself(
 def test_what_waits_for_the_thread_is_done_in_the_order_of_asking(
     ros_environment: dict[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Also in an executor that runs its newest task first, as that of Jazzy does."""
+    """The order holds even if the executor runs its newest task first, as in Jazzy."""
     thread = asyncio_bridge._ClientThread('order', [], SwarmClient, print)
     tasks, order = [], []
     monkeypatch.setattr(thread._executor, 'create_task', tasks.append)

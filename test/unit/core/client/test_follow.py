@@ -1,4 +1,4 @@
-"""Following things through gaps: what is told of them, and which robot is asked."""
+"""Tests of following state across gaps: which updates are reported and which robot is asked."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def follower(told: list[Thing], past: bool = False) -> Follower[Thing]:
 
 @pytest.mark.parametrize('past', [False, True])
 def test_what_was_missed_is_read_and_told_once(past: bool, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A robot that does not answer is asked again, and what it tells late is no news."""
+    """Failed reads are retried, and outdated updates are not reported."""
     for name in ('SETTLE_S', 'RETRY_S', 'LOOK_PERIOD_S'):
         monkeypatch.setattr(follow, name, 0.01)
     told: list[Thing] = []
@@ -67,7 +67,7 @@ def test_what_was_missed_is_read_and_told_once(past: bool, monkeypatch: pytest.M
         await until(2 + past)
         follows.take(Thing('a', 4))
         follows.take(Thing('a', 3))
-        # The robot was restarted, and told this while nobody could hear it.
+        # The robot restarted and published these updates before the client was subscribed.
         stands['a'], stands['c'] = Thing('a', 5), Thing('c', 7, ended=True)
         for incarnation in (1, 1, 2):
             follows.see_status(SwarmStatus(incarnation=incarnation))
@@ -99,14 +99,14 @@ def test_reports_of_a_mission_have_an_order(changes: dict[str, Any], news: bool)
 
 
 def test_a_mission_may_have_the_name_of_one_that_has_ended() -> None:
-    """What a robot tells that is behind is something else."""
+    """A new mission with a reused name is distinguished from a lagging robot's report."""
     ended = replace(REPORT, status=MissionStatus.COMPLETED, history_length=9)
     assert follows(replace(REPORT, history_length=1), ended)
     assert not follows(replace(REPORT, history_length=7), ended)
 
 
 class Time:
-    """The clock of the module, moved by hand."""
+    """Manually advanced clock for the failover module."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.now = 100.0
@@ -170,11 +170,11 @@ def test_members_are_told_once_whoever_tells_of_them() -> None:
         Member('b', True, 4),
         Member('c', True, 5),
     ]
-    # Another robot tells from here on, and has not heard of the last boot of c.
+    # From here on, the statuses come from b, which has not seen the latest boot of c.
     assert changes.take(status('b', 4, a=(False, 3), c=(True, 1))) == [Member('a', False, 3)]
     assert changes.take(status('b', 4, a=(True, 6))) == [
         Member('a', True, 6),
         Member('c', False, 1),
     ]
-    # What is gone for good is told once, and kept no longer.
+    # A robot that has left permanently is reported once and then forgotten.
     assert changes.take(status('b', 4, a=(True, 6))) == []

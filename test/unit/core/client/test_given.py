@@ -1,4 +1,4 @@
-"""Whole numbers for seconds and text for values, in every method: what people type first."""
+"""Every client method accepts integers for seconds and text for values."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from swarm_consensus.msg import WorkerState
 
 @pytest.fixture
 def client(ros_environment: dict[str, str]) -> Iterator[SwarmClient]:
-    """A client whose robot is not there: what is wrong with a request is said before that."""
+    """A client without a robot; invalid requests fail before discovery times out."""
     context = make_context()
     node = Node('asking', context=context, enable_rosout=False, start_parameter_services=False)
     client = SwarmClient(node, robot='robot_1', discovery_timeout=5)
@@ -28,7 +28,7 @@ def client(ros_environment: dict[str, str]) -> Iterator[SwarmClient]:
 
 
 async def work(_task: AssignedTask) -> None:
-    """Do nothing for a task."""
+    """Handle a task by doing nothing."""
 
 
 ASK: dict[str, Callable[[SwarmClient], Future]] = {
@@ -88,7 +88,7 @@ def test_every_method_takes_whole_numbers_and_text(client: SwarmClient) -> None:
 
 
 def test_every_method_that_asks_is_tried_here() -> None:
-    """A method that is added takes them, too."""
+    """Every request method is listed in ASK, so new methods are tested too."""
     of_all = {
         name
         for name in dir(SwarmClient)

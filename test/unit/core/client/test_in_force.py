@@ -1,4 +1,4 @@
-"""Who begins to watch late acts once on each subject, whatever the robot publishes again."""
+"""A late watcher gets one current decision per subject, even if the robot republishes."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def at_once(result: Any) -> Future:
 
 
 class Robot:
-    """A robot as its services show it: what it has applied, and whether it hears a quorum."""
+    """Fake robot services that expose the applied decisions and the quorum state."""
 
     def __init__(self, *subjects: str, level: Level = Level.COMMITTED) -> None:
         self.made: list[Decision] = []
@@ -90,7 +90,7 @@ class Robot:
 
 
 def told(watch: InForce | FromNow, decisions: list[Decision]) -> list[str]:
-    """Return what is passed on of what a robot publishes."""
+    """Feed decisions to a watch and return the choices that it passes on."""
     passed: list[Decision] = []
     for decision in decisions:
         watch.take(decision)
@@ -113,7 +113,7 @@ def test_the_decision_in_force_of_each_subject_and_what_follows(level: Level) ->
 
 
 def test_a_robot_that_starts_with_the_watch_tells_its_log_as_if_it_were_news() -> None:
-    """There is no leader yet, so it has applied nothing of its log."""
+    """Without a leader, the robot has not applied any of its log yet."""
     robot = Robot()
     robot.has_quorum = False
     watch = InForce(robot, 'mode')
@@ -171,7 +171,7 @@ def test_what_named_no_answer_is_over() -> None:
 
 @pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED, Level.FUSED])
 def test_who_wants_none_that_is_past_gets_none(level: Level) -> None:
-    """Cyclone DDS may bring them all the same, and a robot that restarts publishes its log."""
+    """Cyclone DDS may still deliver past decisions, and a restarted robot republishes its log."""
     robot = Robot('mode', 'sign')
     robot.decide('mode', level)
     watch = FromNow(robot)

@@ -1,4 +1,4 @@
-"""A failing call or iterator harms no other one, and a failed thread fails all of them."""
+"""A failing call or iterator does not affect the others, but a failed thread fails them all."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Goals that may last for days: asked for again, sent anew, and cancelled by nobody else."""
+"""Goals that may last for days are polled, resent, and cancelled only by their caller."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ AWAY_S = 10.0
 
 @dataclass
 class Response:
-    """What a robot answers who is asked for the result."""
+    """A robot's response to a result request."""
 
     result: str
     status: int = GoalStatus.STATUS_SUCCEEDED
@@ -26,7 +26,7 @@ class Response:
 
 @dataclass
 class Handle:
-    """A goal that was accepted, or not."""
+    """Fake handle of an accepted or rejected goal."""
 
     accepted: bool = True
     cancelled: int = 0
@@ -41,7 +41,7 @@ class Handle:
 
 
 class Robot:
-    """An action client whose robot does what the test says."""
+    """Fake action client whose responses the test controls."""
 
     def __init__(self) -> None:
         self.there = True
@@ -56,7 +56,7 @@ class Robot:
 
 
 class Play:
-    """A call, and the time."""
+    """A goal call with a manually advanced clock."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, timeout: float = float('inf')) -> None:
         self.now = 100.0
@@ -82,7 +82,7 @@ class Play:
             self.now += 0.25
 
     def accepted(self) -> Handle:
-        """Have the robot take the goal."""
+        """Make the robot accept the goal."""
         self.run(0.25)
         handle = Handle()
         self.robot.sent[-1].set_result(handle)
@@ -142,7 +142,7 @@ def test_who_waits_cancels_also_where_the_goal_is_still_on_its_way(play: Play) -
 def test_who_waits_cancels(play: Play) -> None:
     handle = play.accepted()
     play.call.future.cancel()
-    # An executor calls what is to be called at the end of a future; there is none here.
+    # There is no executor here to run the future's done callback, so call it directly.
     play.call.drop()
     assert handle.cancelled == 1
 

@@ -1,4 +1,4 @@
-"""Input past a limit is refused by the client, with its size and the limit, and is not sent."""
+"""The client rejects oversized input without sending it, and reports its size and the limit."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def client(ros_environment: dict[str, str]) -> Iterator[SwarmClient]:
     context.try_shutdown()
 
 
-# The term in the message, the limit, and a call with a text of ASCII characters.
+# Each case has the term in the error message, the limit, and a call that takes ASCII text.
 LIMITS: list[tuple[str, int, Callable[[SwarmClient, str], Future]]] = [
     ('the subject', 256, lambda c, x: c.propose(x, 'a')),
     ('the choice', 256, lambda c, x: c.propose('s', x)),

@@ -1,4 +1,4 @@
-"""Coroutines in the executors of rclpy that can be cancelled, and pauses, as in asyncio."""
+"""Tests of asyncio-style cancellable coroutines and sleeps in rclpy executors."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def test_a_coroutine_begins_before_the_node_spins_and_ends_with_its_result(home:
         began = time.monotonic()
         await home.loop.sleep(0.1)
         slept = time.monotonic() - began
-        # One of rclpy itself, which in older versions does not say that it is awaited.
+        # A plain rclpy future, which in older versions does not yield itself when awaited.
         return str(await foreign), slept
 
     job = home.loop.spawn(work())
@@ -138,7 +138,7 @@ def test_a_coroutine_that_is_cancelled_just_as_another_thread_begins_it_never_ru
 
 
 def test_who_waits_for_a_job_that_was_cancelled_just_now_goes_on(home: Home) -> None:
-    """Futures of Jazzy call nobody who asks after they were cancelled."""
+    """In Jazzy, a callback added to an already cancelled future is never called."""
     home.executor.add_node(home.node)
 
     class Late(Future):  # type: ignore[type-arg]

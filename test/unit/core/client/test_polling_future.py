@@ -1,4 +1,4 @@
-"""A coroutine of a user that awaits a client leaves the core to others, in any executor."""
+"""A user coroutine that awaits the client does not busy-wait, in any executor."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ from swarm_consensus.core.client.polling_future import REST_MAX_S, PollingFuture
 from swarm_consensus.core.ros.context import make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 
-# Whether the executors of rclpy park coroutines, as they do from 7.1.9 and 9.1.4 on.
+# Whether rclpy's executors suspend waiting coroutines, as they do since 7.1.9 and 9.1.4.
 RCLPY_PARKS = next(iter(rclpy.Future().__await__())) is not None
 WAIT_S = 0.5
-# Rests are short at first, and one is left out where the executor did something else.
+# Sleeps are short at first, and are skipped when the executor had other work.
 RESUMED_MAX = 2 * WAIT_S / REST_MAX_S + 100
 
 
@@ -41,7 +41,7 @@ KINDS: dict[str, Callable[[Any], Any]] = {
 
 
 class Home:
-    """A node of a user, in an executor of one kind."""
+    """A user's node in an executor of the given kind."""
 
     def __init__(self, kind: str) -> None:
         self.context = rclpy.Context()
@@ -80,7 +80,7 @@ def home(kind: str, ros_environment: dict[str, str]) -> Iterator[Home]:
 
 @pytest.fixture
 def rests(monkeypatch: pytest.MonkeyPatch) -> list[float]:
-    """How long those who wait have rested."""
+    """The durations for which waiting coroutines have slept."""
     rests: list[float] = []
     rest = polling_future.rest
 
@@ -116,7 +116,7 @@ def test_who_waits_is_resumed_seldom(home: Home, kind: str, rests: list[float], 
     assert max(counted.resumed for counted in waits) < RESUMED_MAX
     if kind == 'ours' or RCLPY_PARKS:
         assert {counted.resumed for counted in waits} == {1}
-    # An executor that sleeps by itself is not held up.
+    # No sleep is added in an executor that blocks on its own.
     assert bool(rests) == (kind == 'events' and not RCLPY_PARKS)
 
 
@@ -167,7 +167,7 @@ def test_what_is_done_already_is_not_waited_for(home: Home) -> None:
 
 
 def test_calls_and_watches_of_a_client_are_awaited_so(home: Home, kind: str) -> None:
-    """There is no robot; that is waited for as well."""
+    """Waiting for a missing robot to be discovered does not busy-wait either."""
     client = SwarmClient(home.node, robot='nobody', discovery_timeout=WAIT_S)
     asked = Counted(client.propose('sign', 'stop'))
     decisions = client.decisions('sign')

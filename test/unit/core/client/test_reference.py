@@ -1,4 +1,4 @@
-"""The reference of the client is that of its docstrings."""
+"""The client reference page matches the docstrings."""
 
 from __future__ import annotations
 
@@ -8,5 +8,5 @@ from swarm_consensus.client.reference import reference
 
 
 def test_the_page_is_up_to_date(repository: Path) -> None:
-    """If this fails: `python -m swarm_consensus.client.reference > docs/client.md`."""
+    """If this fails, run `python -m swarm_consensus.client.reference > docs/client.md`."""
     assert (repository / 'docs' / 'client.md').read_text() == reference()

@@ -1,4 +1,4 @@
-"""A method and its asyncio twin say the same: to `inspect`, to help(), and to a type checker."""
+"""A method and its asyncio twin look the same to `inspect`, help() and a type checker."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ PAIRS = [(SwarmClient, AsyncioSwarmClient), *attribute_classes().values()]
 
 
 def with_twins() -> list[Any]:
-    """Every method that returns a future or a stream, with the class that has its twin."""
+    """Return every method that returns a future or a stream, with its twin's class."""
     found = []
     for origin, twin in PAIRS:
         for name, method in inspect.getmembers(origin, inspect.isfunction):
-            # Entering the asyncio client is how that one finds its robot.
+            # The asyncio client finds its robot when its context is entered.
             if name.startswith('_') or name == 'wait_until_found':
                 continue
             returned = get_type_hints(method).get('return')
@@ -52,7 +52,7 @@ def test_a_twin_has_the_arguments_and_the_text_of_its_method(
     assert inspect.getdoc(twin) == inspect.getdoc(method)
 
 
-# What a type checker must say of a line stands behind it.
+# The comment on each line names the error that the type checker must report.
 PROGRAM = """
 from collections.abc import AsyncIterator
 from typing import assert_type
@@ -80,7 +80,7 @@ async def ask(client: SwarmClient, twin: AsyncioSwarmClient) -> None:
 def test_a_type_checker_sees_wrong_arguments_of_both(tmp_path: Path) -> None:
     program = tmp_path / 'program.py'
     program.write_text(PROGRAM)
-    # With the options of `make lint`, so that its cache serves.
+    # Use the options of `make lint` to reuse its cache.
     checked = subprocess.run(
         [sys.executable, '-m', 'mypy', '--strict', '--allow-subclassing-any', str(program)],
         capture_output=True, text=True, cwd=ROOT,

@@ -1,4 +1,4 @@
-"""What a watch passes on, and what an iterator holds for one who is slow; without a robot."""
+"""Tests of watch filters and of iterator buffering for slow consumers, without a robot."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ MADE = Decision(
 
 
 def run(coroutine: Coroutine[Any, Any, Any]) -> Any:
-    """Step a coroutine as an executor does, as long as it can go on."""
+    """Step a coroutine to completion, as an executor does."""
     try:
         while True:
             coroutine.send(None)
@@ -117,7 +117,7 @@ def test_too_slow_is_said_after_what_is_held(monkeypatch: pytest.MonkeyPatch) ->
     assert [run(stream.__anext__()) for _ in range(2)] == [0, 1]
     with pytest.raises(OverrunError, match='read the log'):
         run(stream.__anext__())
-    stream.push(3)  # and it goes on
+    stream.push(3)  # the stream continues after the overrun
     assert run(stream.__anext__()) == 3
 
 
@@ -148,7 +148,7 @@ def test_a_callback_keeps_its_kind_and_gets_what_is_wanted() -> None:
 
 
 def test_a_value_that_comes_as_one_begins_to_wait_is_taken(monkeypatch: pytest.MonkeyPatch) -> None:
-    """In a MultiThreadedExecutor another thread may hand it in just then."""
+    """In a MultiThreadedExecutor, another thread may push a value just as the wait starts."""
     stream: WatchIterator[int] = WatchIterator(lambda: None, newest_only=False)
     make = watches.PollingFuture
 

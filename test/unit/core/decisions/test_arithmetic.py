@@ -1,4 +1,4 @@
-"""Arithmetic with equal bits everywhere: near the truth, and within what it is the mean of."""
+"""The bit-reproducible arithmetic is accurate, and a mean stays within its inputs."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def test_exponential_is_within_two_units_of_the_last_place(x: float) -> None:
 
 
 def test_exponential_has_the_bits_that_it_has_had() -> None:
-    """Golden bits: a change of them splits swarms whose robots are not updated together."""
+    """Golden values: changing them would split a swarm that runs mixed releases."""
     assert [exp(x).hex() for x in (-0.0, -1e-300, -0.3, -1.0, -2.5, -80.0, -708.0, -745.0)] == [
         '0x1.0000000000000p+0',
         '0x1.0000000000000p+0',
@@ -70,7 +70,7 @@ def test_mean_is_that_of_the_definition_and_never_outside(ordered: list[float]) 
 
 
 def test_mean_of_equal_numbers_is_that_number() -> None:
-    """The sum of three of these is rounded, and a third of it is another number."""
+    """The sum of three copies is rounded, so dividing it by three gives a different number."""
     number = 0.8818873094883071
     assert math.fsum([number] * 3) / 3 != number
     assert mean([number] * 3) == number

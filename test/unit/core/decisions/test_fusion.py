@@ -1,4 +1,4 @@
-"""Fusion rules against what their definitions say, written out the slow way."""
+"""Tests of the fusion rules against naive implementations of their definitions."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarm_consensus.core.decisions.fusion import RULES, fuse, normalise
 
 
 def slow_log_linear(rows: list[list[float]], weights: list[float]) -> list[float]:
-    """Product of the robots' likelihoods to the power of their weights, normalised."""
+    """Return the normalised product of the likelihoods, each raised to its weight."""
     products = []
     for label in range(len(rows[0])):
         product = 1.0
@@ -24,7 +24,7 @@ def slow_log_linear(rows: list[list[float]], weights: list[float]) -> list[float
 
 
 def slow_linear(rows: list[list[float]], weights: list[float]) -> list[float]:
-    """Weighted mean of the robots' distributions."""
+    """Return the weighted mean of the robots' distributions."""
     total = [0.0] * len(rows[0])
     for row, weight in zip(rows, weights, strict=True):
         evidence = sum(math.exp(value) for value in row)
@@ -50,7 +50,7 @@ def test_rule_equals_its_definition(rule: str, slow: object, seed: int) -> None:
 
 @pytest.mark.parametrize('rule', sorted(RULES))
 def test_order_of_robots_and_offset_of_a_robot_do_not_matter(rule: str) -> None:
-    """A likelihood is known up to a factor; who speaks first says nothing."""
+    """Scaling a robot's likelihood or reordering the robots does not change the result."""
     rows = np.log(np.array([[0.7, 0.2, 0.1], [0.1, 0.6, 0.3]]))
     weights = np.array([1.0, 2.0])
     fused = fuse(rule, rows, weights)

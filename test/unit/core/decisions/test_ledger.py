@@ -1,4 +1,4 @@
-"""Decisions: revisions in order, a bounded history that says where it begins."""
+"""Tests of the ledger: ordered revisions, and a bounded history that reports its start."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarm_consensus.core.decisions.types import ANY_REVISION, Command, Decision
 def command(
     subject: str = 's', choice: str = 'x', request_id: str = 'r1', expected: int = ANY_REVISION
 ) -> Command:
-    """A proposal, with what the test cares about."""
+    """Return a proposal command with the given fields."""
     return Command(
         request_id=request_id,
         proposer='a',
@@ -31,12 +31,12 @@ def command(
 
 
 def put(ledger: Ledger, *commands: Command, first: int = 1) -> list[Decision]:
-    """Apply commands to a ledger as the log would, from an index on."""
+    """Apply commands to a ledger as the log would, starting at index `first`."""
     return [ledger.apply(index, 1, each)[0] for index, each in enumerate(commands, start=first)]
 
 
 def test_expected_revision_lets_one_of_two_through() -> None:
-    """Compare-and-set: the loser gets the decision in force and a reason."""
+    """The loser of a compare-and-set gets the current decision and a reason."""
     ledger = Ledger()
     won, lost = put(ledger, command(choice='x', expected=0), command(choice='y', expected=0))
     assert won.status is Status.DECIDED
@@ -48,7 +48,7 @@ def test_expected_revision_lets_one_of_two_through() -> None:
 
 
 def test_slice_gives_decisions_in_log_order_from_an_index() -> None:
-    """Entries that made no decision leave gaps; the slice passes over them."""
+    """Entries without a decision leave gaps, which the slice skips."""
     ledger = Ledger()
     put(ledger, command('a'))
     put(ledger, command('b'), command('a'), first=3)
@@ -58,7 +58,7 @@ def test_slice_gives_decisions_in_log_order_from_an_index() -> None:
 
 
 def test_slice_is_bounded_in_bytes_and_always_gets_further() -> None:
-    """Reading on from the last index ends, however large the values are."""
+    """A slice has at least one decision, so paging terminates even with large values."""
     ledger = Ledger()
     put(ledger, *(replace(command(), value=b'v' * 60) for _ in range(5)))
     assert [d.index for d in ledger.slice(1, 10, 130)] == [1, 2]
@@ -69,7 +69,7 @@ def test_slice_is_bounded_in_bytes_and_always_gets_further() -> None:
 def test_history_is_bounded_and_says_where_it_begins(
     monkeypatch: pytest.MonkeyPatch, count: int, size: int
 ) -> None:
-    """In number and in bytes; what is in force stays, however old it is."""
+    """The history is bounded by count and bytes; current decisions are kept at any age."""
     monkeypatch.setattr(ledger_module, 'HISTORY_MAX', count)
     monkeypatch.setattr(ledger_module, 'HISTORY_BYTES_MAX', size)
     monkeypatch.setattr(ledger_module, '_SLACK', 7)
@@ -92,7 +92,7 @@ def test_history_is_bounded_and_says_where_it_begins(
 
 
 def test_an_image_that_contradicts_itself_is_refused() -> None:
-    """Each with what is wrong, and nothing is guessed."""
+    """Each inconsistent image raises an error that names the problem."""
     ledger = Ledger()
     put(ledger, command('a'), command('b'))
     image = ledger.image()

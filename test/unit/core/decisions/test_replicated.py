@@ -1,4 +1,4 @@
-"""The replicated state: equal logs, equal states; each request once, whatever it asks for."""
+"""Equal logs give equal replicated states, and every request is applied only once."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from swarm_consensus.features.keyvalue.protocol.watch import EventKind
 def command(
     subject: str = 's', choice: str = 'x', request_id: str = 'r1', expected: int = ANY_REVISION
 ) -> Command:
-    """A proposal, with what the test cares about."""
+    """Return a proposal command with the given fields."""
     return Command(
         request_id=request_id,
         proposer='a',
@@ -44,13 +44,13 @@ def command(
 
 
 def put(state: ReplicatedState, *commands: AnyCommand | None) -> list[Applied]:
-    """Append commands to a state as the log would; returns what they did."""
+    """Apply commands to a state as the log would, and return the results."""
     results = [state.apply(state.index + 1, 1, repr(each).encode(), each) for each in commands]
     return [each for each in results if each is not None]
 
 
 def random_log(draw: Random, length: int) -> Sequence[AnyCommand | None]:
-    """Entries of all kinds, some of them repetitions of earlier ones."""
+    """Return entries of all kinds, including duplicates of earlier ones."""
     log: list[AnyCommand | None] = []
     for index in range(1, length + 1):
         kind = draw.random()
@@ -79,7 +79,7 @@ def random_log(draw: Random, length: int) -> Sequence[AnyCommand | None]:
 
 
 def test_repeated_request_is_applied_once_and_answered_alike() -> None:
-    """A retry finds what the first one did, also when it stands in the log twice."""
+    """A retry gets the original outcome, even if the request is in the log twice."""
     state = ReplicatedState()
     first, other, again = put(
         state, command(choice='x'), command(choice='y', request_id='r2'), command(choice='x')
@@ -92,7 +92,7 @@ def test_repeated_request_is_applied_once_and_answered_alike() -> None:
 
 
 def test_an_operation_on_a_key_is_done_once_and_its_refusal_is_remembered_too() -> None:
-    """A refused compare-and-set that comes again is not done though it would fit now."""
+    """A retried compare-and-set stays refused even though it would now succeed."""
     state = ReplicatedState()
     first = keyvalue_command('s#1', Put('k', b'1'), 0, 0)
     lost = keyvalue_command('s#2', Put('k', b'2', expected=Expected(version=2)), 0, 0)
@@ -108,7 +108,7 @@ def test_an_operation_on_a_key_is_done_once_and_its_refusal_is_remembered_too() 
 
 
 def test_a_command_of_an_unknown_session_is_refused_as_expired() -> None:
-    """At both kinds, with the decision in force."""
+    """Proposals and key operations are both refused; a proposal gets the current decision."""
     state = ReplicatedState()
     _, decided, put_result = put(
         state,
@@ -125,7 +125,7 @@ def test_a_command_of_an_unknown_session_is_refused_as_expired() -> None:
 
 
 def test_an_id_that_was_used_for_another_kind_gets_that_ones_outcome() -> None:
-    """It is the same request as far as the log can know."""
+    """The log treats two commands with the same ID as the same request."""
     state = ReplicatedState()
     first, second = put(state, command(), keyvalue_command('r1', Put('k', b''), 0, 0))
     assert second.outcome == first.outcome
@@ -133,7 +133,7 @@ def test_an_id_that_was_used_for_another_kind_gets_that_ones_outcome() -> None:
 
 
 def test_time_passes_by_the_log_and_takes_leases_with_it() -> None:
-    """A TimeCommand needs no session: of two that follow the same, one counts."""
+    """A TimeCommand needs no session: of two with the same predecessor, only one counts."""
     state = ReplicatedState()
     results = put(
         state,
@@ -148,7 +148,7 @@ def test_time_passes_by_the_log_and_takes_leases_with_it() -> None:
 
 
 def test_entries_out_of_order_stop_the_robot() -> None:
-    """A gap in the log is a broken invariant, not something to go on with."""
+    """A gap in the log violates an invariant and is fatal."""
     state = ReplicatedState()
     state.apply(1, 1, b'', None)
     with pytest.raises(ValueError, match='entry 3 applied after entry 1'):
@@ -157,7 +157,7 @@ def test_entries_out_of_order_stop_the_robot() -> None:
 
 @seeds(20)
 def test_equal_logs_give_equal_states_and_digests(seed: int) -> None:
-    """And one different entry gives another digest."""
+    """Equal logs give equal states, and changing one entry changes the digest."""
     log = random_log(Random(seed), 200)
     one, two = ReplicatedState(), ReplicatedState()
     assert put(one, *log) == put(two, *log), f'seed {seed}'

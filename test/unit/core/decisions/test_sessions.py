@@ -1,4 +1,4 @@
-"""Sessions: a command is done once, answered alike, and never guessed about."""
+"""Sessions apply a command once, repeat its outcome, and refuse it when in doubt."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarm_consensus.core.state.sessions import SessionAdmission, Sessions, pars
 
 
 class Log:
-    """A table driven as by a log; an outcome is the index of the entry that did the command."""
+    """A session table driven like a log; an outcome is the index that applied the command."""
 
     def __init__(self) -> None:
         self.table: Sessions[int] = Sessions(lambda outcome: 10)
@@ -22,7 +22,7 @@ class Log:
     def do(
         self, session: str, sequence: int, acked: int = 1, base: int | None = None
     ) -> tuple[SessionAdmission, int | None]:
-        """The next entry holds a command; returns how it was judged."""
+        """Apply a command as the next entry, and return its admission and outcome."""
         self.index += 1
         base = self.index - 1 if base is None else base
         admission, outcome = self.table.admit(self.index, session, sequence, acked, base)
@@ -54,12 +54,12 @@ EXPIRED = (SessionAdmission.EXPIRED, None)
 def test_session_and_sequence_are_read_from_the_id(
     request_id: str, parsed: tuple[str, int]
 ) -> None:
-    """Whatever is no sequence number leaves the id a session of its own."""
+    """An ID without a valid sequence number forms its own session."""
     assert parse_request_id(request_id) == parsed
 
 
 def test_a_repetition_gets_the_first_outcome_also_out_of_order() -> None:
-    """Commands of a robot commit in any order and with gaps."""
+    """A robot's commands may commit in any order and with gaps."""
     log = Log()
     assert [log.do('r', n) for n in (3, 1, 7)] == [NEW, NEW, NEW]
     assert [log.do('r', n) for n in (1, 7, 3)] == [
@@ -73,7 +73,7 @@ def test_a_repetition_gets_the_first_outcome_also_out_of_order() -> None:
 
 
 def test_what_is_acknowledged_is_forgotten_and_refused_from_then_on() -> None:
-    """A copy that comes late does nothing, though its outcome is gone."""
+    """A late duplicate has no effect, even though its outcome has been discarded."""
     log = Log()
     for n in (1, 2, 4):
         log.do('r', n)
@@ -83,7 +83,7 @@ def test_what_is_acknowledged_is_forgotten_and_refused_from_then_on() -> None:
 
 
 def test_an_acknowledgement_beyond_all_bounds_costs_no_time() -> None:
-    """Nor does it take away the command that brings it."""
+    """A huge acknowledgement is fast and does not discard the command that carries it."""
     log = Log()
     log.do('r', 1)
     assert log.do('r', 10**17, acked=2**62) == NEW
@@ -91,7 +91,7 @@ def test_an_acknowledgement_beyond_all_bounds_costs_no_time() -> None:
 
 
 def test_a_client_that_keeps_no_account_opens_its_session_with_one() -> None:
-    """A later command of a session that is not known is refused, not done again."""
+    """A later command of an unknown session is refused, not applied again."""
     log = Log()
     assert log.do('c', 2, acked=0) == EXPIRED
     assert len(log.table) == 0
@@ -102,7 +102,7 @@ def test_a_client_that_keeps_no_account_opens_its_session_with_one() -> None:
 def test_a_command_of_a_session_that_was_given_up_is_refused(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """The one used the longest ago goes; what it may have done is not done again."""
+    """The least recently used session is evicted, and its commands are not applied again."""
     monkeypatch.setattr(sessions_module, 'SESSIONS_MAX', 2)
     log = Log()
     log.do('a', 1)
@@ -112,14 +112,14 @@ def test_a_command_of_a_session_that_was_given_up_is_refused(
     assert log.do('a', 1) == (SessionAdmission.REPEATED, 1)
     assert log.do('b', 1, base=1) == EXPIRED
     assert log.do('b', 2, acked=0) == EXPIRED
-    # A robot that knows the log beyond that opens its session again, and only old copies fail.
+    # A robot with a newer base index reopens its session, and only old duplicates fail.
     assert log.do('b', 9, base=2) == NEW
     assert log.do('b', 1, base=1) == EXPIRED
     assert log.do('b', 8, base=3) == NEW
 
 
 def test_outcomes_are_bounded_in_a_session_and_in_all(monkeypatch: pytest.MonkeyPatch) -> None:
-    """By number and bytes; the session in use is the last to go."""
+    """Outcomes are bounded by count and bytes, and the active session is evicted last."""
     monkeypatch.setattr(sessions_module, 'SESSION_OUTCOMES_MAX', 4)
     log = Log()
     for n in range(1, 6):
@@ -139,7 +139,7 @@ def test_outcomes_are_bounded_in_a_session_and_in_all(monkeypatch: pytest.Monkey
 
 @seeds(30)
 def test_no_command_is_ever_done_twice(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Copies at any later time, sessions given up and opened again; and over an image."""
+    """No command runs twice despite late duplicates, session eviction and image restores."""
     monkeypatch.setattr(sessions_module, 'SESSIONS_MAX', 3)
     monkeypatch.setattr(sessions_module, 'SESSION_OUTCOMES_MAX', 6)
     monkeypatch.setattr(sessions_module, 'OUTCOMES_MAX', 12)
@@ -197,7 +197,7 @@ def test_an_image_that_contradicts_itself_is_refused(
     outcomes: tuple[tuple[int, int, int], ...],
     reason: str,
 ) -> None:
-    """Each with what is wrong."""
+    """Each inconsistent image raises an error that names the problem."""
     table: Sessions[int] = Sessions(lambda outcome: 1)
     with pytest.raises(ImageError, match=reason):
         table.restore(5, 1, rows, outcomes)

@@ -1,4 +1,4 @@
-"""Open subjects: what counts as evidence, and when the policy lets an answer out."""
+"""Tests of which evidence open subjects accept, and when the policy allows a decision."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ ALL = ('a', 'b', 'c')
 def evidence(
     robot: str, *probabilities: float, sequence: int = 1, age_ms: int = 0, incarnation: int = 1
 ) -> RobotEvidence:
-    """One robot's evidence, given as probabilities of the three labels."""
+    """Return one robot's evidence, given as probabilities of the three labels."""
     return RobotEvidence(
         robot=robot,
         incarnation=incarnation,
@@ -49,7 +49,7 @@ def evidence(
 
 
 def subjects(**changes: object) -> Subjects:
-    """Subjects with the one policy, changed."""
+    """Return `Subjects` with the test policy and the given changes."""
     return Subjects(Policies((replace(POLICY, **changes),)))  # type: ignore[arg-type]
 
 
@@ -57,7 +57,7 @@ SURE = (0.9, 0.05, 0.05)
 
 
 def test_decides_at_once_when_all_that_are_alive_have_spoken() -> None:
-    """No waiting for `settle` when nobody is left to wait for."""
+    """The `settle` delay is skipped once every live robot has sent evidence."""
     s = subjects()
     assert s.offer(evidence('a', *SURE), 0) is EvidenceResult.ACCEPTED
     assert s.verdict('animal', 0, ('a', 'b')) is None
@@ -69,7 +69,7 @@ def test_decides_at_once_when_all_that_are_alive_have_spoken() -> None:
 
 
 def test_waits_settle_for_a_robot_that_is_alive_and_silent() -> None:
-    """With quorum there, the third robot gets 50 ms and not more."""
+    """Once a quorum has sent evidence, the third robot gets at most 50 ms."""
     s = subjects()
     s.offer(evidence('a', *SURE), 0)
     s.offer(evidence('b', *SURE), 10 * MS)
@@ -79,7 +79,7 @@ def test_waits_settle_for_a_robot_that_is_alive_and_silent() -> None:
 
 
 def test_unsure_evidence_waits_for_the_deadline_and_says_low_confidence() -> None:
-    """The best label below the confidence asked is given as just that."""
+    """A best label below the required confidence is reported as LOW_CONFIDENCE."""
     s = subjects()
     s.offer(evidence('a', 0.4, 0.35, 0.25), 0)
     s.offer(evidence('b', 0.4, 0.35, 0.25), 0)
@@ -91,7 +91,7 @@ def test_unsure_evidence_waits_for_the_deadline_and_says_low_confidence() -> Non
 
 
 def test_give_up_and_too_few_robots_are_undecided() -> None:
-    """No answer is made up: neither against `give_up` nor without quorum of evidence."""
+    """The verdict is UNDECIDED under `give_up` or without a quorum of evidence."""
     s = subjects(decide_at_deadline=False)
     s.offer(evidence('a', 0.4, 0.35, 0.25), 0)
     s.offer(evidence('b', 0.4, 0.35, 0.25), 0)
@@ -107,7 +107,7 @@ def test_give_up_and_too_few_robots_are_undecided() -> None:
 
 @seeds(50)
 def test_evidence_counts_once_whatever_order_it_comes_in(seed: int) -> None:
-    """Duplicates, retries and reordering end in the newest evidence of each robot, once."""
+    """Despite duplicates and reordering, only each robot's newest evidence counts, once."""
     draw = random.Random(seed)
     newest: dict[str, RobotEvidence] = {}
     stream = []
@@ -148,14 +148,14 @@ def test_evidence_counts_once_whatever_order_it_comes_in(seed: int) -> None:
 def test_bad_evidence_is_refused_with_its_reason(
     change: dict[str, object], outcome: EvidenceResult
 ) -> None:
-    """Nothing implausible gets into a fusion."""
+    """Invalid evidence is rejected before it reaches the fusion."""
     s = subjects()
     assert s.offer(replace(evidence('a', *SURE), **change), 0) is outcome  # type: ignore[arg-type]
     assert not s.open
 
 
 def test_old_evidence_stops_counting() -> None:
-    """After `evidence_age_max` a robot's evidence no longer makes the quorum."""
+    """After `evidence_age_max`, a robot's evidence no longer counts towards the quorum."""
     s = subjects(deadline_ns=10_000 * MS)
     s.offer(evidence('a', *SURE), 0)
     s.offer(evidence('b', *SURE), 1500 * MS)
@@ -165,7 +165,7 @@ def test_old_evidence_stops_counting() -> None:
 
 
 def test_closed_subject_opens_only_for_newer_evidence() -> None:
-    """What was seen before the decision does not start another round."""
+    """Evidence observed before the decision does not start another round."""
     s = subjects()
     s.offer(evidence('a', *SURE), 0)
     s.close('animal', 100 * MS)
@@ -182,7 +182,7 @@ def test_number_of_open_subjects_is_bounded() -> None:
 
 
 def test_policy_of_the_longest_prefix_serves_a_subject() -> None:
-    """'animal/pet/7' takes the policy of 'animal/pet' where there is one."""
+    """'animal/pet/7' uses the policy of 'animal/pet' if it exists."""
     pet = replace(POLICY, name='animal/pet')
     policies = Policies((POLICY, pet))
     assert policies.find('animal/pet/7') is pet
@@ -195,19 +195,19 @@ def test_policy_of_the_longest_prefix_serves_a_subject() -> None:
     [('majority', 5, 3), ('majority', 4, 3), ('majority', 1, 1), ('all', 4, 4), ('2', 4, 2)],
 )
 def test_quorum_rules(rule: str, robots: int, quorum: int) -> None:
-    """What the words mean in robots."""
+    """Each quorum rule maps to the expected number of robots."""
     assert quorum_of(rule, robots) == quorum
 
 
 @pytest.mark.parametrize('rule', ['0', '5', '-1', 'most', ''])
 def test_quorum_that_cannot_be_is_refused(rule: str) -> None:
-    """With a message that says what may stand there."""
+    """The error for an invalid quorum rule lists the valid values."""
     with pytest.raises(ValueError, match='must be'):
         quorum_of(rule, 4)
 
 
 def test_one_robot_has_no_everlasting_veto() -> None:
-    """However sure one robot is, three others that are fairly sure win."""
+    """Three fairly confident robots outvote one extremely confident robot."""
     s = subjects(quorum=4)
     certain = replace(evidence('liar', 0.1, 0.8, 0.1), log_likelihood=(-1e6, 0.0, -1e6))
     s.offer(certain, 0)

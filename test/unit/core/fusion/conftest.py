@@ -1,4 +1,4 @@
-"""Makes the helpers beside these tests importable (pytest's importlib mode does not)."""
+"""Makes the helpers in this directory importable (pytest's importlib mode does not)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Robots with a relay each on a radio graph, and a centre that knows what each of them has said."""
+"""Simulated relays on a radio graph, with a central record of each robot's items."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ class RelaySwarm:
     """
     Robots r000, r001, ... whose ticks are the rounds of the radio.
 
-    :ivar said: the newest that each robot has said in all its boots; the truth to compare with.
+    :ivar said: each robot's newest item across all boots, used as the ground truth.
     """
 
     def __init__(
@@ -50,13 +50,13 @@ class RelaySwarm:
         return Relay(config, Random(self.random.getrandbits(64)), admit)
 
     def reboot(self, robot: int) -> None:
-        """Let a robot forget everything but its count of boots."""
+        """Reset a robot's state, except for its boot count."""
         self.boots[robot] += 1
         self.sequences[robot] = 0
         self.relays[robot] = self._boot(robot)
 
     def say(self, robot: int, body: bytes, topic: str = TOPIC) -> RelayItem:
-        """Let a robot say something new."""
+        """Publish a new item from a robot."""
         self.sequences[robot] += 1
         item = RelayItem(self.names[robot], self.boots[robot], self.sequences[robot], topic, body)
         self.relays[robot].put(item)
@@ -64,7 +64,7 @@ class RelaySwarm:
         return item
 
     def run(self, rounds: int = 1) -> None:
-        """Let rounds pass."""
+        """Run the given number of rounds."""
         for _ in range(rounds):
             for receiver, sender, message in self.radio.next_round():
                 self.relays[receiver].receive(self.names[sender], message)
@@ -77,12 +77,12 @@ class RelaySwarm:
                     self.radio.send(robot, send.message)
 
     def held(self, robot: int, topic: str = TOPIC) -> dict[str, tuple[int, int, bytes]]:
-        """What a robot holds: (boot, sequence, body) of each robot."""
+        """Return the (boot, sequence, body) that a robot holds for each origin."""
         items = self.relays[robot].held(topic)
         return {name: (i.incarnation, i.sequence, i.body) for name, i in items.items()}
 
     def truth(self, robots: set[int] | None = None) -> dict[str, tuple[int, int, bytes]]:
-        """What everybody should hold."""
+        """Return the items that every robot should hold."""
         return {
             item.origin: (item.incarnation, item.sequence, item.body)
             for robot, item in self.said.items()
@@ -90,7 +90,7 @@ class RelaySwarm:
         }
 
     def settle(self, rounds_max: int, robots: set[int] | None = None) -> int:
-        """Let rounds pass until all hold the truth; returns how many it took."""
+        """Run until all robots hold the ground truth, and return the number of rounds."""
         for count in range(rounds_max + 1):
             truth = self.truth(robots)
             if all(self.held(r) == truth for r in (robots or range(len(self.relays)))):

@@ -1,4 +1,4 @@
-"""The averaging mode: mass is kept, and every robot ends with the sums over its part."""
+"""Averaging conserves mass, and every robot converges to the sums over its partition."""
 
 from __future__ import annotations
 
@@ -32,14 +32,14 @@ WIDTH = 3
 
 class Ledger:
     """
-    Holds the invariant of averaging.py over all robots, after every step.
+    Checks the invariant of averaging.py on all robots after every step.
 
-    Flows are compared with all that the other end has ever held as flowed out in that session.
+    Each inflow must equal an outflow that the peer recorded earlier in the same session.
     """
 
     def __init__(self, swarm: Averages) -> None:
         self.swarm = swarm
-        # By (sender, its boot, its session, receiver, its boot, its session): what had flowed.
+        # Past outflows by (sender, its boot, its session, receiver, its boot, its session).
         self.out: dict[tuple[object, ...], set[bytes]] = {}
 
     def _session(self, giver: int, taker: int, boot: int, session: int) -> tuple[object, ...]:
@@ -47,7 +47,7 @@ class Ledger:
         return (giver, self.swarm.boots[giver], link.mine, taker, boot, session)
 
     def check(self) -> None:
-        """Check all robots that run."""
+        """Check all running robots."""
         swarm = self.swarm
         for robot, average in enumerate(swarm.averages):
             for name, link in average.links.items():
@@ -68,26 +68,28 @@ class Ledger:
             assert (average.mass == flowed).all(), robot
 
     def conserved(self, robots: set[int]) -> None:
-        """See that the mass of robots whose links agree is what they put in, to the last unit."""
+        """Check that the mass of robots with consistent links exactly equals their inputs."""
         averages = [self.swarm.averages[robot] for robot in robots]
         total = sum(average.mass for average in averages)
         for robot in robots:
             for name, link in self.swarm.averages[robot].links.items():
                 other = self.swarm.averages[self.swarm.places[name]]
                 back = other.links[self.swarm.names[robot]]
-                # What is under way, or lost, is what one side gave and the other has not got.
+                # Add the mass that was sent but not received, because it is in flight or lost.
                 total = total + link.out - back.got
         assert (total == sum(average.input for average in averages)).all()
 
 
 def random_vector(random: Random) -> np.ndarray:
-    """An input."""
+    """Return a random input vector."""
     return np.array([random.uniform(-5, 5) for _ in range(WIDTH)])
 
 
 @seeds(100)
 def test_mass_is_kept_and_sums_come_out_over_random_histories(seed: int) -> None:
-    """Loss, repetition, overtaking, splits, reboots, robots that are gone, changed inputs."""
+    """
+    Sums converge despite loss, duplicates, reordering, splits, reboots, crashes and new inputs.
+    """
     random = Random(seed)
     robots = random.randint(2, 9)
     graph = arbitrary(robots, random)
@@ -110,7 +112,7 @@ def test_mass_is_kept_and_sums_come_out_over_random_histories(seed: int) -> None
         for _ in range(random.randint(0, 40)):
             swarm.step()
             ledger.check()
-    # From here on nothing changes: each part has the sums over its own.
+    # With no further changes, each partition converges to its own sums.
     there: Graph = [
         {other for other in near if swarm.up[other]} if swarm.up[robot] else set()
         for robot, near in enumerate(swarm.radio.graph)
@@ -130,7 +132,7 @@ def test_mass_is_kept_and_sums_come_out_over_random_histories(seed: int) -> None
 @pytest.mark.parametrize('graph', [ring, grid, geometric, full])
 @pytest.mark.parametrize('loss', [0.0, 0.1, 0.3])
 def test_every_graph_gives_the_sums(graph: object, loss: float) -> None:
-    """Twenty robots each."""
+    """Twenty robots converge to the correct sums on every graph."""
     everybody = set(range(20))
     swarm = Averages(graph(20, Random(3)), WIDTH, 3, RadioFaults(loss=loss))  # type: ignore[operator]
     for robot in everybody:
@@ -144,7 +146,7 @@ def test_every_graph_gives_the_sums(graph: object, loss: float) -> None:
 
 
 def test_a_message_has_a_constant_size() -> None:
-    """However many partners there are."""
+    """The message size does not grow with the number of partners."""
     sizes = {}
     for robots in (30, 120):
         swarm = Averages(
@@ -160,7 +162,7 @@ def test_a_message_has_a_constant_size() -> None:
 
 
 def test_a_robot_that_is_gone_takes_its_mass_with_it() -> None:
-    """Also the one that the count refers to."""
+    """A departed robot's mass is removed, even if it was the root of the count."""
     swarm = Averages(full(6, Random(1)), WIDTH, 1, PERFECT)
     for robot in range(6):
         swarm.put(robot, np.full(WIDTH, 10.0**robot))
@@ -178,9 +180,9 @@ def test_a_robot_that_is_gone_takes_its_mass_with_it() -> None:
 
 
 def test_far_from_the_root_its_signs_are_rare_and_it_is_not_taken_for_gone() -> None:
-    """On long ways signs that are held up become one: they come further and further apart."""
+    """Over long paths, the root's delayed heartbeats merge and arrive further apart."""
     swarm = Averages(ring(120, Random(1)), 1, 1, RadioFaults(loss=0.5), near_ticks=60)
-    # All know each other and the root, and have seen how far apart its signs are.
+    # Let all robots learn their neighbours, the root and its heartbeat interval.
     for _ in range(300):
         swarm.step()
     for _ in range(500):
@@ -195,7 +197,7 @@ def test_far_from_the_root_its_signs_are_rare_and_it_is_not_taken_for_gone() -> 
 
 
 def test_the_oldest_age_is_known_everywhere_and_forgotten_when_it_is_gone() -> None:
-    """It is the largest of this window of the root's signs of life, or of the one before."""
+    """The oldest age is the maximum over the current and previous root heartbeat windows."""
     swarm = Averages(ring(8, Random(1)), WIDTH, 1, PERFECT)
     for robot in range(8):
         swarm.put(robot, np.ones(WIDTH), age_us=1_000 * TICK_US if robot == 3 else 0)
@@ -210,11 +212,11 @@ def test_the_oldest_age_is_known_everywhere_and_forgotten_when_it_is_gone() -> N
         assert abs(average.oldest_us() / TICK_US - 260) <= 12
 
 
-# -- one average ---------------------------------------------------------------------------------
+# -- a single robot --------------------------------------------------------------------------------
 
 
 def alone() -> Averaging:
-    """Robot b among a, b and c, with a in reach."""
+    """Return the averaging state of robot b among a, b and c, with a in range."""
     neighbours = Neighbours('b', ('a', 'b', 'c'), 100, 200)
     neighbours.greeted('a', Hello(neighbours.roster, 7, 1, b'\x02'), 0)
     config = AveragingConfig(TOPIC, 5, 1, TICK_US, round_ticks=1)
@@ -225,7 +227,7 @@ def told(
     average: Averaging, flows: tuple[int, ...], sequence: int = 1, boot: int = 7, session: int = 1,
     mine: int | None = None, my_boot: int = 5, place: int = 1,
 ) -> Shares:  # fmt: skip
-    """Shares of robot a for b."""
+    """Return a `Shares` message from robot a to b."""
     known = average.links['a'].mine if mine is None and 'a' in average.links else (mine or 0)
     return Shares(
         TOPIC, Neighbours('b', ('a', 'b', 'c'), 1, 1).roster, boot, sequence, (0, boot, sequence),
@@ -234,7 +236,7 @@ def told(
 
 
 def opened() -> Averaging:
-    """One with a link to a that is open."""
+    """Return the averaging state of robot b with an open link to a."""
     average = alone()
     for _ in range(8):
         average.pass_time(1)
@@ -245,7 +247,7 @@ def opened() -> Averaging:
 
 
 def test_what_is_told_again_or_late_changes_nothing() -> None:
-    """Cumulative flows: the newest counts."""
+    """Flows are cumulative, so only the newest message counts."""
     average = opened()
     average.receive('a', told(average, (5 * UNIT, 0, 0), 3))
     for sequence, flow in ((3, 5), (2, 4), (1, 99)):
@@ -256,7 +258,7 @@ def test_what_is_told_again_or_late_changes_nothing() -> None:
 
 
 def test_what_is_told_in_another_session_does_not_count() -> None:
-    """Neither with a session of ours that is over, nor with an older one of the partner."""
+    """Shares for an outdated session of either robot are ignored."""
     average = opened()
     for stale in (
         told(average, (UNIT, 0, 0), 2, mine=average.links['a'].mine + 1),
@@ -269,7 +271,7 @@ def test_what_is_told_in_another_session_does_not_count() -> None:
 
 
 def test_a_partner_that_restarts_gets_back_what_it_gave_and_returns_what_it_got() -> None:
-    """What had flowed in its boot before is undone on this side, too."""
+    """The flows from the partner's previous boot are undone on this side too."""
     average = opened()
     average.put(np.array([8.0]))
     average.receive('a', told(average, (4 * UNIT, 0, 0), 2))
@@ -282,7 +284,7 @@ def test_a_partner_that_restarts_gets_back_what_it_gave_and_returns_what_it_got(
 
 
 def test_shares_of_other_width_or_roster_are_counted_and_dropped() -> None:
-    """Whose labels or robots are others cannot be averaged with."""
+    """Shares from a robot with different labels or a different roster are dropped."""
     average = opened()
     average.receive('a', told(average, (UNIT,), 2))
     assert average.dropped['WRONG_WIDTH'] == 1
@@ -297,7 +299,7 @@ def test_shares_of_other_width_or_roster_are_counted_and_dropped() -> None:
 
 
 def test_flows_may_pass_the_end_of_their_numbers() -> None:
-    """Only differences matter."""
+    """Flow counters may wrap around, since only their differences matter."""
     average = opened()
     average.receive('a', told(average, (2**63 - 1, 0, 0), 2))
     before = int(average.mass[0])
@@ -306,7 +308,7 @@ def test_flows_may_pass_the_end_of_their_numbers() -> None:
 
 
 def test_settings_out_of_range_are_refused() -> None:
-    """With what is wrong."""
+    """The error names the invalid setting."""
     with pytest.raises(ValueError, match='width'):
         AveragingConfig(TOPIC, 1, 0, TICK_US)
     with pytest.raises(ValueError, match='above 0'):

@@ -1,4 +1,4 @@
-"""An average that goes on in numpy is that of the protocol, to the last bit."""
+"""The numpy model of averaging matches the protocol bit for bit."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ WIDTH = 4
 
 
 def settled(graph: str, robots: int, loss: float) -> Averages:
-    """Robots whose links stand, each with something that it has just put in."""
+    """Return robots with established links and a fresh input each."""
     random = Random(robots)
     make = {'ring': ring, 'grid': grid, 'full': full}[graph]
     swarm = Averages(make(robots, random), WIDTH, 7, RadioFaults(loss=loss), shares_max=SERVED)
@@ -33,7 +33,7 @@ def settled(graph: str, robots: int, loss: float) -> Averages:
 
 
 def arriving(swarm: Averages, flows: Flows) -> NDArray[np.bool_]:
-    """Which flows the messages tell of that come in the next round."""
+    """Return a mask of the flows whose messages arrive in the next round."""
     coming = {(r, s) for r, s, message in swarm.radio.arriving() if isinstance(message, Shares)}
     pairs = zip(flows.targets.tolist(), flows.sources.tolist(), strict=True)
     return np.array([pair in coming for pair in pairs])
@@ -42,7 +42,7 @@ def arriving(swarm: Averages, flows: Flows) -> NDArray[np.bool_]:
 @pytest.mark.parametrize(('graph', 'robots'), [('ring', 12), ('grid', 14), ('full', 6)])
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 def test_it_goes_on_as_the_protocol_does(graph: str, robots: int, loss: float) -> None:
-    """Over losses and a cut, in each round, from where it took over in the midst of it."""
+    """After taking over mid-run, the model matches in every round, despite loss and a split."""
     swarm = settled(graph, robots, loss)
     for _ in range(5):
         swarm.step()
@@ -57,7 +57,7 @@ def test_it_goes_on_as_the_protocol_does(graph: str, robots: int, loss: float) -
         flows.step(arriving(swarm, flows))
         for robot, protocol in enumerate(swarm.averages):
             assert (flows.mass[robot] == protocol.mass).all(), (number, robot)
-    # Mass did flow, and all of it is near its end.
+    # Mass did flow, and every robot is close to the true sums.
     truth = swarm.truth(set(range(robots)))
     for row in flows.mass:
         sums = sums_of(row)
@@ -65,7 +65,7 @@ def test_it_goes_on_as_the_protocol_does(graph: str, robots: int, loss: float) -
 
 
 def test_an_experiment_takes_the_same_rounds_either_way() -> None:
-    """Where all arrives there is nothing to draw."""
+    """Without loss there is no randomness, so both take the same number of rounds."""
     real = average(Case('ring', 20, rounds_max=3000, real_max=3000))
     flowed = average(Case('ring', 20, rounds_max=3000, real_max=100))
     assert real.rounds is not None and real.rounds > 100
@@ -74,7 +74,7 @@ def test_an_experiment_takes_the_same_rounds_either_way() -> None:
 
 @pytest.mark.parametrize('moving', [False, True])
 def test_an_experiment_in_bad_weather_takes_about_the_same_rounds(moving: bool) -> None:
-    """Other messages are lost, and the swarm is cut elsewhere."""
+    """The round counts are only similar, because the runs draw different losses and splits."""
     weather = {'loss': 0.0 if moving else 0.3, 'moving': moving}
     real = average(Case('ring', 20, **weather, real_max=3000))  # type: ignore[arg-type]
     flowed = average(Case('ring', 20, **weather, real_max=60))  # type: ignore[arg-type]
@@ -83,7 +83,7 @@ def test_an_experiment_in_bad_weather_takes_about_the_same_rounds(moving: bool) 
 
 
 def test_what_does_not_stand_yet_is_refused() -> None:
-    """Robots alone, several roots, half a link, and partners that are served in turn."""
+    """`Flows` rejects isolated robots, several roots, half-open links and too many partners."""
     random = Random(1)
     fresh = Averages(ring(6, random), WIDTH, 1, RadioFaults())
     with pytest.raises(ValueError, match='no partners'):
@@ -95,7 +95,7 @@ def test_what_does_not_stand_yet_is_refused() -> None:
         Flows(swarm, SERVED)
     with pytest.raises(ValueError, match='more than 4'):
         Flows(settled('full', 8, 0.0), 4)
-    # On a long ring word of the root takes as many rounds as there are robots on the way.
+    # On a long ring, the root's identity spreads by only one robot per round.
     young = Averages(ring(200, random), WIDTH, 1, RadioFaults(), shares_max=SERVED)
     for _ in range(40):
         young.step()

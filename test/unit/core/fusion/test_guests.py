@@ -1,4 +1,4 @@
-"""Guests among the robots around one: heard and served, and in no mask on the wire."""
+"""Guests are heard and served as neighbours, but never appear in a mask on the wire."""
 
 from __future__ import annotations
 
@@ -20,12 +20,13 @@ def test_a_guest_is_a_neighbour_and_stands_in_no_mask() -> None:
     assert it.greeted('r2', hello(it, 0b111), 0)
     assert it.greeted('guest', hello(it, 0b001), 0)
     assert it.near == {'r2', 'guest'} and it.mask() == b'\x02'
-    # Sums go through robots of the swarm alone.
+    # Averaging uses only the swarm's own robots.
     assert set(it.hears()) == {1}
-    # Nobody is known to hear the guest, so what it says is said again; r2 hears r3, the guest not.
+    # No robot is known to hear the guest, so its items are relayed; r2 hears r3, but the guest does
+    # not.
     assert list(it.deaf_to('guest')) == ['r2']
     assert list(it.deaf_to('r3')) == ['guest']
-    # The guest does not hear r2; signs of life of the guest itself have no place to stand in.
+    # The guest does not hear r2, and the guest's own heartbeats have no slot on the wire.
     assert it.signs_to_tell(1) == ((1, 1, 1),)
 
 
@@ -37,7 +38,7 @@ def test_places_of_guests_that_left_are_used_again() -> None:
         assert it.places[f'guest {number}'] == 3
         it.leave(f'guest {number}')
     assert it.near == set() and set(it.places) == set(NAMED)
-    # Those of the swarm keep theirs.
+    # The swarm's own robots keep their slots.
     it.leave('r2')
     assert it.places['r2'] == 1
 

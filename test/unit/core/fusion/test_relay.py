@@ -1,4 +1,4 @@
-"""The exact mode: every robot's newest item reaches all, once, whatever the radio does."""
+"""In exact mode, each robot's newest item reaches every robot once, despite radio faults."""
 
 from __future__ import annotations
 
@@ -27,7 +27,10 @@ ROUGH = RadioFaults(loss=0.3, repeated=0.1, delay_max=4)
 
 @seeds(150)
 def test_all_hold_the_same_after_random_histories(seed: int) -> None:
-    """Loss, repetition, overtaking, a split, reboots, new items: in the end all have the newest."""
+    """
+    All robots converge on the newest items despite loss, duplicates, reordering, splits and
+    reboots.
+    """
     random = Random(seed)
     robots = random.randint(2, 12)
     graph = arbitrary(robots, random)
@@ -47,7 +50,7 @@ def test_all_hold_the_same_after_random_histories(seed: int) -> None:
             swarm.radio.graph = graph
         swarm.run(random.randint(0, 30))
     swarm.radio.graph = graph
-    # Nobody else can know what a robot said last before it forgot it, if nobody heard it.
+    # An item that no peer received before its origin rebooted is lost, so publish again.
     for robot in range(robots):
         if swarm.boots[robot] > 1 or robot not in swarm.said:
             swarm.say(robot, b'now')
@@ -55,7 +58,7 @@ def test_all_hold_the_same_after_random_histories(seed: int) -> None:
 
 
 def test_an_item_crosses_a_chain_of_robots_that_do_not_hear_each_other() -> None:
-    """The ends of a ring are far from each other; each hop takes a round."""
+    """An item reaches the far side of a ring at one hop per round."""
     swarm = RelaySwarm(ring(40, Random(1)), 1)
     swarm.run(30)
     swarm.say(0, b'far')
@@ -63,7 +66,7 @@ def test_an_item_crosses_a_chain_of_robots_that_do_not_hear_each_other() -> None
 
 
 def test_where_all_hear_each_other_nobody_says_anything_twice() -> None:
-    """Who knows that its neighbours hear the origin leaves it at that."""
+    """A robot does not relay an item if its neighbours hear the origin directly."""
     swarm = RelaySwarm(full(20, Random(1)), 1)
     swarm.run(60)
     before = swarm.items_sent
@@ -75,7 +78,7 @@ def test_where_all_hear_each_other_nobody_says_anything_twice() -> None:
 
 
 def test_where_robots_are_many_it_costs_less_than_flooding() -> None:
-    """Flooding would be one sending of each item by each robot."""
+    """Flooding would make every robot send every item once."""
     swarm = RelaySwarm(geometric(100, Random(1)), 1, spread_ticks=8)
     swarm.run(60)
     before = swarm.items_sent
@@ -86,7 +89,7 @@ def test_where_robots_are_many_it_costs_less_than_flooding() -> None:
 
 
 def test_a_robot_that_starts_late_gets_everything_in_few_messages() -> None:
-    """Of many that could tell it, few do; and nothing that it has is sent again."""
+    """Only a few neighbours update a late robot, and they skip the items it already has."""
     swarm = RelaySwarm(full(30, Random(2)), 2)
     for robot in range(30):
         swarm.say(robot, b'x')
@@ -96,12 +99,12 @@ def test_a_robot_that_starts_late_gets_everything_in_few_messages() -> None:
     before = swarm.items_sent
     swarm.settle(60)
     swarm.run(60)
-    # Were all of its 29 neighbours to answer it would be 29 times as many; some answers cross.
+    # If all 29 neighbours answered, there would be 29 copies; a few answers do overlap.
     assert swarm.items_sent - before <= 10 * 30
 
 
 def test_parts_go_on_apart_and_each_counts_its_own() -> None:
-    """A robot that is gone takes its item with it, and brings it back."""
+    """A robot's item disappears while it is unreachable and reappears when it returns."""
     graph = full(8, Random(3))
     swarm = RelaySwarm(graph, 3, near_ticks=40, far_ticks=80)
     for robot in range(8):
@@ -125,7 +128,7 @@ def test_parts_go_on_apart_and_each_counts_its_own() -> None:
 
 
 def test_the_age_of_an_item_grows_with_its_way_and_its_wait() -> None:
-    """Whole ticks, rounded up: never younger than it is, and one tick too old a hop at most."""
+    """The age is rounded up to whole ticks: never too low, and at most a tick per hop too high."""
     swarm = RelaySwarm(ring(12, Random(4)), 4)
     swarm.run(30)
     swarm.say(0, b'x')
@@ -134,17 +137,17 @@ def test_the_age_of_an_item_grows_with_its_way_and_its_wait() -> None:
     for robot in range(1, 12):
         travelled = swarm.relays[robot].held(TOPIC)['r000'].travel_us
         hops = min(robot, 12 - robot)
-        # The radio itself takes a round a hop here, which is not in it.
+        # The radio takes one round per hop, which the age does not include.
         assert (rounds + 20 - hops) * TICK_US <= travelled <= (rounds + 20 + hops) * TICK_US
 
 
-# -- one relay -----------------------------------------------------------------------------------
+# -- a single relay --------------------------------------------------------------------------------
 
 NAMES = ('a', 'b', 'c')
 
 
 def relay(admit: object = None, vouch: object = None, **settings: object) -> Relay:
-    """Relay of robot a, boot 5."""
+    """Return the relay of robot a in boot 5."""
     config = RelayConfig('a', NAMES, 5, TICK_US)
     config = replace(config, **settings)  # type: ignore[arg-type]
     return Relay(
@@ -158,12 +161,12 @@ def relay(admit: object = None, vouch: object = None, **settings: object) -> Rel
 def item(
     origin: str = 'c', sequence: int = 1, topic: str = TOPIC, incarnation: int = 1
 ) -> RelayItem:
-    """An item."""
+    """Return a relay item."""
     return RelayItem(origin, incarnation, sequence, topic, b'x', 10)
 
 
 def sent(one: Relay, ticks: int = 100) -> list[object]:
-    """Everything that it sends within some ticks."""
+    """Advance the relay by `ticks` and return the messages that it sends."""
     found: list[object] = []
     for _ in range(ticks):
         one.pass_time(1)
@@ -173,13 +176,13 @@ def sent(one: Relay, ticks: int = 100) -> list[object]:
 
 
 def hello(one: Relay, *heard: str, digests: tuple[tuple[str, int], ...] = ()) -> Hello:
-    """A hello of a robot that hears some."""
+    """Return a hello from a robot that hears the given robots."""
     mask = sum(1 << NAMES.index(name) for name in heard)
     return Hello(one.neighbours.roster, 1, 1, mask.to_bytes(1, 'little'), digests)
 
 
 def test_an_older_item_never_takes_the_place_of_a_newer_one() -> None:
-    """Versions are compared by boot first, then by the count in it."""
+    """Versions are compared by boot first, then by sequence number."""
     one = relay()
     one.receive('b', Items((item(sequence=3, incarnation=2),)))
     for older in (item(sequence=2, incarnation=2), item(sequence=9, incarnation=1)):
@@ -190,7 +193,7 @@ def test_an_older_item_never_takes_the_place_of_a_newer_one() -> None:
 
 
 def test_what_is_not_by_its_origin_is_neither_held_nor_passed_on() -> None:
-    """A relay can neither change nor invent what another robot says."""
+    """A relay can neither modify nor forge another robot's item."""
     one = relay(vouch=lambda item: item.sequence == 1)
     one.receive('b', Items((item(sequence=2),)))
     assert one.held(TOPIC) == {}
@@ -200,7 +203,7 @@ def test_what_is_not_by_its_origin_is_neither_held_nor_passed_on() -> None:
 
 
 def test_what_comes_from_its_origin_unsigned_counts_here_and_goes_no_further() -> None:
-    """The frame of the origin vouches for it, but to nobody else."""
+    """The origin's frame authenticates an unsigned item only for its direct receiver."""
     one = relay(vouch=lambda item: False)
     one.receive('b', hello(one, 'a'))
     one.receive('c', Items((item(),)))
@@ -210,7 +213,7 @@ def test_what_comes_from_its_origin_unsigned_counts_here_and_goes_no_further() -
 
 
 def test_nobody_else_knows_anything_newer_of_this_robot() -> None:
-    """An item in our name that we have not said is forged; one of an earlier boot may be true."""
+    """An unknown item in this robot's name is forged, unless it is from an earlier boot."""
     one = relay()
     one.put(item('a', 1, incarnation=5))
     one.receive('b', Items((item('a', 2, incarnation=5),)))
@@ -221,7 +224,7 @@ def test_nobody_else_knows_anything_newer_of_this_robot() -> None:
 
 
 def test_strangers_are_counted_and_nothing_of_them_is_kept() -> None:
-    """Neither as senders nor as origins."""
+    """Unknown robots are rejected both as senders and as origins."""
     one = relay()
     one.receive('z', Items((item(),)))
     one.receive('b', Items((item('z'),)))
@@ -231,7 +234,7 @@ def test_strangers_are_counted_and_nothing_of_them_is_kept() -> None:
 
 
 def test_what_is_refused_leaves_no_trace_and_what_is_known_is_not_asked_for() -> None:
-    """REFUSED as if it had not come, KNOWN so that nobody sends it again."""
+    """A REFUSED item is ignored, and a KNOWN item's version is kept so it is not resent."""
     one = relay(admit=lambda item: REFUSED if item.origin == 'c' else KNOWN)
     one.receive('b', Items((item('b'), item('c'))))
     assert one.held(TOPIC) == {}
@@ -241,7 +244,7 @@ def test_what_is_refused_leaves_no_trace_and_what_is_known_is_not_asked_for() ->
 
 
 def test_an_item_counts_for_as_long_as_it_was_let_in() -> None:
-    """Its version stays known, so that it does not come back."""
+    """An expired item's version is remembered, so it is not accepted again."""
     one = relay(admit=lambda item: 20)
     one.receive('b', Items((item(),)))
     sent(one, 19)
@@ -255,7 +258,7 @@ def test_an_item_counts_for_as_long_as_it_was_let_in() -> None:
 
 
 def test_topics_are_bounded_and_those_go_first_that_hold_nothing() -> None:
-    """Memory does not grow with what peers invent."""
+    """Memory stays bounded however many topics the peers create."""
     one = relay(topics_max=3)
     for topic in ('t1', 't2', 't3'):
         one.receive('b', Items((item(topic=topic),)))
@@ -267,7 +270,7 @@ def test_topics_are_bounded_and_those_go_first_that_hold_nothing() -> None:
 
 
 def test_many_topics_are_compared_in_turn() -> None:
-    """A hello is bounded, and each topic comes round."""
+    """A hello has a bounded number of digests, and cycles through all topics."""
     one = relay()
     for number in range(3 * DIGESTS_MAX - 5):
         one.receive('b', Items((item(topic=f't{number:03}'),)))
@@ -280,7 +283,7 @@ def test_many_topics_are_compared_in_turn() -> None:
 
 
 def test_large_answers_go_in_parts_a_tick() -> None:
-    """Of a message with items not more than asked, and nothing is left out."""
+    """Each batch respects the size limit, and no item is omitted."""
     one = relay(batch_bytes_max=400)
     for number in range(20):
         one.put(item('a', number + 1, f't{number:03}', incarnation=5))
@@ -294,7 +297,7 @@ def test_large_answers_go_in_parts_a_tick() -> None:
 
 
 def test_a_stream_of_new_items_is_relayed_now_and_then() -> None:
-    """Of a robot that speaks each tick the newest goes on after each `relay_ticks`."""
+    """If a robot publishes every tick, its newest item is relayed every `relay_ticks`."""
     one = relay(relay_ticks=10)
     one.receive('b', hello(one, 'a'))
     relayed: list[int] = []
@@ -308,7 +311,7 @@ def test_a_stream_of_new_items_is_relayed_now_and_then() -> None:
 
 
 def test_while_the_radio_is_full_nothing_is_said_for_others() -> None:
-    """What is new of its own leaves, and hellos; the rest waits, and is not lost."""
+    """Only hellos and the robot's own new items are sent; other messages are deferred."""
     one = relay()
     one.receive('b', hello(one, 'a', digests=((TOPIC, 1),)))
     one.receive('c', Items((item(),)))
@@ -326,7 +329,7 @@ def test_while_the_radio_is_full_nothing_is_said_for_others() -> None:
 
 
 def test_travel_is_bounded() -> None:
-    """What travels for ever is not too old for the wire."""
+    """The travel time saturates at the maximum that the wire format allows."""
     one = relay()
     old = replace(item(), travel_us=TRAVEL_US_MAX)
     one.receive('b', Items((old,)))
@@ -335,7 +338,7 @@ def test_travel_is_bounded() -> None:
 
 
 def test_robots_that_count_otherwise_are_told_everything() -> None:
-    """A mask over other robots says nothing, so nobody is taken to have heard anything."""
+    """A mask for a different roster is ignored, so its sender is assumed to hear no robot."""
     one = relay()
     other = Hello(one.neighbours.roster ^ 1, 1, 1, b'\xff')
     one.receive('b', other)
@@ -344,6 +347,6 @@ def test_robots_that_count_otherwise_are_told_everything() -> None:
 
 
 def test_settings_that_are_no_times_are_refused() -> None:
-    """With what is wrong."""
+    """The error names the invalid setting."""
     with pytest.raises(ValueError, match='above 0'):
         relay(hello_ticks=0)

@@ -1,4 +1,4 @@
-"""The robust mode: honest robots stay within what honest ones believe, and agree where they can."""
+"""In robust mode, honest estimates stay within the honest inputs and converge where possible."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from swarm_consensus.core.fusion.protocol.robustness import is_robust
 TOPIC = 'sign'
 LABELS = 3
 
-# What a liar says, given the round, who hears it and a source of luck.
+# Returns a liar's values, given the round, the receiver and a random generator.
 Lie = Callable[[int, int, Random], list[float]]
 
 LIES: dict[str, Lie] = {
@@ -31,7 +31,7 @@ LIES: dict[str, Lie] = {
 
 
 class Crowd:
-    """Robots on a graph, some of whom lie; each message is lost with some probability."""
+    """Robots on a graph, some of which lie; each message is lost with some probability."""
 
     def __init__(
         self, graph: Graph, liars: dict[int, Lie], f: int, seed: int, loss: float = 0.0
@@ -55,7 +55,7 @@ class Crowd:
         self.robots[robot].put(values)
 
     def step(self) -> None:
-        """Let a round pass."""
+        """Run one round."""
         self.steps += 1
         said: dict[int, tuple[float, ...]] = {}
         for number, robot in enumerate(self.robots):
@@ -82,20 +82,20 @@ class Crowd:
         return [n for n in range(len(self.robots)) if n not in self.liars]
 
     def estimates(self) -> np.ndarray:
-        """What honest robots estimate, where they do."""
+        """Return the estimates of the honest robots that have one."""
         found = [self.robots[n].values for n in self.honest]
         return np.array([values for values in found if values is not None])
 
 
 def evidence(random: Random) -> np.ndarray:
-    """A row: 0 for the best label."""
+    """Return a random row of evidence in which the best label has 0."""
     values = np.array([random.uniform(-8.0, 0.0) for _ in range(LABELS)])
     return np.asarray(values - values.max())
 
 
 @seeds(150)
 def test_no_lies_move_honest_robots_out_of_what_honest_ones_believe(seed: int) -> None:
-    """Any graph with no more than f liars around anybody; loss, lies of all kinds, new evidence."""
+    """Estimates stay in the honest range on any graph with at most f liars per neighbourhood."""
     random = Random(seed)
     robots = random.randint(3, 10)
     graph = arbitrary(robots, random)
@@ -119,7 +119,7 @@ def test_no_lies_move_honest_robots_out_of_what_honest_ones_believe(seed: int) -
 @pytest.mark.parametrize('lie', sorted(LIES))
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 def test_on_a_graph_that_is_robust_honest_robots_agree(lie: str, loss: float) -> None:
-    """Nine robots, two of them liars, which hear all but one another of their kind."""
+    """Seven honest robots converge despite two liars on a full graph."""
     robots, f = 9, 2
     graph = full(robots, Random(1))
     hears = [sum(1 << other for other in near) for near in graph]
@@ -135,7 +135,7 @@ def test_on_a_graph_that_is_robust_honest_robots_agree(lie: str, loss: float) ->
 
 
 def test_on_a_graph_that_is_not_robust_a_liar_can_keep_robots_apart() -> None:
-    """Two crowds that hear each other through one robot each: the warning is not for nothing."""
+    """Two groups joined by a single link never converge, which justifies the warning."""
     half = full(4, Random(1))
     graph: Graph = [set(near) for near in half] + [{each + 4 for each in near} for near in half]
     graph[0].add(4)
@@ -152,7 +152,7 @@ def test_on_a_graph_that_is_not_robust_a_liar_can_keep_robots_apart() -> None:
 
 @seeds(40)
 def test_without_liars_it_is_the_mean_of_what_robots_believe(seed: int) -> None:
-    """Nothing is trimmed, all hear each other: what a centre calculates, up to the mixing."""
+    """Without trimming, a full graph gives the central mean, apart from the anchor term."""
     random = Random(seed)
     robots = random.randint(2, 12)
     crowd = Crowd(full(robots, random), {}, 0, seed)
@@ -161,20 +161,20 @@ def test_without_liars_it_is_the_mean_of_what_robots_believe(seed: int) -> None:
     rows = np.array(list(crowd.inputs.values()))
     for _ in range(400):
         crowd.step()
-    # In the fixed point each is ANCHOR of its own evidence and the rest the mean of all.
+    # At the fixed point, each robot's own evidence has weight ANCHOR and the mean has the rest.
     expected = ANCHOR * rows + (1.0 - ANCHOR) * rows.mean(axis=0)
     assert crowd.estimates() == pytest.approx(expected, abs=1e-4)
 
 
 def test_what_a_robot_believed_leaves_with_it_and_new_evidence_comes_in() -> None:
-    """By ANCHOR of it in a round."""
+    """Old evidence fades and new evidence enters at a rate of ANCHOR per round."""
     crowd = Crowd(full(5, Random(1)), {}, 0, 1)
     for robot in range(5):
         crowd.believe(robot, np.array([0.0, -1.0, -9.0 if robot == 0 else -1.0]))
     for _ in range(200):
         crowd.step()
     assert crowd.estimates()[1][2] < -2.0
-    # Robot 0 is heard no more.
+    # Disconnect robot 0.
     crowd.graph = [set()] + [near - {0} for near in crowd.graph[1:]]
     for _ in range(300):
         crowd.step()
@@ -187,7 +187,7 @@ def test_what_a_robot_believed_leaves_with_it_and_new_evidence_comes_in() -> Non
 
 
 def test_a_robot_without_evidence_learns_from_more_than_twice_the_liars() -> None:
-    """From 2f or fewer it cannot tell the honest ones."""
+    """With 2f or fewer neighbours, a robot cannot identify the honest values."""
     for robots, known in ((4, True), (3, False)):
         crowd = Crowd(full(robots, Random(1)), {}, 1, 1)
         for robot in range(1, robots):
@@ -201,7 +201,7 @@ def test_a_robot_without_evidence_learns_from_more_than_twice_the_liars() -> Non
 
 @seeds(100)
 def test_trimming_is_what_the_rule_says(seed: int) -> None:
-    """Written out the slow way, label by label."""
+    """`trimmed` matches a naive label-by-label implementation."""
     random = Random(seed)
     robots, liars = random.randint(0, 7), random.randint(0, 3)
     own = np.array([random.randint(-3, 3) for _ in range(LABELS)], dtype=float)
@@ -220,7 +220,7 @@ def test_trimming_is_what_the_rule_says(seed: int) -> None:
 
 
 def test_what_does_not_fit_or_is_old_does_not_count() -> None:
-    """Other labels, robots out of reach, and what was overtaken."""
+    """Estimates with the wrong width, from unknown robots or out of order are ignored."""
     crowd = Crowd(full(3, Random(1)), {}, 0, 1)
     one = crowd.robots[0]
     one.put([0.0, -1.0, -2.0])
@@ -235,6 +235,6 @@ def test_what_does_not_fit_or_is_old_does_not_count() -> None:
 
 
 def test_settings_out_of_range_are_refused() -> None:
-    """With what is wrong."""
+    """The error names the invalid setting."""
     with pytest.raises(ValueError, match='above 0'):
         RobustConfig(TOPIC, 1, 0, 1)

@@ -1,4 +1,4 @@
-"""Robustness of graphs against its definition, and never more of it than there is."""
+"""Graph robustness matches its definition and is never overestimated."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from swarm_consensus.core.fusion.protocol.robustness import EXACT_MAX, is_robust
 
 
 def masks(graph: Graph) -> list[int]:
-    """A graph of sets as masks."""
+    """Convert a graph of neighbour sets to bit masks."""
     return [sum(1 << other for other in near) for near in graph]
 
 
 def slow(hears: Sequence[int], r: int) -> bool:
-    """The definition, pair of sets by pair of sets."""
+    """Evaluate the definition by brute force over all pairs of sets."""
     robots = len(hears)
 
     def reachable(inside: int) -> bool:
@@ -40,7 +40,7 @@ def slow(hears: Sequence[int], r: int) -> bool:
 
 
 def all_digraphs(robots: int) -> Iterator[list[int]]:
-    """Every digraph of so many robots."""
+    """Yield every digraph with the given number of robots."""
     pairs = [(a, b) for a in range(robots) for b in range(robots) if a != b]
     for chosen in product((False, True), repeat=len(pairs)):
         hears = [0] * robots
@@ -51,7 +51,7 @@ def all_digraphs(robots: int) -> Iterator[list[int]]:
 
 @pytest.mark.parametrize('robots', [2, 3, 4])
 def test_it_is_what_the_definition_says_on_every_graph(robots: int) -> None:
-    """All digraphs of up to four robots."""
+    """`is_robust` matches the definition on all digraphs of up to four robots."""
     for hears in all_digraphs(robots):
         for r in range(1, robots):
             expected = r <= -(-robots // 2) and slow(hears, r)
@@ -60,7 +60,7 @@ def test_it_is_what_the_definition_says_on_every_graph(robots: int) -> None:
 
 @seeds(60)
 def test_it_is_what_the_definition_says_on_random_graphs(seed: int) -> None:
-    """Directed ones of up to nine robots, thin and dense."""
+    """`is_robust` matches the definition on sparse and dense digraphs of up to nine robots."""
     random = Random(seed)
     robots = random.randint(4, 9)
     density = random.random()
@@ -77,7 +77,7 @@ def test_it_is_what_the_definition_says_on_random_graphs(seed: int) -> None:
 def test_what_is_tried_on_large_graphs_never_says_more(
     seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Each sufficient condition, on graphs whose robustness is known."""
+    """No sufficient condition accepts a graph that is known not to be robust."""
     random = Random(seed)
     robots = random.randint(5, 14)
     density = random.uniform(0.3, 1.0)
@@ -86,7 +86,7 @@ def test_what_is_tried_on_large_graphs_never_says_more(
         for a in range(robots)
     ]
     if seed % 2:
-        # Robots that hear each other, as mostly.
+        # Make the links symmetric, which is the usual case.
         hears = [
             sum(1 << b for b in range(robots) if hears[min(a, b)] >> max(a, b) & 1 and a != b)
             for a in range(robots)
@@ -102,7 +102,7 @@ def test_what_is_tried_on_large_graphs_never_says_more(
 
 
 def test_known_graphs() -> None:
-    """All hear each other: half of the robots. A ring: 1; only two chords make it more."""
+    """A full graph's robustness is half its robots, and a ring without chords has 1."""
     for robots in range(2, 13):
         best = -(-robots // 2)
         assert is_robust(masks(full(robots, Random(1))), best)
@@ -113,7 +113,7 @@ def test_known_graphs() -> None:
 
 
 def test_two_crowds_that_hardly_hear_each_other_bear_no_liar() -> None:
-    """However large their degrees: each robot but one hears nobody of the other crowd."""
+    """High degrees do not help if only one robot per group hears the other group."""
     half = full(8, Random(1))
     graph: Graph = [set(near) for near in half] + [{each + 8 for each in near} for near in half]
     graph[0].add(8)
@@ -123,7 +123,7 @@ def test_two_crowds_that_hardly_hear_each_other_bear_no_liar() -> None:
 
 
 def test_large_graphs_are_recognised() -> None:
-    """Those that robots in reach of many others make, and not those that are thin."""
+    """Large dense graphs are recognised as robust, and sparse ones are not."""
     assert is_robust(masks(full(300, Random(1))), 51)
     dense = geometric_in_reach(200, 0.35)
     assert is_robust(masks(dense), 3)
@@ -132,7 +132,7 @@ def test_large_graphs_are_recognised() -> None:
 
 
 def geometric_in_reach(robots: int, reach: float) -> Graph:
-    """Robots at random in a square that hear those within a reach."""
+    """Return a graph of robots placed randomly in a square, linked within `reach`."""
     random = Random(5)
     places = [(random.random(), random.random()) for _ in range(robots)]
     return [
@@ -147,7 +147,7 @@ def geometric_in_reach(robots: int, reach: float) -> Graph:
 
 
 def test_a_robot_that_hears_nobody_is_outvoted_by_nobody() -> None:
-    """One alone that hears none of a crowd, which hears it."""
+    """A graph is not 2-robust if one robot hears no other, even though they all hear it."""
     hears = masks(full(8, Random(1)))
     hears[3] = 0
     assert not is_robust(hears, 2)

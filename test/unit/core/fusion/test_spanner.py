@@ -1,4 +1,4 @@
-"""The partners of an average: few, the same from both ends, and enough to hold a graph together."""
+"""Averaging partners are few, symmetric, and keep the graph connected."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
 
 
 def chosen(graph: Graph, served: int = 0) -> Graph:
-    """The partners that each robot chooses when it knows whom its neighbours hear."""
+    """Return the partners that each robot chooses, given its neighbours' neighbours."""
     names = [f'r{n:03}' for n in range(len(graph))]
     links: Graph = []
     for robot, near in enumerate(graph):
@@ -36,7 +36,7 @@ def chosen(graph: Graph, served: int = 0) -> Graph:
 
 @seeds(100)
 def test_what_is_connected_stays_connected(seed: int) -> None:
-    """With as few partners as there may be; and who chooses is chosen."""
+    """Even the minimal set of partners is connected and symmetric."""
     random = Random(seed)
     robots = random.randint(2, 30)
     graph = random.choice([arbitrary, full, geometric, grid, ring])(robots, random)
@@ -48,7 +48,7 @@ def test_what_is_connected_stays_connected(seed: int) -> None:
 
 
 def test_a_bridge_between_two_crowds_is_never_left_out() -> None:
-    """Though each robot in a crowd has many others to choose."""
+    """The only link between two groups is chosen despite many alternatives."""
     for seed in range(30):
         half = full(20, Random(seed))
         graph: Graph = [set(near) for near in half] + [{e + 20 for e in near} for near in half]
@@ -59,7 +59,7 @@ def test_a_bridge_between_two_crowds_is_never_left_out() -> None:
 
 
 def test_where_all_hear_each_other_partners_are_few_and_as_many_as_can_be_served() -> None:
-    """About 0.9 sqrt(n), and no fewer than a robot serves at once."""
+    """A robot has about 0.9 sqrt(n) partners, and at least as many as it can serve at a time."""
     graph = full(100, Random(1))
     few = [len(others) for others in chosen(graph)]
     assert 6.0 < sum(few) / 100 < 13.0
@@ -68,6 +68,6 @@ def test_where_all_hear_each_other_partners_are_few_and_as_many_as_can_be_served
 
 
 def test_robots_that_do_not_hear_back_are_no_partners() -> None:
-    """Mass that flows one way only would never come back."""
+    """Mass sent over a one-way link would never return."""
     graph: Graph = [{1, 2}, {0}, set()]
     assert chosen(graph, 8) == [{1}, {0}, set()]

@@ -1,4 +1,4 @@
-"""Which of the global and the namespaced transform topics a robot follows."""
+"""Tests of whether a robot follows the global or the namespaced transform topics."""
 
 from __future__ import annotations
 

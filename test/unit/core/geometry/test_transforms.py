@@ -1,4 +1,4 @@
-"""The buffer of transforms, against scipy's rotations and the rules of tf2."""
+"""Tests of the transform buffer against scipy's rotations and the rules of tf2."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ def ahead(metres: float) -> tuple[float, float, float]:
 
 @pytest.fixture
 def robot() -> TransformBuffer:
-    """A camera on a robot that drives 1 m/s from t = 10 s to 12 s, in a map."""
+    """A camera on a robot that drives through a map at 1 m/s from t = 10 s to 12 s."""
     buffer = TransformBuffer()
     for tenth in range(21):
         stamp = 10 * S + tenth * S // 10
         buffer.add('odom', 'base_link', stamp, ahead(tenth / 10), STILL)
         buffer.add('map', 'odom', stamp, (0.0, 5.0, 0.0), STILL)
-    # x right, y down, z ahead.
+    # Optical frame: x right, y down, z forward.
     buffer.add('base_link', 'camera', 0, (0.1, 0.0, 0.3), (-0.5, 0.5, -0.5, 0.5), static=True)
     return buffer
 
@@ -114,7 +114,7 @@ def test_nothing_is_guessed_beyond_the_stamps(robot, stamp, text, may_come):
 
 
 def test_what_both_frames_stand_on_is_not_asked_for(robot):
-    """The robot is not localised any more, and still knows where its camera is on it."""
+    """The base_link to camera lookup still works after localization has stopped."""
     assert robot.lookup('base_link', 'camera', 99 * S)
 
 
@@ -156,7 +156,7 @@ def test_a_tree_that_was_inverted_answers_for_any_time():
 
 
 def publish(*sources, seconds=4.0, start_s=0.0, buffer=None):
-    """Feed base_link from sources: period, latency, and parent, x and yaw as a function of time."""
+    """Publish base_link from sources given as (period, latency, time -> (parent, x, yaw))."""
     buffer = buffer or TransformBuffer()
     messages = [
         (stamp + latency, stamp, *pose(stamp))

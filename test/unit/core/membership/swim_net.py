@@ -1,4 +1,4 @@
-"""A robot whose messages are looked at one by one, for the tests of the rules."""
+"""A single SWIM robot whose messages the protocol tests inspect one by one."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def left(robot: str, incarnation: int = 1, refutations: int = 0) -> Claim:
 
 
 class Lone:
-    """Robot 'me', and what it sent and told since that was last taken."""
+    """The robot 'me', with the messages and events it produced since the last `taken`."""
 
     def __init__(self, *peers: str, seed: int = 1, **settings: Any) -> None:
         base: dict[str, Any] = {
@@ -52,7 +52,7 @@ class Lone:
         self.events: list[MemberEvent] = []
         for peer in peers:
             self.swim.heard(peer, 1)
-        # Until it has said that it is there, and whom it has met.
+        # Run until the robot has announced itself and its peers.
         self.pass_time(1)
         for _ in range(60):
             self._gather()
@@ -67,32 +67,32 @@ class Lone:
             self.events += effects.events
 
     def pass_time(self, ticks: int) -> None:
-        """Let time pass tick by tick."""
+        """Advance time tick by tick."""
         for _ in range(ticks):
             self.swim.pass_time(1)
             self._gather()
 
     def hear(self, sender: str, *messages: Message, incarnation: int = 1) -> None:
-        """Let messages come."""
+        """Deliver messages from a sender."""
         for message in messages:
             self.swim.receive(sender, incarnation, message)
             self._gather()
 
     def gossip(self, sender: str, *claims: Claim) -> None:
-        """Let news come."""
+        """Deliver a gossip message with the given claims."""
         self.hear(sender, MemberGossip(claims))
 
     def taken(self) -> list[SwimSend]:
-        """Return what was sent since the last time, and forget what was told."""
+        """Return the messages sent since the last call, and clear the events."""
         sends, self.sends, self.events = self.sends, [], []
         return sends
 
     def sent(self, kind: type[Any]) -> list[SwimSend]:
-        """Return what was sent of one kind."""
+        """Return the sent messages of one type."""
         return [send for send in self.sends if isinstance(send.message, kind)]
 
     def wait_for(self, kind: type[Any], ticks: int = 1_000) -> SwimSend:
-        """Let time pass until something of a kind is sent."""
+        """Advance time until a message of the given type is sent."""
         for _ in range(ticks):
             if self.sent(kind):
                 return self.sent(kind)[0]
@@ -100,9 +100,9 @@ class Lone:
         raise AssertionError(f'no {kind.__name__} within {ticks} ticks')
 
     def told(self, news: News) -> list[str]:
-        """Return the robots of which one thing was told."""
+        """Return the robots for which the given event was reported."""
         return [event.robot for event in self.events if event.news is news]
 
     def claims(self) -> list[Claim]:
-        """Return all claims that were sent to all."""
+        """Return all broadcast claims."""
         return [c for s in self.sent(MemberGossip) if not s.to for c in s.message.claims]

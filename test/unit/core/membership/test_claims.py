@@ -1,4 +1,4 @@
-"""Which of two claims about a robot holds, in whatever order they come."""
+"""Tests of which claim about a robot takes precedence, regardless of arrival order."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def test_a_suspect_is_a_member_until_it_is_declared_dead():
     me.gossip('a', suspect('b', 'a'))
     assert me.told(News.SUSPECTED) == ['b'] and me.swim.state('b') is MemberState.SUSPECT
     me.gossip('a', dead('b', 'a'))
-    # Heard itself a moment ago, so that one word more is only one accuser more.
+    # b was just heard directly, so the DEAD claim counts only as another accusation.
     assert me.swim.state('b') is MemberState.SUSPECT and not me.told(News.DIED)
     me.pass_time(1_000)
     me.gossip('a', dead('b', 'a'))
@@ -118,7 +118,7 @@ def test_the_end_of_a_robot_that_was_never_met_is_remembered_and_not_told():
     me = Lone('a')
     me.gossip('a', left('gone'))
     assert me.swim.state('gone') is MemberState.LEFT and not me.events
-    # Somebody who has not heard of it says late that it is there.
+    # A late ALIVE claim arrives from a robot that has not heard of the departure.
     me.gossip('a', alive('gone'))
     assert me.swim.state('gone') is MemberState.LEFT
 
@@ -130,7 +130,7 @@ def test_who_is_gone_is_forgotten_after_a_time_that_all_count_from_its_end():
         Claim('gone', 1, 0, MemberState.LEFT, '', 7),
         Claim('old', 1, 0, MemberState.LEFT, '', 10),
     )
-    # Ten seconds are over for the one, three are left of the other.
+    # The ten seconds have expired for 'old', while 'gone' has three left.
     assert me.swim.state('old') is None
     for _ in range(4):
         me.swim.heard('a', 1)
@@ -148,7 +148,7 @@ def test_robots_that_are_named_are_never_forgotten():
 def test_members_are_bounded_and_who_is_gone_makes_room():
     me = Lone('a', 'b', members_max=5, named=('z',))
     me.gossip('a', alive('c'), alive('d'))
-    # One is this robot, and one place is kept for who is named.
+    # This robot takes one slot, and one is reserved for the named robot.
     assert me.swim.state('c') is not None and me.swim.state('d') is None
     assert me.swim.dropped['FULL'] == 1
     me.gossip('a', left('c'), alive('d'), left('e'), alive('z'))

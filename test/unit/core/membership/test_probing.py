@@ -1,4 +1,4 @@
-"""Whom a robot asks whether it lives, who helps, and what it makes of the answers."""
+"""Tests of SWIM probing: choosing targets and helpers, and handling the responses."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from swarm_consensus.core.membership.protocol.swim import Swim
 
 
 def answer_rounds(me, rounds):
-    """Let so many rounds pass in which everybody answers; returns whom it asked."""
+    """Run rounds in which every ping is answered, and return the pinged robots."""
     asked = []
     for _ in range(rounds * PROBE):
         me.pass_time(1)
@@ -37,7 +37,7 @@ def test_all_robots_are_asked_in_each_turn_in_a_new_order():
     names = [f'r{n}' for n in range(8)]
     me = Lone(*names)
     asked = answer_rounds(me, 40)
-    # None has to wait for longer than two turns, less the two places that it has in them.
+    # Each robot is pinged at least once in any 2n - 1 consecutive rounds.
     assert len(asked) >= 39
     starts = range(len(asked) - 15)
     assert all(set(asked[start : start + 15]) == set(names) for start in starts)
@@ -60,7 +60,7 @@ def test_who_does_not_answer_is_asked_by_others_and_then_suspected():
     assert not me.sent(PingRequest)
     me.pass_time(1)
     (request,) = me.sent(PingRequest)
-    # One message serves all helpers.
+    # A single message is sent to all helpers.
     assert len(request.to) == 3 and target not in request.to
     assert request.message == PingRequest(ping.message.number, (target,))
     me.pass_time(PROBE - TIMEOUT)
@@ -82,7 +82,7 @@ def test_an_answer_that_nobody_was_asked_for_does_not_count():
     me = Lone('a', 'b')
     ping = me.wait_for(Ping)
     (target,), (other,) = ping.to, {'a', 'b'} - set(ping.to)
-    # It was not asked to help yet, and this is the number of another ping.
+    # The first ack comes before help was requested, and the second has the wrong ping number.
     me.hear(other, Ack(ping.message.number, target), Ack(ping.message.number + 1, other))
     assert me.swim.dropped['UNASKED'] == 2
     me.pass_time(PROBE)
@@ -96,7 +96,7 @@ def test_a_round_ends_early_when_no_helper_reaches_the_robot():
     for helper in request.to:
         me.hear(helper, Nack(ping.message.number, ping.to))
     assert me.told(News.SUSPECTED) == list(ping.to)
-    # All helpers were heard, so this robot is well.
+    # All helpers responded, so this robot considers itself healthy.
     assert me.swim.health == 0
 
 
@@ -110,7 +110,7 @@ def test_a_robot_that_hears_no_helper_either_thinks_that_it_is_ill(heard):
     me.taken()
     me.pass_time(PROBE - TIMEOUT)
     assert me.swim.health == 2 - heard
-    # Its rounds are so many times longer from then on.
+    # Its probe rounds now get longer in proportion to its health score.
     first = me.wait_for(Ping)
     me.taken()
     me.pass_time((2 - heard) * PROBE)
@@ -173,7 +173,7 @@ def test_a_suspect_is_told_when_it_is_asked_and_when_it_is_heard():
 
 
 def test_a_suspect_dies_when_its_time_is_over_and_confirmations_shorten_it():
-    # Two robots, so nobody else can confirm.
+    # With only two robots, no third one can confirm the suspicion.
     me = Lone('b', suspicion_multiplier=2)
     me.gossip('b', alive('b'))
     me.wait_for(Ping)
@@ -192,7 +192,7 @@ def test_robots_that_were_heard_a_moment_ago_are_not_asked():
             me.swim.heard(robot, 1)
         me.pass_time(20)
     assert not me.sent(Ping) and me.swim.health == 0
-    # Two fall silent, and one message asks both.
+    # Two robots go silent, and a single ping addresses both.
     me.taken()
     for _ in range(2 * PROBE // 20):
         me.swim.heard('a', 1)
@@ -222,7 +222,7 @@ def test_a_dead_robot_that_is_heard_is_told_so_that_it_refutes():
     me.swim.heard('b', 1)
     me.swim.heard('b', 1)
     me.pass_time(1)
-    # Once in a while only, however much is heard of it.
+    # The warning is rate limited, however often the robot is heard.
     warnings = [s for s in me.sent(MemberGossip) if s.to == ('b',)]
     assert [s.message.claims[0].state for s in warnings] == [MemberState.DEAD]
     me.hear('b', MemberGossip((alive('b', 1, 1),)))
@@ -240,7 +240,7 @@ def test_news_is_sent_a_bounded_number_of_times_and_less_where_others_are_heard_
     for _ in range(copies):
         me.gossip('b', alive('newer'))
     me.pass_time(100 * GOSSIP)
-    # Once at least: some may hear this robot alone.
+    # The claim is sent at least once, since some peers may hear only this robot.
     assert me.claims().count(alive('newer')) == 1
     assert me.swim.waiting == 0
 
@@ -286,7 +286,7 @@ def test_what_another_robot_does_not_know_is_told_page_by_page():
     other = Lone('x', 'r050a')
     for page in pages:
         other.hear('x', page)
-    # It has learnt all, and tells the two that were missing.
+    # The receiver has learnt all members and replies with the two that were missing.
     assert len(other.swim.members()) == 102
     assert sorted(c.robot for s in other.sent(Roll) for c in s.message.claims) == ['r050a', 'x']
 
@@ -294,7 +294,7 @@ def test_what_another_robot_does_not_know_is_told_page_by_page():
 def test_a_death_that_comes_by_comparing_is_a_suspicion_first():
     me = Lone()
     me.gossip('a', alive('b'))
-    # It was never heard itself.
+    # b was never heard directly.
     me.hear('a', Roll('', '', (dead('b', 'z'),), False))
     assert me.told(News.SUSPECTED) == ['b'] and me.swim.state('b') is MemberState.SUSPECT
     me.gossip('a', dead('b', 'z'))

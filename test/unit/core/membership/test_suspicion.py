@@ -1,4 +1,4 @@
-"""The suspicion timer goes by the published rule, to the tick."""
+"""The suspicion timer follows the published formula exactly."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def test_the_timer_shrinks_from_30_s_to_2_s_by_the_published_rule():
     assert suspicion.confirm('third')
     assert suspicion.due - 3 * SECOND == 4_810
     assert suspicion.confirm('fourth')
-    # Overdue since two seconds, where it comes at four.
+    # A confirmation at four seconds makes the timer two seconds overdue.
     assert suspicion.due - 4 * SECOND == -2 * SECOND
 
 

@@ -1,5 +1,5 @@
 """
-Robots that come, go, stall and are cut off: what the membership promises holds, seed by seed.
+The membership guarantees hold for every seed while robots join, leave, stall and are cut off.
 """
 
 from __future__ import annotations
@@ -18,7 +18,8 @@ def test_the_promises_hold_in_a_storm(seed):
 
 
 def test_who_was_forgotten_is_a_newcomer():
-    # All had forgotten a robot, with all its refutations, when it was back between two looks.
+    # In this seed, a robot that all peers had forgotten, with its refutations, returns between two
+    # checks.
     run_seed(7_000_037)
 
 
@@ -58,7 +59,7 @@ def _old_boots_are_believed(monkeypatch):
     monkeypatch.setattr(member_table.MemberTable, 'heard', heard)
 
 
-# Each with a seed that finds it; where that changes, the ones behind it do.
+# Each mutation has a seed that catches it; the following seeds are tried as a fallback.
 @pytest.mark.parametrize(
     ('mistake', 'first'),
     [

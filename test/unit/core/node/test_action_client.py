@@ -1,4 +1,4 @@
-"""An action client outlives two servers of one name."""
+"""An action client keeps working when two servers have the same name."""
 
 from __future__ import annotations
 
@@ -25,7 +25,8 @@ def test_a_goal_that_two_servers_accept_at_once_gets_a_result(ros_environment):
         client = ActionClient(probe.node, Decide, 'decide')
         probe.wait_for(client.server_is_ready)
         sent = client.send_goal_async(Decide.Goal())
-        # Both have the goal before either answers, so both answers wait for the client together.
+        # Both servers get the goal before either responds, so both responses reach the client
+        # together.
         time.sleep(0.1)
         probe.wait_for(lambda: sent.done() and len(served) == 2)
         assert sent.result().accepted

@@ -1,4 +1,4 @@
-"""The limit on beliefs: the lower of the parameter and of what consensus_node can carry."""
+"""The belief rate limit is the lower of the parameter and the capacity of consensus_node."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from swarm_consensus.msg import FlowControl
 
 
 class Node:
-    """Hands over the callback of its one subscription."""
+    """Fake node that exposes the callback of its only subscription."""
 
     def create_subscription(self, _kind: Any, topic: str, callback: Any, *_: Any, **__: Any) -> Any:
         assert topic == 'flow'

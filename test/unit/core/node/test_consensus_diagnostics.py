@@ -1,4 +1,4 @@
-"""What those who look on read on /diagnostics is what the robot has said."""
+"""Observers of /diagnostics see the status that the robot reported."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def test_no_progress_is_a_warning_on_both_sides_and_legacy_robots_are_named() ->
 
 
 def test_who_looks_on_learns_what_a_robot_says_of_its_sight_and_its_file() -> None:
-    """Also from a robot of an earlier release, which says less."""
+    """This also works for a robot of an earlier release, which reports fewer fields."""
     swarm = Swarm(1)
     swarm.elect()
     status = replace(

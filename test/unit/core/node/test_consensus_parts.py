@@ -1,4 +1,4 @@
-"""What the runtime tells goes to one place in consensus_node: a part, who asked, or the node."""
+"""Each runtime output has one destination in consensus_node: a part, the requester or the node."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def test_every_output_has_one_place():
     for manifest in manifests():
         if manifest.part is not None and manifest.name != 'objects':
             assert manifest.load(manifest.part.factory) and manifest.load('node.services')
-    # Only a robot with the map of objects imports it.
+    # This part is imported only on robots with the object map.
     importlib.import_module('swarm_consensus.features.objects.node.part')
     taken = Counter(output for part in parts() for output in vars(part).get('outputs', ()))
     assert [output for output, count in taken.items() if count > 1] == []

@@ -1,4 +1,4 @@
-"""From parameters to the settings of the runtime, for the level agreed and keys; without ROS."""
+"""Tests of converting parameters to runtime settings for level `agreed` and keys, without ROS."""
 
 from __future__ import annotations
 
@@ -137,7 +137,7 @@ def test_faults_that_are_not_borne_are_refused_with_the_reason(
 
 
 def test_swarm_that_agrees_on_nothing_bears_what_it_is() -> None:
-    """Keys serve every level, and swarms of any size."""
+    """Keys work at every level and for swarms of any size."""
     committed = policy(level='committed')
     assert config(3, policies=(committed,), has_keys=True).of(AgreedSettings).faults == 0
     assert config(300, policies=(committed,)).of(AgreedSettings).faults == 0
@@ -204,9 +204,9 @@ def test_keys_are_those_of_the_folder(tmp_path: Path, monkeypatch: pytest.Monkey
         (7, 2, -1, True),
         (7, 1, -1, False),
         (7, 1, 1, True),
-        # More shares than needed, but so many honest robots are there.
+        # The keys need more shares than necessary, but there are enough honest robots.
         (7, 3, 1, True),
-        # Not so here: two robots that say nothing would keep the others waiting for ever.
+        # Too few honest robots: two silent ones would block the others forever.
         (7, 5, 2, False),
     ],
 )
@@ -242,7 +242,7 @@ def test_settings_for_tasks() -> None:
         tasks_relay_heard=1,
     ).of(TaskSettings)
     assert (tuned.drift_percent, tuned.settle_ns) == (20, 700_000_000)
-    # Less a fifth for the clocks.
+    # The duty is reduced by a fifth for clock drift.
     assert tuned.sure_ns == 4 * 10**9
     bidder = tuned.bidder('r0', 1, 20_000_000)
     assert (bidder.compare_ticks, bidder.relay_ticks, bidder.relay_heard) == (20, 3, 1)

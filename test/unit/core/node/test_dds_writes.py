@@ -1,4 +1,4 @@
-"""Where the middleware gives up a write, it is made again."""
+"""A write that the middleware aborts is retried."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ RCLError = dds_writes.rclpy_implementation.RCLError
 
 @pytest.fixture(autouse=True)
 def pauses(monkeypatch) -> list[float]:
-    """How long was slept each time, without the wait."""
+    """The requested sleep durations, recorded without sleeping."""
     slept: list[float] = []
     monkeypatch.setattr(dds_writes, 'time', SimpleNamespace(sleep=slept.append))
     return slept
 
 
 class Busy:
-    """Gives up so many times."""
+    """Fake publisher that fails the given number of times."""
 
     def __init__(self, times: int) -> None:
         self.times = times
@@ -38,7 +38,7 @@ def test_a_message_that_is_given_up_is_published_once(times: int, pauses: list[f
     busy = Busy(times)
     dds_writes.retrying(busy.publish)('a')
     assert busy.published == ['a']
-    # A try at once would meet the same: another thread has to run first.
+    # An immediate retry would fail again, because another thread has to run first.
     assert len(pauses) == times and all(pauses)
 
 

@@ -1,4 +1,4 @@
-"""Definitions of messages, with all that they are made of."""
+"""Tests of message definitions, including those of nested types."""
 
 from __future__ import annotations
 

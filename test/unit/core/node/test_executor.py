@@ -1,4 +1,4 @@
-"""A process begins under a supervisor that gives it no HOME, or says what to set."""
+"""A process starts under a supervisor that sets no HOME, or reports which variable to set."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What holds for every node."""
+"""Tests of properties that every node must have."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def assigned(kind: type) -> set[str]:
     ],
 )
 def test_a_node_leaves_the_attributes_of_rclpy_alone(module: str, name: str) -> None:
-    """Executors read some of them."""
+    """A node overwrites no rclpy attribute, because executors read some of them."""
     node = getattr(import_module(module), name)
     bases = [each for each in node.__mro__ if each.__module__.startswith('rclpy')]
     theirs = set().union(*map(assigned, bases))

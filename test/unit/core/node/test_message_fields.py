@@ -1,4 +1,4 @@
-"""Goals, results and feedback of any type to and from JSON."""
+"""Tests of converting goals, results and feedback of any type to and from JSON."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A conflict of names refuses every service with its reason, and ends with the other robot."""
+"""During a name conflict, every service refuses with a reason until the other robot leaves."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarm_consensus.core.node.name_conflicts import NameConflicts, refuse
 from swarm_consensus.msg import SwarmStatus
 
 SERVICES = sorted(name for name in vars(srv) if name[0].isupper() and '_' not in name)
-# Of a node, and not of a robot.
+# This service belongs to a single node, not to the robot.
 SERVICES.remove('AdoptModel')
 
 
@@ -27,7 +27,7 @@ def test_a_response_says_no_and_why(name: str) -> None:
 
 
 def test_a_status_that_is_handed_over_after_its_robot_is_gone_begins_no_conflict(monkeypatch):
-    """The executor may have taken it before the subscription ended; no real one does on demand."""
+    """An executor may deliver a status after unsubscribing; a mock forces this race."""
     monkeypatch.setattr(name_conflicts, 'CHECK_S', 0.0)
     node = Mock(**{'get_publishers_info_by_topic.return_value': []})
     conflicts = NameConflicts(node, 'ours', 'robot_1')

@@ -1,4 +1,4 @@
-"""Parameter files as people leave them: read as meant, or refused with file, line and cure."""
+"""Hand-edited parameter files are read as intended, or rejected with file, line and fix."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ MEANT = {'swarm': 'yard', 'depth': 500, 'weight': 0.5, 'labels': ['stop', 'give 
 def read(
     ros_environment: dict[str, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[object]:
-    """Give what a node that is started with a file makes of it."""
+    """Yield a function that returns the parameters or error a node gets from a file."""
 
     def read_file(data: bytes, *more: str) -> object:
         file = tmp_path / 'robot.yaml'

@@ -1,4 +1,4 @@
-"""Coroutines that wait are resumed when what they await is done, and not before."""
+"""A waiting coroutine is resumed only when the awaited future is done."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def context(ros_environment: dict[str, str]) -> Iterator[Any]:
 
 @pytest.fixture(params=['ours', 'single'])
 def executor(request: pytest.FixtureRequest, context: Any) -> Iterator[Any]:
-    """The executor of this distribution's nodes, and the one of Jazzy's."""
+    """The executor that our nodes use in this distribution, and the one used in Jazzy."""
     if request.param == 'ours':
         executor = executors.make_executor(context)
     else:
@@ -64,7 +64,7 @@ def closed_file() -> io.TextIOBase:
 def test_an_executor_needs_no_stderr_with_a_descriptor(
     context: Any, monkeypatch: pytest.MonkeyPatch, make_stderr: Callable[[], object]
 ) -> None:
-    """Notebooks, log redirectors and daemons replace or close it."""
+    """Notebooks, log redirectors and daemons replace or close stderr."""
     with monkeypatch.context() as patch:
         patch.setattr(sys, 'stderr', make_stderr())
         executors.make_executor(context).shutdown()
@@ -106,7 +106,7 @@ except Exception as error:
 def test_coroutines_are_also_parked_with_the_futures_of_newer_rclpy(
     ros_environment: dict[str, str], stderr: str
 ) -> None:
-    """From 7.1.9 and 9.1.4 on, futures yield themselves once. The wheels are older."""
+    """Since rclpy 7.1.9 and 9.1.4, futures yield themselves once; the wheels are older."""
     run = subprocess.run(
         [sys.executable, '-c', WITH_NEWER_FUTURES, stderr],
         capture_output=True,
@@ -207,7 +207,7 @@ def test_who_awaits_what_is_cancelled_goes_on_without_a_result(executor: Any) ->
 
 
 def one_that_waits(executor: Any) -> tuple[YieldingFuture[int], Counted[int], Any]:
-    """Return a future, who awaits it, and its task, which is parked by now."""
+    """Return a future, its counting wrapper, and the parked task that awaits it."""
     future: YieldingFuture[int] = YieldingFuture()
     counted = Counted(future)
 
@@ -251,7 +251,7 @@ def test_what_does_not_say_that_it_is_awaited_is_awaited_all_the_same(executor: 
 
 
 class Waiting(ManagedNode):
-    """A node whose service and action wait for what the test sets."""
+    """A node whose service and action wait for futures that the test completes."""
 
     def __init__(self, context: Any) -> None:
         super().__init__('waiting', context=context, enable_rosout=False)
@@ -294,7 +294,7 @@ def test_services_and_actions_of_a_node_wait_parked_and_each_gets_its_answer(
     actions = ActionClient(node, Decide, 'decide')
     turn(executor, lambda: services.service_is_ready() and actions.server_is_ready())
     asked, results = {}, []
-    # One by one, asked and answered: DDS keeps ten for who does not take them.
+    # Send and answer one at a time, since DDS keeps only ten unread messages.
     for number in range(30):
         asked[f's{number}'] = services.call_async(Propose.Request(subject=f's{number}'))
         turn(executor, lambda: len(node.waits) == len(asked))
@@ -329,7 +329,7 @@ def test_an_error_of_a_service_that_waited_ends_the_spin(executor: Any, node: Wa
 
 
 def test_an_error_inside_an_action_server_ends_the_spin(executor: Any, node: Waiting) -> None:
-    """EventsExecutor makes that task by itself, and crashes with its error if it has one node."""
+    """EventsExecutor creates this task itself and, with one node, crashes on its error."""
     node.action.register_goal_callback(lambda _: {}['broken'])
     actions = ActionClient(node, Decide, 'decide')
     turn(executor, actions.server_is_ready)

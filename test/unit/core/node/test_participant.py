@@ -1,11 +1,11 @@
-"""A process ends its participant though a discovery callback runs at that moment."""
+"""A process destroys its participant safely while a discovery callback is running."""
 
 import sys
 
 from rclpy.utilities import get_rmw_implementation_identifier
 
-# A listener of C++ is a table of virtual functions for each of its bases. The first one has the
-# callbacks of discovery, of which the first takes a second.
+# A C++ listener has one vtable per base class. The first vtable holds the discovery callbacks; the
+# first call to one takes a second.
 PROGRAM = """
 import ctypes, gc, threading, time
 from rclpy.node import Node

@@ -1,4 +1,4 @@
-"""Requests that wait for the runtime: who gets which response, in which order."""
+"""Tests of the routing and ordering of responses to pending runtime requests."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from swarm_consensus.core.node.runtime_requests import RuntimeRequests, duration
 
 
 class Executor:
-    """Runs tasks when it is told to."""
+    """Fake executor that runs its tasks on demand."""
 
     def __init__(self) -> None:
         self.tasks: list[Callable[[], object]] = []
@@ -26,7 +26,7 @@ class Executor:
 
 
 class Driver:
-    """A runtime that only remembers its inputs."""
+    """Fake runtime that only records its inputs."""
 
     def __init__(self) -> None:
         self.inputs: list[Any] = []
@@ -36,7 +36,7 @@ class Driver:
 
 
 class Waiter:
-    """Whoever waits for one response, stepped by hand."""
+    """A manually stepped coroutine that waits for one response."""
 
     def __init__(self, coroutine: Coroutine[Any, None, Any]) -> None:
         self._coroutine = coroutine

@@ -1,4 +1,4 @@
-"""Fields are copied by name, in their types, and none is left out in silence."""
+"""Fields are copied by name with their types, and none is silently omitted."""
 
 from __future__ import annotations
 

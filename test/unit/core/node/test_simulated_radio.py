@@ -1,4 +1,4 @@
-"""Whose frames arrive, by what a simulation says; and that those which do not are counted."""
+"""The simulated radio decides which frames arrive, and counts the others."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarm_consensus.msg import RadioLinks, RadioReach
 
 
 class Node:
-    """As much of a node as is needed: what it subscribed to, and what it warned of."""
+    """Minimal fake node that records its subscriptions and warnings."""
 
     def __init__(self) -> None:
         self.topics: dict[str, Callable[[Any], None]] = {}
@@ -49,7 +49,7 @@ def test_who_is_heard_is_what_was_said_last() -> None:
     assert heard(radio) == set()
     tell = node.topics['/links']
     tell(links(a=['b'], b=['a', 'c'], c=['b']))
-    # Nothing keeps those away that are not in the simulation, nor a namesake.
+    # Robots outside the simulation, and a robot with our own name, are always heard.
     assert heard(radio) == {'a', 'b', 'guest'}
     tell(links(a=[], b=['c'], c=['b']))
     assert heard(radio) == {'a', 'guest'}

@@ -1,4 +1,4 @@
-"""The time of a runtime where `use_sim_time` is set: how it goes, and who wakes whom."""
+"""Tests of the runtime's clock and thread wake-ups when `use_sim_time` is set."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ SECOND = 1_000_000_000
 
 
 class Simulation:
-    """The clock of a node, and what /clock would tell it."""
+    """A node clock whose time the test sets, as /clock would."""
 
     def __init__(self) -> None:
         self.clock = ROSClock()
@@ -29,7 +29,7 @@ class Simulation:
 
 
 class Frames:
-    """An inbox in which nothing comes; it sleeps until it is woken, whatever it is told."""
+    """An empty inbox that sleeps until it is woken, ignoring the timeout."""
 
     def __init__(self) -> None:
         self.woken = threading.Event()
@@ -96,7 +96,7 @@ def test_a_thread_sleeps_until_so_much_time_has_passed(
     simulation: Simulation, sleeping: tuple[Frames, threading.Thread]
 ) -> None:
     frames, thread = sleeping
-    # Back to the beginning and on: 9.9 s in all.
+    # The clock restarts partway through; 9.9 s elapse in total.
     for told in (6.0, 9.0, 14.0, 0.1, 1.0):
         simulation.tell(told)
         assert not frames.woken.is_set() and thread.is_alive()

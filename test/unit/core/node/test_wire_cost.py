@@ -1,4 +1,4 @@
-"""What a frame is said to cost is never less than its bytes, and hardly more."""
+"""The estimated wire cost of a frame is at least its real size, and only slightly more."""
 
 from __future__ import annotations
 

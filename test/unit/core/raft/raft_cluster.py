@@ -1,9 +1,9 @@
 """
-Robots with nothing but Raft, a disk and a faulty network, in one process and on virtual time.
+Robots with only Raft, a disk and a faulty network, in one process and on virtual time.
 
-`Cluster` carries out each robot's effects in the order that effects.py asks for, and checks the
-invariants of raft_invariants.py after each batch. It knows Raft by its public calls alone.
-Everything random comes from one seed.
+`Cluster` executes each robot's effects in the order that effects.py requires, and checks the
+invariants of raft_invariants.py after each batch. It uses only Raft's public API. One seed
+determines all randomness.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from swarm_consensus.core.raft.status import Role
 
 
 def state_of(applied: Sequence[Entry]) -> bytes:
-    """Return the state after these entries: the whole of them, so that nothing can hide."""
+    """Return a state that encodes all applied entries, so any difference is visible."""
     return b''.join(
         struct.pack('<IBB', entry.term, entry.kind, len(entry.data)) + entry.data
         for entry in applied
@@ -43,7 +43,7 @@ def state_of(applied: Sequence[Entry]) -> bytes:
 
 
 def applied_in(state: bytes) -> list[Entry]:
-    """Return the entries that make this state."""
+    """Decode a state into the entries that produced it."""
     applied: list[Entry] = []
     at = 0
     while at < len(state):
@@ -55,7 +55,7 @@ def applied_in(state: bytes) -> list[Entry]:
 
 @dataclass
 class Disk:
-    """What outlives a crash: `entries` stand behind the snapshot."""
+    """State that survives a crash; `entries` follow the snapshot."""
 
     hard_state: HardState = HardState()
     entries: list[Entry] = field(default_factory=list)
@@ -67,7 +67,7 @@ class Disk:
 
     @property
     def log(self) -> list[Entry]:
-        """The whole log, with what the snapshot stands for."""
+        """The whole log, including the entries that the snapshot covers."""
         return ([] if self.snapshot is None else applied_in(self.snapshot.data)) + self.entries
 
     def write(self, persist: Persist) -> None:
@@ -89,9 +89,9 @@ class Disk:
 
 class Robot:
     """
-    One robot: its Raft, its disk, what waits for the disk, and what it has applied.
+    One robot: its Raft, its disk, its pending writes and its applied entries.
 
-    `log` is what Raft holds, with what a snapshot stands for.
+    `log` is Raft's log, including the entries that a snapshot covers.
     """
 
     def __init__(self, config: RaftConfig, disk: Disk) -> None:
@@ -124,12 +124,12 @@ class Robot:
 @dataclass
 class Weather:
     """
-    How the network and the disks behave.
+    Fault settings of the network and the disks.
 
     :param loss: probability that a message to one receiver is lost.
-    :param repeat: probability that it arrives twice.
-    :param delay_max: a message arrives after 0..delay_max ticks; so messages overtake.
-    :param sync: probability, a tick, that a disk finishes what waits; 1: at once.
+    :param repeat: probability that a message arrives twice.
+    :param delay_max: maximum delay; each message takes 0..delay_max ticks, which reorders them.
+    :param sync: probability per tick that a disk completes pending writes; 1 means immediately.
     """
 
     loss: float = 0.0
@@ -143,12 +143,12 @@ class Cluster:
     A swarm of robots.
 
     :param names: the voters.
-    :param learners: robots that hold the log and do not count.
-    :param logs: terms of the entries that a robot starts with, one digit each, as in the paper.
+    :param learners: robots that replicate the log but do not vote.
+    :param logs: terms of each robot's initial entries, one digit each, as in the paper.
     :param term: durable term of the robots at the start.
     :param priorities: rank of each robot; 0 where none is given.
-    :param others: robots that are no members, and run.
-    :param paces: ticks of each robot in one tick of the swarm, at most 1; 1 where none is given.
+    :param others: robots that run but are not members.
+    :param paces: clock rate of each robot in ticks per swarm tick, at most 1; the default is 1.
     """
 
     def __init__(
@@ -199,7 +199,7 @@ class Cluster:
             self.invariants.restored(name, entries)
             robot.start(Random(self.random.getrandbits(64)))
 
-    # -- people's view ----------------------------------------------------------------------
+    # -- inspection --------------------------------------------------------------------------------
 
     def __getitem__(self, name: str) -> Raft:
         raft = self.robots[name].raft
@@ -239,17 +239,17 @@ class Cluster:
     def leaders(self) -> list[str]:
         return [robot.name for robot in self.alive if self[robot.name].role is Role.LEADER]
 
-    # -- what happens -------------------------------------------------------------------------
+    # -- actions -----------------------------------------------------------------------------------
 
     def tick(self, names: Iterable[str] | None = None, count: int = 1) -> None:
-        """Let time pass at some robots only; messages stay in the air until `settle`."""
+        """Advance time on the given robots only; messages stay in flight until `settle`."""
         for _ in range(count):
             for name in list(names) if names is not None else [r.name for r in self.alive]:
                 self[name].tick()
                 self.carry_out(name)
 
     def propose(self, name: str, data: bytes = b'', deadline_ticks: int = 0) -> str:
-        """Propose at a robot; returns the request id."""
+        """Propose on a robot and return the request ID."""
         self._requests += 1
         request_id = f'{name}/{self._requests}'
         data = data or request_id.encode()
@@ -259,7 +259,7 @@ class Cluster:
         return request_id
 
     def read(self, name: str, deadline_ticks: int = 0) -> str:
-        """Read at a robot; returns the request id."""
+        """Start a read on a robot and return the request ID."""
         self._requests += 1
         request_id = f'{name}/{self._requests}'
         self.invariants.read_begun(request_id)
@@ -268,14 +268,14 @@ class Cluster:
         return request_id
 
     def snapshot(self, name: str) -> None:
-        """Let a robot take a snapshot of what it has applied, if that is more than its last."""
+        """Snapshot a robot's applied state, if it is newer than its last snapshot."""
         robot = self.robots[name]
         if len(robot.applied) > self[name].status().snapshot_index:
             self[name].snapshot(len(robot.applied), state_of(robot.applied))
             self.carry_out(name)
 
     def transfer(self, name: str, target: str = '') -> None:
-        """Ask a robot to hand its leadership over."""
+        """Ask a robot to transfer its leadership."""
         self.invariants.transfer_begun(name)
         self[name].transfer(target)
         self.carry_out(name)
@@ -287,7 +287,7 @@ class Cluster:
         learners: Sequence[str] = '',
         deadline_ticks: int = 0,
     ) -> str:
-        """Ask a robot for a change of membership; returns the request id."""
+        """Request a membership change on a robot and return the request ID."""
         self._requests += 1
         request_id = f'{name}/{self._requests}'
         self.invariants.change_begun(request_id)
@@ -303,7 +303,7 @@ class Cluster:
         return None
 
     def lose(self, name: str) -> None:
-        """Stop a robot and destroy its disk; when it is up again, it knows that."""
+        """Stop a robot and wipe its disk; after a restart it knows that its log is lost."""
         self.crash(name)
         robot = self.robots[name]
         robot.losses += 1
@@ -315,7 +315,7 @@ class Cluster:
         self.carry_out(name)
 
     def crash(self, name: str) -> None:
-        """Stop a robot; of what waits for the disk, some first part may have got there."""
+        """Stop a robot; a random prefix of its pending writes reaches the disk."""
         robot = self.robots[name]
         robot.raft = None
         for effects in list(robot.waiting)[: self.random.randint(0, len(robot.waiting))]:
@@ -332,7 +332,7 @@ class Cluster:
 
     @contextmanager
     def cut(self, *names: str):  # noqa: ANN201
-        """Cut robots off from the others (not from each other) for a while."""
+        """Temporarily partition the given robots from the others, but not from each other."""
         before = self.lost
         self.lost = lambda sender, to, message: (
             (sender in names) != (to in names) or before(sender, to, message)
@@ -341,15 +341,15 @@ class Cluster:
         self.lost = before
 
     def elect(self, name: str) -> None:
-        """Let a robot win an election: the others have not heard a leader for long."""
+        """Make a robot win an election after the others have timed out on their leader."""
         self.campaign(name)
         if self.role(name) is not Role.LEADER:
-            # The first may only have told it of a higher term.
+            # The first campaign may only have taught the robot a higher term.
             self.campaign(name)
         assert self.role(name) is Role.LEADER, self[name].status()
 
     def campaign(self, name: str) -> None:
-        """Let a robot call an election that the others listen to."""
+        """Make a robot start an election that the others will respond to."""
         ticks = self.robots[name].config.election_ticks
         before, self.lost = self.lost, lambda sender, to, message: True
         self.tick([robot.name for robot in self.alive], ticks)
@@ -377,13 +377,14 @@ class Cluster:
         raise AssertionError('the robots never stop talking')
 
     def run(self, ticks: int) -> None:
-        """Let time pass for all robots in the weather that there is."""
+        """Advance time on all robots under the current fault settings."""
         for _ in range(ticks):
             self.now += 1
             for robot in self.alive:
                 if robot.stalled_until > self.now:
                     continue
-                # Time that passed while it was stalled comes first, where it comes late at all.
+                # A robot with its own clock rate first catches up on the ticks it missed while
+                # stalled.
                 for _ in range(self._due(robot)):
                     self.tick([robot.name])
                 if robot.waiting and self.random.random() < self.weather.sync:
@@ -399,7 +400,7 @@ class Cluster:
                     self.receive(to, message)
 
     def _due(self, robot: Robot) -> int:
-        """Return how many ticks a robot's own clock makes now."""
+        """Return how many ticks are due on a robot's own clock."""
         pace = self._paces.get(robot.name)
         if pace is None:
             return 1
@@ -407,10 +408,10 @@ class Cluster:
         self._passed[robot.name] = self.now * pace
         return int(self.now * pace) - int(passed)
 
-    # -- carrying out ---------------------------------------------------------------------------
+    # -- effects -----------------------------------------------------------------------------------
 
     def carry_out(self, name: str) -> None:
-        """Do what a robot's Raft wants done."""
+        """Execute the pending effects of a robot's Raft."""
         robot = self.robots[name]
         raft = robot.raft
         if raft is None:
@@ -433,7 +434,7 @@ class Cluster:
                 self._sync(robot, len(robot.waiting))
 
     def _sync(self, robot: Robot, count: int) -> None:
-        """Let the disk finish the first `count` batches that wait, and do what waited for it."""
+        """Complete the first `count` pending writes and run the effects that waited for them."""
         raft = robot.raft
         assert raft is not None
         for effects in [robot.waiting.popleft() for _ in range(count)]:

@@ -1,8 +1,8 @@
 """
-What must hold in every swarm at every moment, whatever fails (Raft paper, figure 3).
+Raft's safety invariants, which must hold under any failure (Raft paper, figure 3).
 
-Each method is told what happened, by whoever carries it out, and raises AssertionError with the
-broken rule. Nothing here looks into Raft.
+The test harness reports each event to a method, which raises AssertionError naming the violated
+rule. The checks do not inspect Raft's internals.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ from swarm_consensus.core.raft.status import Role
 
 
 class Invariants:
-    """The rules, for a swarm that begins with these voters; other robots are learners."""
+    """Invariant checker for a swarm with these initial voters; other robots are learners."""
 
     def __init__(self, voters: Sequence[str]) -> None:
         self.voters = frozenset(voters)
-        # Each membership that some robot had in its log, by the entry that set it.
+        # Every membership seen in any robot's log, by the (index, term) of its entry.
         self.memberships: dict[tuple[int, int], Membership] = {}
         self.in_force = Membership(tuple(voters))
         self.destroyed: dict[tuple[int, int], set[str]] = {}
@@ -65,7 +65,7 @@ class Invariants:
         self.open_changes = {c for c in self.open_changes if not c.startswith(f'{name}/')}
 
     def lost(self, name: str) -> None:
-        """Hear that a robot's disk is gone: what it had acknowledged it no more has."""
+        """Record that a robot lost its disk, including the entries it had acknowledged."""
         for index, term in enumerate(self.stored[name], 1):
             self.destroyed.setdefault((index, term), set()).add(name)
         self.stored[name] = []
@@ -80,10 +80,10 @@ class Invariants:
         durable_term: int,
     ) -> None:
         """
-        Hold election safety, leader append-only and log matching.
+        Check election safety, leader append-only and log matching.
 
-        :param durable_term: term on the robot's disk. A robot that is a quorum by itself leads in
-            its memory first; it tells nobody, and after a crash it never did.
+        :param durable_term: term on the robot's disk. A robot that is a quorum by itself becomes
+            leader in memory first; it does not announce this, so a crash undoes it.
         """
         before = self.role.get(name)
         role, term = raft.role, raft.term
@@ -110,9 +110,9 @@ class Invariants:
 
     def _elected(self, name: str, log: Sequence[Entry]) -> None:
         """
-        Hold that only a voter is elected, and none that has lost its log.
+        Check that the elected robot is a voter and has not lost its log.
 
-        Who was one until the entry at the end may be needed to commit that.
+        A voter that the latest membership entry removes may still be needed to commit that entry.
         """
         held = [decode_membership(e.data) for e in log if e.kind is EntryKind.CONFIG]
         latest = [Membership(tuple(self.voters)), *held][-2:]
@@ -128,12 +128,12 @@ class Invariants:
         return None
 
     def sent(self, message: Message) -> None:
-        """Hold log matching for what others may have come to know."""
+        """Check log matching for the entries sent to other robots."""
         if isinstance(message, AppendEntries):
             self._match(message.entries, message.prev_term)
 
     def _match(self, entries: Sequence[Entry], previous: int | None) -> None:
-        """Hold log matching: (index, term) fixes the data and, by induction, all before."""
+        """Check log matching: (index, term) determines the data and, by induction, the prefix."""
         self._note_memberships(entries)
         for entry in entries:
             known = self.entries.setdefault(
@@ -148,9 +148,9 @@ class Invariants:
             previous = entry.term
 
     def leads(self, name: str, raft: Raft, log: Sequence[Entry]) -> None:
-        """Hold leader completeness: a leader has every entry committed before its term."""
+        """Check leader completeness: a leader has every entry committed before its term."""
         if raft.role is Role.LEADER and self.committed and raft.term > self.commit_term:
-            # By log matching, having the last one is having all.
+            # By log matching, a log that has the last committed entry has them all.
             entry = self.committed[-1]
             assert len(log) >= entry.index and log[entry.index - 1].term == entry.term, (
                 f'leader completeness: {name} leads term {raft.term} without {entry}'
@@ -158,10 +158,11 @@ class Invariants:
 
     def durable(self, name: str, persist: Persist, log: Sequence[Entry]) -> None:
         """
-        Take note of what a robot's disk holds.
+        Record the contents of a robot's disk.
 
-        :param persist: what was written last.
-        :param log: all that the disk holds since, with what its snapshot stands for.
+        :param persist: the latest write.
+        :param log: the whole log on disk after the write, including entries that the snapshot
+            covers.
         """
         self._match(persist.entries, None)
         stored = self.stored[name]
@@ -177,9 +178,9 @@ class Invariants:
 
     def applied(self, name: str, term: int, entry: Entry, index: int) -> None:
         """
-        Hold state machine safety, order without gaps, and that commits are durable.
+        Check state machine safety, gapless order and the durability of commits.
 
-        :param term: term of the robot, which is not below the one in which it was committed.
+        :param term: the robot's term, which is at least the term in which the entry was committed.
         """
         assert entry.index == index, f'{name} applies {entry} in place {index}'
         if index <= len(self.committed):
@@ -198,7 +199,7 @@ class Invariants:
         holders |= self.destroyed.get((index, entry.term), set())
         if entry.kind is EntryKind.CONFIG:
             self.in_force = self.memberships[index, entry.term]
-        # What commits is the membership at the end of the leader's log, which may lie ahead.
+        # Commits use the latest membership in the leader's log, which may come after this entry.
         ahead = [held for (at, _), held in self.memberships.items() if at > index]
         assert any(_is_quorum(held, holders) for held in [self.in_force, *ahead]), (
             f'{entry} was committed, but only {sorted(holders)} store it'
@@ -206,7 +207,7 @@ class Invariants:
         assert entry.data not in self.refused, f'{entry} was committed after it had been refused'
 
     def snapshot(self, mark: SnapshotMark, applied: Sequence[Entry]) -> None:
-        """Hold that a snapshot is what was committed up to its mark, neither more nor less."""
+        """Check that a snapshot holds exactly the entries committed up to its mark."""
         assert list(applied) == self.committed[: mark.index], f'{mark} is not what was committed'
         assert len(applied) == mark.index and applied[-1].term == mark.term, f'{mark} lies'
         held = self._latest(applied)
@@ -219,7 +220,7 @@ class Invariants:
         self.data[request_id] = data
 
     def proposal_ended(self, result: ProposalResult) -> None:
-        """Hold that a proposal ends once, and truly."""
+        """Check that a proposal ends only once, with a correct outcome."""
         assert result.request_id not in self.results, f'{result} ended before'
         self.results[result.request_id] = result
         data = self.data[result.request_id]
@@ -229,7 +230,7 @@ class Invariants:
             assert (entry.term, entry.data) == (result.term, data), f'lost: {result}, {entry}'
             assert entry.kind is EntryKind.COMMAND
         elif result.outcome is ProposalOutcome.REFUSED and result.reason is not Refusal.OVERLOADED:
-            # A refusal by an overloaded leader holds only where no frame is repeated.
+            # An OVERLOADED refusal is final only if no frame is duplicated, so it is not checked.
             assert all(entry.data != data for entry in self.committed), f'{result} is committed'
             self.refused.add(data)
 
@@ -237,7 +238,7 @@ class Invariants:
         self.open_reads[request_id] = len(self.committed)
 
     def read_ended(self, result: ReadResult, applied: int) -> None:
-        """Hold that a read sees what anybody had applied before it began."""
+        """Check that a read sees everything that any robot had applied before it started."""
         seen = self.open_reads.pop(result.request_id)
         if result.reason is Refusal.NONE:
             assert result.index >= seen, f'stale read: {result} began after {seen} was applied'
@@ -247,7 +248,7 @@ class Invariants:
         self.open_changes.add(request_id)
 
     def change_ended(self, result: ChangeResult) -> None:
-        """Hold that a change ends once, with a reason for what was not done."""
+        """Check that a change ends only once, with a reason if it failed."""
         self.open_changes.remove(result.request_id)
         assert (result.reason == '') is (result.end is ChangeEnd.DONE), result
 
@@ -255,13 +256,13 @@ class Invariants:
         self.open_transfers[name] = self.open_transfers.get(name, 0) + 1
 
     def transfer_ended(self, name: str, result: TransferResult) -> None:
-        """Hold that a transfer ends once at most."""
+        """Check that a transfer ends at most once."""
         if result.asked:
             assert self.open_transfers.get(name, 0) > 0, f'{name}: {result} ended before'
             self.open_transfers[name] -= 1
 
 
 def _is_quorum(membership: Membership, robots: set[str]) -> bool:
-    """More than half of the voters, and while joint of the old ones, too; counted anew here."""
+    """Check for a majority of the voters, and of the old ones if joint, independently of Raft."""
     halves = [membership.voters] + ([membership.outgoing] if membership.outgoing else [])
     return all(2 * sum(voter in robots for voter in half) > len(half) for half in halves)

@@ -1,4 +1,4 @@
-"""Robots that come, go and lose their disks in a storm, and how time passes for each of them."""
+"""Membership changes, disk losses and clock rates of the robots in a storm."""
 
 from __future__ import annotations
 
@@ -9,11 +9,12 @@ from raft_cluster import Cluster
 
 class Turnover:
     """
-    What happens to the members of one swarm; all of it is drawn from the seed.
+    Membership events of one swarm, all drawn from the seed.
 
-    :ivar others: robots that run and are no members at first.
-    :ivar settings: of all robots: automatic care and leases.
-    :ivar leases: lease reads are on; then late ticks are made up for, as time must not stand still.
+    :ivar others: robots that run but are not initial members.
+    :ivar settings: settings of all robots for automatic voter management and leases.
+    :ivar leases: whether lease reads are on; if so, missed ticks are caught up, as time must not
+        stop.
     """
 
     def __init__(self, seed: int, election_ticks: int) -> None:
@@ -31,14 +32,14 @@ class Turnover:
         }
 
     def paces(self, names: str) -> dict[str, float] | None:
-        """Return how fast each robot's clock goes; some go as wrong as they may."""
+        """Return each robot's clock rate; some drift by the maximum allowed."""
         if not self.leases:
             return None
         choices = [1.0, self._slowest, self._random.uniform(self._slowest, 1.0)]
         return {name: self._random.choice(choices) for name in names}
 
     def step(self, cluster: Cluster, name: str, names: str) -> None:
-        """Let something happen at a robot that is up."""
+        """Randomly request a membership change on a running robot, or wipe its disk."""
         random = self._random
         if random.random() < self._asks:
             self._ask(cluster, name, names)
@@ -57,12 +58,14 @@ class Turnover:
         rest = [other for other in [*pool, *strangers] if other not in voters]
         learners = random.sample(rest, random.randint(0, len(rest)))
         if self._losses and 0 < len(voters) < 3:
-            # Who loses its log in a swarm of two voters stops it for good.
+            # With two voters, one lost log would stop the swarm permanently.
             return
         cluster.change(name, voters, learners)
 
     def _may_lose(self, cluster: Cluster, name: str) -> bool:
-        """Whether the others can go on without this robot's log: one at a time, not one of two."""
+        """
+        Whether the swarm survives losing this log: one loss at a time, with three or more voters.
+        """
         rules = cluster.invariants
         if rules.without_log:
             return False

@@ -1,9 +1,8 @@
 """
-Verbs for what happens: robots, time, requests, messages, disks.
+Scenario verbs that act on robots, time, requests, messages and disks.
 
-`all` stands for every robot that runs. A filter of messages is kinds (scenario_messages.KINDS),
-`from=` and `to=`, each optional. What happens prints by itself who leads or steps down, and how
-requests ended.
+`all` means every running robot. A message filter consists of kinds (scenario_messages.KINDS),
+`from=` and `to=`, each optional. Leader changes and request results are printed automatically.
 """
 
 from __future__ import annotations
@@ -35,7 +34,7 @@ SETTINGS = frozenset(field.name for field in fields(RaftConfig)) - {
 
 @verb('swarm VOTER.. [learners=..] [others=..] [term=N] [SETTING=N ..]')
 def swarm_(stage: Stage, args: Args) -> None:
-    """Make new robots, forgetting all before; `others` run but are no members yet."""
+    """Replace all robots with new ones; `others` run but are not members yet."""
     voters = tuple(args.rest())
     learners, others = args.list_option('learners'), args.list_option('others')
     term = args.number_option('term')
@@ -52,7 +51,7 @@ def swarm_(stage: Stage, args: Args) -> None:
             config = RaftConfig(name, voters, learners, robots=robots, **settings)
         except ConfigError as error:
             raise args.error(str(error)) from error
-        # All later than the shortest timeout, the first named soonest.
+        # All timeouts exceed the minimum, and the first robot named times out first.
         timeout = max(settings['election_ticks'], longest - len(robots) + 1 + place)
         robot = Robot(config, timeout)
         robot.disk.hard_state = HardState(term)
@@ -63,7 +62,7 @@ def swarm_(stage: Stage, args: Args) -> None:
     'robot NAME [log=1,1,2] [snapshot=N] [term=N] [vote=NAME] [lost=TOKEN] [timeout=N] [priority=N]'
 )
 def robot_(stage: Stage, args: Args) -> None:
-    """Say with what a robot begins: its disk, its rank, and its election timeout in ticks."""
+    """Set a robot's initial disk, rank and election timeout in ticks."""
     robot = stage.swarm.robots[stage.name(args)]
     if stage.started:
         raise args.error('the robots run already')
@@ -100,7 +99,7 @@ def set_priority(robot: Robot, args: Args) -> None:
 
 @verb('stop NAME [written=N]')
 def stop(stage: Stage, args: Args) -> None:
-    """End a robot as kill -9 does, once its disk has finished the first `written` writes."""
+    """Stop a robot like kill -9, after its disk has finished the first `written` writes."""
     name = stage.runner(args)
     written = args.number_option('written')
     args.done()
@@ -111,7 +110,7 @@ def stop(stage: Stage, args: Args) -> None:
 
 @verb('restart NAME [lost=TOKEN] [priority=N]')
 def restart(stage: Stage, args: Args) -> None:
-    """Start a stopped robot with what its disk has; `lost`: its disk was damaged."""
+    """Restart a stopped robot from its disk; `lost` marks the disk as damaged."""
     name = stage.name(args)
     robot = stage.swarm.robots[name]
     lost = args.option('lost')
@@ -129,7 +128,7 @@ def restart(stage: Stage, args: Args) -> None:
 
 @verb('tick NAME.. [N]')
 def tick(stage: Stage, args: Args) -> None:
-    """Let N ticks pass at some robots; what they send stays in the air."""
+    """Advance the given robots by N ticks; their messages stay in flight."""
     names = stage.runners(args)
     count = args.number('a number of ticks', 1)
     args.done()
@@ -138,7 +137,7 @@ def tick(stage: Stage, args: Args) -> None:
 
 @verb('run N')
 def run(stage: Stage, args: Args) -> None:
-    """Let N ticks pass at every robot, and deliver all there is after each."""
+    """Advance all robots by N ticks, delivering all messages after each tick."""
     count = args.number('a number of ticks')
     args.done()
     for _ in range(count):
@@ -148,7 +147,7 @@ def run(stage: Stage, args: Args) -> None:
 
 @verb('silence')
 def silence(stage: Stage, args: Args) -> None:
-    """Let an election timeout pass at every robot; what is sent meanwhile is lost."""
+    """Advance all robots by one election timeout, dropping the messages they send."""
     args.done()
     be_silent(stage)
 
@@ -164,7 +163,7 @@ def be_silent(stage: Stage) -> None:
 
 @verb('campaign NAME')
 def campaign(stage: Stage, args: Args) -> None:
-    """Let time pass at one robot until it campaigns."""
+    """Advance one robot until it campaigns."""
     name = stage.runner(args)
     args.done()
     call_election(stage, args, name)
@@ -184,7 +183,7 @@ def call_election(stage: Stage, args: Args, name: str) -> None:
 
 @verb('elect NAME')
 def elect(stage: Stage, args: Args) -> None:
-    """Let a robot win: all leaders fall silent, it campaigns, and all messages are delivered."""
+    """Elect a robot: time out all leaders, campaign, and deliver all messages."""
     name = stage.runner(args)
     args.done()
     be_silent(stage)
@@ -197,7 +196,7 @@ def elect(stage: Stage, args: Args) -> None:
 
 @verb('propose NAME ID.. [bytes=N] [deadline=N]')
 def propose(stage: Stage, args: Args) -> None:
-    """Propose commands that read like their id, filled up to a size."""
+    """Propose commands whose data is their ID, padded to the given size."""
     name = stage.runner(args)
     ids = [args.word('a request id'), *args.rest()]
     size, deadline = args.number_option('bytes'), args.number_option('deadline')
@@ -218,7 +217,7 @@ def read(stage: Stage, args: Args) -> None:
 
 @verb('transfer NAME [TARGET]')
 def transfer(stage: Stage, args: Args) -> None:
-    """Ask a robot to hand its leadership over."""
+    """Ask a robot to transfer its leadership."""
     name = stage.runner(args)
     target = stage.name(args) if args.peek() else ''
     args.done()
@@ -227,7 +226,7 @@ def transfer(stage: Stage, args: Args) -> None:
 
 @verb('snapshot NAME [INDEX] [bytes=N]')
 def snapshot(stage: Stage, args: Args) -> None:
-    """Let the state at a place that was applied, the last if none is named, replace the log."""
+    """Compact the log up to an applied index, by default the last one."""
     name = stage.runner(args)
     state = stage.swarm.robots[name].state
     index = args.number('an index', state.index)
@@ -241,7 +240,7 @@ def snapshot(stage: Stage, args: Args) -> None:
 
 @verb('change NAME ID voters=.. [learners=..] [deadline=N]')
 def change(stage: Stage, args: Args) -> None:
-    """Ask for a change of membership."""
+    """Request a membership change."""
     name, id_ = stage.runner(args), args.word('a request id')
     voters, learners = args.list_option('voters'), args.list_option('learners')
     deadline = args.number_option('deadline')
@@ -249,25 +248,25 @@ def change(stage: Stage, args: Args) -> None:
     stage.swarm.do(name, lambda raft: raft.change(id_, voters, learners, deadline))
 
 
-# -- the air ------------------------------------------------------------------------------------
+# -- messages in flight ----------------------------------------------------------------------------
 
 
 @verb('deliver [KIND..] [from=..] [to=..] [count=N]')
 def deliver(stage: Stage, args: Args) -> None:
-    """Deliver messages, and those that come of them, until none is left."""
+    """Deliver messages, including the ones they trigger, until none is left."""
     count = args.number_option('count', DELIVERIES_MAX)
     stage.swarm.deliver(stage.filter(args), count)
 
 
 @verb('step [KIND..] [from=..] [to=..]')
 def step_(stage: Stage, args: Args) -> None:
-    """Deliver the messages that are in the air now, and not those that come of them."""
+    """Deliver the messages now in flight, but not the ones they trigger."""
     stage.swarm.deliver(stage.filter(args), new=False)
 
 
 @verb('drop [KIND..] [from=..] [to=..] [count=N]')
 def drop(stage: Stage, args: Args) -> None:
-    """Lose messages that are in the air, the oldest first."""
+    """Drop matching messages that are in flight, oldest first."""
     count = args.number_option('count', DELIVERIES_MAX)
     wanted = stage.filter(args)
     lost = [flight for flight in stage.swarm.air if wanted(flight)][:count]
@@ -276,20 +275,20 @@ def drop(stage: Stage, args: Args) -> None:
 
 @verb('hold [KIND..] [from=..] [to=..]')
 def hold(stage: Stage, args: Args) -> None:
-    """Keep such messages in the air, now and later, until `release`."""
+    """Keep current and future matching messages in flight until `release`."""
     stage.swarm.held.append(stage.filter(args))
 
 
 @verb('release')
 def release(stage: Stage, args: Args) -> None:
-    """Let all messages be delivered again."""
+    """Allow held messages to be delivered again."""
     args.done()
     stage.swarm.held.clear()
 
 
 @verb('lose [KIND..] [from=..] [to=..]')
 def lose(stage: Stage, args: Args) -> None:
-    """Lose such messages, now and later, until `heal`."""
+    """Drop current and future matching messages until `heal`."""
     wanted = stage.filter(args)
     stage.swarm.lost.append(wanted)
     stage.drop_where(wanted)
@@ -297,7 +296,7 @@ def lose(stage: Stage, args: Args) -> None:
 
 @verb('cut NAME..')
 def cut(stage: Stage, args: Args) -> None:
-    """Cut robots off from the others, though not from each other, until `heal`."""
+    """Partition robots from the others, but not from each other, until `heal`."""
     names = stage.names(args)
     args.done()
 
@@ -310,14 +309,14 @@ def cut(stage: Stage, args: Args) -> None:
 
 @verb('heal')
 def heal(stage: Stage, args: Args) -> None:
-    """Lose nothing more."""
+    """Stop dropping messages."""
     args.done()
     stage.swarm.lost.clear()
 
 
 @verb('copy [KIND..] [from=..] [to=..] [count=N]')
 def copy(stage: Stage, args: Args) -> None:
-    """Keep second copies of messages that are in the air, the oldest first, until `late`."""
+    """Save duplicates of matching in-flight messages, oldest first, for `late`."""
     count = args.number_option('count', DELIVERIES_MAX)
     wanted = stage.filter(args)
     copied = [flight for flight in stage.swarm.air if wanted(flight)][:count]
@@ -328,7 +327,7 @@ def copy(stage: Stage, args: Args) -> None:
 
 @verb('late')
 def late(stage: Stage, args: Args) -> None:
-    """Put the copies into the air, behind all that is there."""
+    """Queue the saved duplicates after all messages in flight."""
     args.done()
     stage.swarm.air.extend(stage.copies)
     stage.copies.clear()
@@ -336,7 +335,7 @@ def late(stage: Stage, args: Args) -> None:
 
 @verb('forge NAME KIND [FIELD=VALUE ..]')
 def forge_(stage: Stage, args: Args) -> None:
-    """Let a robot get a message that nobody sent, of these fields; prints what it answers."""
+    """Deliver a forged message with the given fields, and print the robot's response."""
     name = stage.runner(args)
     kind = args.word('a kind of message', KINDS)
     given = args.options_left()
@@ -354,7 +353,7 @@ def forge_(stage: Stage, args: Args) -> None:
 
 @verb('watch [KIND..] [from=..] [to=..]')
 def watch(stage: Stage, args: Args) -> None:
-    """Print such messages when they are delivered."""
+    """Print matching messages when they are delivered."""
     stage.swarm.watched.append(stage.filter(args))
 
 
@@ -363,7 +362,7 @@ def watch(stage: Stage, args: Args) -> None:
 
 @verb('hold-disk NAME..')
 def hold_disk(stage: Stage, args: Args) -> None:
-    """Let no write of these robots be durable until `write` or `free-disk`."""
+    """Keep the writes of these robots pending until `write` or `free-disk`."""
     names = stage.runners(args)
     args.done()
     for name in names:
@@ -372,7 +371,7 @@ def hold_disk(stage: Stage, args: Args) -> None:
 
 @verb('write NAME [N]')
 def write(stage: Stage, args: Args) -> None:
-    """Let the first N writes that wait be durable, or all."""
+    """Complete the first N pending writes, by default all."""
     name = stage.runner(args)
     count = args.number('a number of writes', DELIVERIES_MAX)
     args.done()
@@ -381,7 +380,7 @@ def write(stage: Stage, args: Args) -> None:
 
 @verb('free-disk NAME..')
 def free_disk(stage: Stage, args: Args) -> None:
-    """Let writes of these robots be durable at once again."""
+    """Make the writes of these robots complete immediately again."""
     names = stage.runners(args)
     args.done()
     for name in names:

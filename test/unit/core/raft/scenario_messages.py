@@ -1,4 +1,4 @@
-"""The messages of Raft as a scenario names, shows and forges them."""
+"""Names, formatting and forging of Raft messages for scenarios."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from swarm_consensus.core.raft.messages import (
     VoteRequest,
 )
 
-# Name, type, and the fields that tell it from another kind of the same type.
+# For each kind, its type and the fields that distinguish it from other kinds of that type.
 KINDS: dict[str, tuple[type, dict[str, object]]] = {
     'pre-vote': (VoteRequest, {'pre': True}),
     'vote': (VoteRequest, {'pre': False}),
@@ -51,7 +51,7 @@ KINDS: dict[str, tuple[type, dict[str, object]]] = {
 
 
 def is_kind(message: Message, kind: str) -> bool:
-    """Return whether a message is of the kind of that name."""
+    """Return whether a message is of the named kind."""
     type_, fields = KINDS[kind]
     return type(message) is type_ and all(
         getattr(message, name) == value for name, value in fields.items()
@@ -59,7 +59,7 @@ def is_kind(message: Message, kind: str) -> bool:
 
 
 def members(membership: Membership) -> str:
-    """Return a membership for people: `voters a,b,c learners d`."""
+    """Format a membership, such as `voters a,b,c learners d`."""
     text = f'voters {",".join(membership.voters)}'
     for name in ('outgoing', 'learners', 'learners_next', 'readmitted'):
         robots = getattr(membership, name)
@@ -69,7 +69,7 @@ def members(membership: Membership) -> str:
 
 
 def describe(message: Message) -> str:
-    """Return a message for people, in one line."""
+    """Format a message as one readable line."""
     kind = next(name for name in KINDS if is_kind(message, name))
     return f'{kind} {_details(message)}'
 
@@ -124,14 +124,13 @@ def _rarer_details(m: Message) -> str:
 
 def forge(kind: str, fields: dict[str, str]) -> Message:
     """
-    Make a message of given fields, each as text: `term=3 entries=4@2,5@3 membership=a,b`.
+    Create a message from text fields: `term=3 entries=4@2,5@3 membership=a,b`.
 
-    :raises ValueError: fields that the kind does not have, lacks, or that do not read; the text
-        says which.
+    :raises ValueError: a field is unknown, missing or cannot be parsed; the error names it.
     """
     type_, fixed = KINDS[kind]
     if type_ is SnapshotChunk and 'digest' not in fields:
-        # One piece that is the whole.
+        # By default, a single chunk holds the whole snapshot.
         fixed = {'digest': blake2b(fields.get('data', '').encode(), digest_size=16).digest()}
     hints = typing.get_type_hints(type_)
     wanted = {

@@ -1,4 +1,4 @@
-"""Plays the scenarios: text in, output of the robots, difference to the golden output."""
+"""Runs scenarios and compares their output with the golden output."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from scenario_text import ScenarioFailure, difference, parse, render
 
 def play(path: Path, rewrite: bool = False) -> None:
     """
-    Run a scenario and hold that it gives its golden output.
+    Run a scenario and check that it produces its golden output.
 
-    :param rewrite: write what it gives into the file instead.
-    :raises ScenarioError: it cannot be understood.
-    :raises ScenarioFailure: it gives something else, or what it expects does not hold.
+    :param rewrite: write the actual output into the file instead.
+    :raises ScenarioError: the scenario cannot be parsed.
+    :raises ScenarioFailure: the output differs, or an expectation fails.
     """
     golden = path.read_text()
     stage = Stage()

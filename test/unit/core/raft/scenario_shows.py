@@ -1,4 +1,4 @@
-"""Verbs for what is shown, and for what must hold whatever the golden output says."""
+"""Scenario verbs that print state, and assertions that are independent of the golden output."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from swarm_consensus.core.raft.status import Role
 ROLES = tuple(role.name.lower().replace('_', '-') for role in Role)
 
 
-# -- what is shown --------------------------------------------------------------------------------
+# -- output ----------------------------------------------------------------------------------------
 
 
 @verb('air [KIND..] [from=..] [to=..]')
 def air(stage: Stage, args: Args) -> None:
-    """Print the messages in the air; one line is one message, however many it is for."""
+    """Print the messages in flight, one line each regardless of the number of receivers."""
     wanted = stage.filter(args)
     show_air(stage, [flight for flight in stage.swarm.air if wanted(flight)])
 
@@ -53,7 +53,7 @@ def roles(stage: Stage, args: Args) -> None:
 
 @verb('logs [NAME..]')
 def logs(stage: Stage, args: Args) -> None:
-    """Print the terms of the logs, how far they are committed, and how far durable if not all."""
+    """Print each log's terms and commit index, and its durable index if that lags."""
     for robot, raft in shown_robots(stage, args):
         status = raft.status()
         durable = ''
@@ -72,7 +72,7 @@ def applied(stage: Stage, args: Args) -> None:
 
 @verb('progress NAME')
 def progress(stage: Stage, args: Args) -> None:
-    """Print what a leader knows of each log."""
+    """Print a leader's match index for each robot."""
     name = stage.runner(args)
     args.done()
     match = stage.swarm.raft(name).status().match
@@ -81,7 +81,7 @@ def progress(stage: Stage, args: Args) -> None:
 
 @verb('members [NAME..]')
 def members_(stage: Stage, args: Args) -> None:
-    """Print the membership in force at robots."""
+    """Print the current membership of each robot."""
     for robot, raft in shown_robots(stage, args):
         stage.say(f'{robot.name} {members(raft.status().membership)}')
 
@@ -97,7 +97,7 @@ def drops(stage: Stage, args: Args) -> None:
 
 @verb('disks [NAME..]')
 def disks(stage: Stage, args: Args) -> None:
-    """Print what would outlive a crash."""
+    """Print the state that would survive a crash."""
     for name in stage.names(args, needed=False) or list(stage.swarm.robots):
         disk = stage.swarm.robots[name].disk
         state = disk.hard_state
@@ -108,7 +108,7 @@ def disks(stage: Stage, args: Args) -> None:
 
 
 def shown_robots(stage: Stage, args: Args) -> Iterator[tuple[Robot, Raft]]:
-    """Take the robots to show, all where none is named, and say which are stopped."""
+    """Yield the named robots, by default all, and print which ones are stopped."""
     names = stage.names(args, needed=False) or list(stage.swarm.robots)
     args.done()
     for name in names:
@@ -119,13 +119,13 @@ def shown_robots(stage: Stage, args: Args) -> Iterator[tuple[Robot, Raft]]:
             yield robot, robot.raft
 
 
-# -- what must hold -------------------------------------------------------------------------------
+# -- assertions ------------------------------------------------------------------------------------
 
 EXPECTATIONS: dict[str, Handler] = {}
 
 
 def expectation(what: str) -> Callable[[Handler], Handler]:
-    """Make a function one that `expect WHAT` calls."""
+    """Register a function as the handler of `expect WHAT`."""
 
     def add(handler: Handler) -> Handler:
         EXPECTATIONS[what] = handler
@@ -140,7 +140,7 @@ def expectation(what: str) -> Callable[[Handler], Handler]:
     'air N [FILTER] | vote NAME OF | voters NAME.. are=.. | learners NAME.. are=..'
 )
 def expect(stage: Stage, args: Args) -> None:
-    """Hold something, whatever the golden output says; rewriting never changes these lines."""
+    """Assert a condition; rewriting the golden output never changes these lines."""
     EXPECTATIONS[args.word('something to expect', EXPECTATIONS)](stage, args)
 
 

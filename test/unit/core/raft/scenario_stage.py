@@ -1,4 +1,4 @@
-"""What a scenario plays on, and how verbs are declared: each with a usage line and one job."""
+"""The execution context of a scenario, and the declaration of verbs with their usage lines."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ VERBS: dict[str, Verb] = {}
 
 
 def verb(usage: str) -> Callable[[Handler], Handler]:
-    """Make a function the verb that its usage begins with."""
+    """Register a function as the verb named by the first word of `usage`."""
 
     def add(handler: Handler) -> Handler:
         VERBS[usage.split()[0]] = Verb(usage, handler)
@@ -35,24 +35,24 @@ def verb(usage: str) -> Callable[[Handler], Handler]:
 
 
 def tell(sender: str, to: str, message: Message) -> str:
-    """Return a message on its way for people."""
+    """Format a message with its sender and receiver."""
     return f'{sender} > {to}: {describe(message)}'
 
 
 class Stage:
-    """What a scenario plays on: the swarm as it is now, and what was printed."""
+    """Execution context of a scenario: the current swarm and its printed output."""
 
     def __init__(self) -> None:
         self.reset()
 
     def reset(self) -> None:
-        """Forget all robots."""
+        """Remove all robots."""
         self.swarm = Swarm(tell)
         self.copies: list[Flight] = []
         self.started = False
 
     def run(self, step: Step) -> list[str]:
-        """Carry out one verb and return what it printed."""
+        """Execute one verb and return its output."""
         verb_ = VERBS[step.verb]
         args = Args(step, verb_.usage)
         try:
@@ -67,14 +67,14 @@ class Stage:
         return said
 
     def start(self, args: Args) -> None:
-        """Start the robots that were described."""
+        """Start the declared robots."""
         if not self.swarm.robots:
             raise args.error('there are no robots yet: begin with `swarm`')
         for robot in self.swarm.robots.values():
             robot.start()
         self.started = True
 
-    # -- what verbs have in common --------------------------------------------------------------
+    # -- helpers for verbs -------------------------------------------------------------------------
 
     def say(self, line: str) -> None:
         self.swarm.said.append(line.rstrip())
@@ -83,14 +83,14 @@ class Stage:
         return args.word(what, self.swarm.robots)
 
     def runner(self, args: Args) -> str:
-        """Take the name of a robot that runs."""
+        """Consume the name of a running robot."""
         name = self.name(args)
         if self.swarm.robots[name].raft is None:
             raise args.error(f'{name} is stopped')
         return name
 
     def names(self, args: Args, needed: bool = True) -> list[str]:
-        """Take the names of robots as far as they go; `all` for those that run."""
+        """Consume consecutive robot names; `all` means all running robots."""
         names: list[str] = []
         while args.peek() in self.swarm.robots:
             names.append(args.word('a robot'))
@@ -102,7 +102,7 @@ class Stage:
         return names
 
     def runners(self, args: Args) -> list[str]:
-        """Take names of robots that run."""
+        """Consume the names of running robots."""
         names = self.names(args)
         for name in names:
             if self.swarm.robots[name].raft is None:
@@ -110,7 +110,7 @@ class Stage:
         return names
 
     def filter(self, args: Args) -> Filter:
-        """Take all that is left as a filter of messages."""
+        """Consume the remaining arguments as a message filter."""
         kinds = tuple(args.rest())
         for kind in kinds:
             if kind not in KINDS:

@@ -1,8 +1,8 @@
 """
-Robots under the hand of a scenario: nothing moves, is delivered or becomes durable by itself.
+Robots controlled by a scenario, which triggers every tick, delivery and disk write.
 
-Each robot is a real Raft over its own disk; their messages lie in the air until somebody delivers
-them. The election timeout of each robot is fixed, so that a scenario says who campaigns.
+Each robot is a real Raft with its own disk; messages stay in flight until the scenario delivers
+them. Election timeouts are fixed, so the scenario determines which robot campaigns.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ DELIVERIES_MAX = 20_000
 
 
 class FixedTimeout(Random):
-    """A source of chance whose election timeouts are as late as `offset` says, within the range."""
+    """Random generator that fixes the election timeout at `offset` within its range."""
 
     offset = 0
 
@@ -37,7 +37,7 @@ class FixedTimeout(Random):
 
 @dataclass
 class Store:
-    """A log as far as it was told: on the disk, or in the view of its robot."""
+    """A log built from persisted writes: the disk, or the robot's in-memory view."""
 
     hard_state: HardState = HardState()
     snapshot: Snapshot | None = None
@@ -45,11 +45,11 @@ class Store:
 
     @property
     def base(self) -> int:
-        """Place before the first entry."""
+        """Index before the first entry."""
         return 0 if self.snapshot is None else self.snapshot.mark.index
 
     def write(self, persist: Persist) -> None:
-        """Take in a write, in the order that effects.py gives."""
+        """Apply a write, in the order that effects.py specifies."""
         if persist.hard_state is not None:
             self.hard_state = persist.hard_state
         if persist.snapshot is not None:
@@ -72,7 +72,7 @@ class Store:
 
     @property
     def terms(self) -> str:
-        """The log as the papers write it, `1,1,2`; a snapshot stands as the place it covers."""
+        """The log's terms in the papers' notation, `1,1,2`; a snapshot appears as its index."""
         text = ','.join(str(entry.term) for entry in self.entries)
         if self.snapshot is None:
             return text or '-'
@@ -80,7 +80,7 @@ class Store:
 
 
 class StateMachine:
-    """What is applied: the commands in order, each with its place."""
+    """The applied commands in order, each with its index."""
 
     def __init__(self, snapshot: Snapshot | None) -> None:
         self.commands: list[tuple[int, str]] = []
@@ -89,26 +89,26 @@ class StateMachine:
             self.install(snapshot)
 
     def apply(self, entry: Entry) -> None:
-        """Take in the next entry."""
+        """Apply the next entry."""
         assert entry.index == self.index + 1, f'{entry} is applied after place {self.index}'
         self.index = entry.index
         if entry.kind is EntryKind.COMMAND:
             self.commands.append((entry.index, entry.data.decode()))
 
     def install(self, snapshot: Snapshot) -> None:
-        """Be what a snapshot holds."""
+        """Replace the state with that of a snapshot."""
         self.commands = [(index, text) for index, text in json.loads(snapshot.data)['commands']]
         self.index = snapshot.mark.index
 
     def snapshot(self, index: int, size: int) -> bytes:
-        """Return the state as it was at a place that is applied, filled up to `size` bytes."""
+        """Return the state at an applied index, padded to `size` bytes."""
         commands = [command for command in self.commands if command[0] <= index]
         data = json.dumps({'commands': commands}).encode()
         return data.ljust(size)
 
 
 class Robot:
-    """One robot: its Raft (None while it is stopped), its disk, and what waits for the disk."""
+    """One robot: its Raft (None while stopped), its disk and its pending writes."""
 
     def __init__(self, config: RaftConfig, timeout: int) -> None:
         self.config = config
@@ -124,7 +124,7 @@ class Robot:
         self.seen = (Role.FOLLOWER, 0)
 
     def start(self) -> None:
-        """Begin with what the disk has."""
+        """Start Raft from the state on disk."""
         self.boots += 1
         random = FixedTimeout(f'{self.name}{self.boots}')
         random.offset = self.timeout - self.config.election_ticks
@@ -138,7 +138,7 @@ class Robot:
 
 @dataclass(eq=False)
 class Flight:
-    """One message on its way to one receiver; `send` is equal for all that share the message."""
+    """A message in flight to one receiver; all copies of a message have the same `send`."""
 
     send: int
     sender: str
@@ -148,7 +148,7 @@ class Flight:
 
 @dataclass(frozen=True)
 class Filter:
-    """Which messages are meant; what is empty does not matter."""
+    """Message filter; an empty field matches everything."""
 
     kinds: tuple[str, ...] = ()
     senders: tuple[str, ...] = ()
@@ -164,15 +164,15 @@ class Filter:
 
 class Swarm:
     """
-    The robots, and the air between them.
+    The robots and the messages in flight between them.
 
-    :param tell: a message (sender, receiver, message) for people.
+    :param tell: function that formats (sender, receiver, message) as text.
 
-    :ivar said: what happened that people want to read: changes of roles, and results.
-    :ivar ends: how each request ended, by its id.
-    :ivar lost: messages that are lost as soon as they are sent.
-    :ivar held: messages that stay in the air whoever delivers.
-    :ivar watched: messages whose delivery is told.
+    :ivar said: output lines for role changes and results.
+    :ivar ends: outcome of each request, by its ID.
+    :ivar lost: filters for messages that are dropped when sent.
+    :ivar held: filters for messages that stay in flight during delivery.
+    :ivar watched: filters for messages that are printed on delivery.
     :ivar campaigns: how often each robot asked for votes or pre-votes.
     """
 
@@ -191,7 +191,7 @@ class Swarm:
         self._committed: dict[int, Entry] = {}
 
     def raft(self, name: str) -> Raft:
-        """Return a robot's Raft; it runs."""
+        """Return the Raft of a running robot."""
         raft = self.robots[name].raft
         assert raft is not None, f'{name} is stopped'
         return raft
@@ -204,12 +204,12 @@ class Swarm:
     # -- inputs -------------------------------------------------------------------------------
 
     def do(self, name: str, act: Callable[[Raft], None]) -> None:
-        """Call a robot's Raft and carry out what it wants done."""
+        """Call a robot's Raft and execute the resulting effects."""
         act(self.raft(name))
         self.carry_out(name)
 
     def tick(self, names: Iterable[str], count: int = 1) -> None:
-        """Let time pass at some robots."""
+        """Advance time on the given robots."""
         chosen = list(names)
         for _ in range(count):
             for name in chosen:
@@ -217,11 +217,11 @@ class Swarm:
 
     def deliver(self, wanted: Filter, count: int = DELIVERIES_MAX, new: bool = True) -> int:
         """
-        Deliver messages in the order in which they were sent, but for those that are held.
+        Deliver messages in the order they were sent, except for held ones.
 
-        :param count: how many at most.
-        :param new: also those that are sent meanwhile.
-        :returns: how many.
+        :param count: maximum number of messages to deliver.
+        :param new: also deliver the messages sent during this call.
+        :returns: the number of delivered messages.
         """
         last = self._sends
         done = 0
@@ -245,16 +245,16 @@ class Swarm:
             self.do(flight.to, lambda raft: raft.receive(flight.message))
 
     def stop(self, name: str) -> None:
-        """End a robot at once; what waits for its disk is gone."""
+        """Stop a robot immediately, discarding its pending writes."""
         robot = self.robots[name]
         robot.raft = None
         robot.waiting.clear()
         robot.disk_held = False
 
-    # -- what robots want done ------------------------------------------------------------------
+    # -- effects -----------------------------------------------------------------------------------
 
     def carry_out(self, name: str) -> None:
-        """Do what a robot's Raft wants done, as far as its disk goes along."""
+        """Execute the effects of a robot's Raft, except those waiting for a held disk."""
         robot = self.robots[name]
         raft = self.raft(name)
         while (effects := raft.take_effects()) is not None:
@@ -270,7 +270,7 @@ class Swarm:
         self._tell_role(robot)
 
     def write(self, name: str, count: int = DELIVERIES_MAX) -> None:
-        """Let a robot's disk finish its first `count` writes."""
+        """Complete the first `count` pending writes of a robot."""
         robot = self.robots[name]
         while robot.waiting and count:
             self._finish(robot, robot.waiting.popleft())
@@ -279,7 +279,7 @@ class Swarm:
         self.carry_out(name)
 
     def _finish_free(self, robot: Robot) -> None:
-        """Finish the batches at the front that need no disk."""
+        """Finish the leading batches that need no disk write."""
         while robot.waiting and robot.waiting[0].persist is None:
             self._finish(robot, robot.waiting.popleft())
 
@@ -310,7 +310,7 @@ class Swarm:
                 if to in self.robots and not any(lost(flight) for lost in self.lost):
                     self.air.append(flight)
 
-    # -- what people read -----------------------------------------------------------------------
+    # -- output ------------------------------------------------------------------------------------
 
     def _tell_role(self, robot: Robot) -> None:
         raft = self.raft(robot.name)
@@ -320,7 +320,7 @@ class Swarm:
             return
         role, term = now
         if role is Role.LEADER:
-            # A robot that is a quorum by itself says nothing of a term that its disk does not have.
+            # A robot that is a quorum by itself does not announce a term until it is durable.
             durable = robot.disk.hard_state.term == term
             other = self._leaders.setdefault(term, robot.name) if durable else robot.name
             assert other == robot.name, f'election safety: {other}, {robot.name} lead term {term}'

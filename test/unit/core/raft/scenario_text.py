@@ -1,5 +1,5 @@
 """
-The text of scenarios: verbs with their arguments, and golden output between them.
+Parser for scenario files: verbs with arguments, interleaved with golden output.
 
 A scenario is a file of lines:
 
@@ -10,8 +10,8 @@ A scenario is a file of lines:
     elect a
         a leads term 1
 
-A line that begins at the margin is a verb with its arguments; indented lines below it are what it
-gave (the golden output); `#` begins a comment. Verbs stand in scenario_verbs.py.
+An unindented line is a verb with its arguments, and the indented lines below it are its golden
+output; `#` starts a comment. The verbs are defined in scenario_acts.py and scenario_shows.py.
 """
 
 from __future__ import annotations
@@ -24,16 +24,16 @@ INDENT = '    '
 
 
 class ScenarioError(Exception):
-    """A scenario says what cannot be understood: an unknown verb, a wrong argument."""
+    """A scenario is invalid, for example because of an unknown verb or a wrong argument."""
 
 
 class ScenarioFailure(AssertionError):
-    """What a scenario expects did not happen."""
+    """An expectation of a scenario failed."""
 
 
 @dataclass(frozen=True)
 class Place:
-    """A line of a file, for messages to people."""
+    """A file name and line number, for error messages."""
 
     name: str
     line: int
@@ -44,7 +44,7 @@ class Place:
 
 @dataclass
 class Step:
-    """One line of a scenario with what is printed below it; `verb` '' for a comment or a blank."""
+    """One scenario line with its golden output; `verb` is '' for a comment or blank line."""
 
     place: Place
     text: str
@@ -55,7 +55,7 @@ class Step:
 
 @dataclass(frozen=True)
 class Scenario:
-    """A file that was read: what it shows, where that is from, and its steps."""
+    """A parsed scenario file: its title, source reference and steps."""
 
     name: str
     title: str
@@ -65,10 +65,11 @@ class Scenario:
 
 def parse(name: str, text: str, verbs: Iterable[str]) -> Scenario:
     """
-    Read a scenario.
+    Parse a scenario.
 
-    :param verbs: what it may use.
-    :raises ScenarioError: no header, output below no verb, or an unknown verb.
+    :param verbs: names of the allowed verbs.
+    :raises ScenarioError: the header is missing, output has no preceding verb, or a verb is
+        unknown.
     """
     lines = text.splitlines()
     header = [line.removeprefix('#').strip() for line in lines[:2] if line.startswith('#')]
@@ -98,7 +99,7 @@ def parse(name: str, text: str, verbs: Iterable[str]) -> Scenario:
 
 
 def render(scenario: Scenario, run: Callable[[Step], list[str]]) -> str:
-    """Run the steps in order and return the scenario with the output that they gave."""
+    """Run the steps in order and return the scenario text with their actual output."""
     lines = []
     for step in scenario.steps:
         lines.append(step.text)
@@ -108,7 +109,7 @@ def render(scenario: Scenario, run: Callable[[Step], list[str]]) -> str:
 
 
 def difference(name: str, golden: str, actual: str) -> str:
-    """Return how the output differs from the golden one; '' where it does not."""
+    """Return a diff between the golden and the actual output; '' if they are equal."""
     if golden == actual:
         return ''
     lines = difflib.unified_diff(
@@ -119,9 +120,9 @@ def difference(name: str, golden: str, actual: str) -> str:
 
 class Args:
     """
-    The arguments of one verb, taken one after the other; what is left over is an error.
+    The arguments of one verb, consumed in order; leftover arguments are an error.
 
-    :param usage: what the verb takes, for the message when that is not what it got.
+    :param usage: usage line of the verb, for error messages.
     """
 
     def __init__(self, step: Step, usage: str) -> None:
@@ -146,11 +147,11 @@ class Args:
         return ScenarioFailure(f'{self.place}: {text}')
 
     def peek(self) -> str:
-        """Return the next word without taking it; '' at the end."""
+        """Return the next word without consuming it; '' at the end."""
         return self._words[0] if self._words else ''
 
     def word(self, what: str, among: Iterable[str] = ()) -> str:
-        """Take a word, one of those in `among` if there are any."""
+        """Consume a word, which must be in `among` unless that is empty."""
         if not self._words:
             raise self.error(f'{what} is missing')
         word = self._words.pop(0)
@@ -160,48 +161,48 @@ class Args:
         return word
 
     def rest(self) -> list[str]:
-        """Take all words that are left."""
+        """Consume all remaining words."""
         words, self._words = self._words, []
         return words
 
     def number(self, what: str, default: int | None = None) -> int:
-        """Take a number; a default is for where no word is left."""
+        """Consume a number, or return `default` if no word is left."""
         if default is not None and not self._words:
             return default
         return self.as_number(self.word(what), what)
 
     def as_number(self, text: str, what: str) -> int:
-        """Read a number, which is not negative."""
+        """Parse a non-negative number."""
         if not text.isdecimal():
             raise self.error(f'`{text}` is not {what}, a number')
         return int(text)
 
     def as_terms(self, text: str) -> list[int]:
-        """Read the terms of a log, `1,1,2`; `-` is an empty one."""
+        """Parse the terms of a log, such as `1,1,2`; `-` is an empty log."""
         if text == '-':
             return []
         return [self.as_number(term, 'the term of an entry') for term in text.split(',')]
 
     def option(self, key: str, default: str = '') -> str:
-        """Take `key=value`."""
+        """Consume a `key=value` option."""
         return self._options.pop(key, default)
 
     def number_option(self, key: str, default: int = 0) -> int:
-        """Take `key=number`."""
+        """Consume a `key=number` option."""
         text = self._options.pop(key, None)
         return default if text is None else self.as_number(text, f'`{key}`')
 
     def list_option(self, key: str) -> tuple[str, ...]:
-        """Take `key=a,b,c`; () where there is none."""
+        """Consume a `key=a,b,c` option; return () if it is absent."""
         return tuple(part for part in self._options.pop(key, '').split(',') if part)
 
     def options_left(self) -> dict[str, str]:
-        """Take all options that are left."""
+        """Consume all remaining options."""
         options, self._options = self._options, {}
         return options
 
     def done(self) -> None:
-        """Hold that nothing is left over."""
+        """Check that no arguments are left."""
         if self._words:
             raise self.error(f'`{self._words[0]}` is too much')
         if self._options:

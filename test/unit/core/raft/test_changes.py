@@ -1,4 +1,4 @@
-"""Arithmetic of membership changes against slow twins that try every set of robots."""
+"""Tests of membership change arithmetic against brute force over every set of robots."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ ROBOTS = 'abcdef'
 
 
 def draw(random: Random) -> Membership:
-    """Draw a sound membership that is not joint."""
+    """Draw a valid membership that is not joint."""
     robots = random.sample(ROBOTS, random.randint(1, 6))
     voters = random.randint(1, len(robots))
     return Membership(tuple(robots[:voters]), tuple(robots[voters:]))
 
 
 def draw_any(random: Random) -> Membership:
-    """Draw five lists of names, which seldom fit together."""
+    """Draw five random lists of names, which rarely form a valid membership."""
     return Membership(
         *(
             tuple(random.choice(['a', 'b', 'c', 'd', '']) for _ in range(random.choice([0, 1, 2])))
@@ -44,7 +44,7 @@ def draw_any(random: Random) -> Membership:
 
 
 def is_sound_slow(m: Membership) -> bool:
-    """Look at each robot by itself, and at what it is said to be."""
+    """Validate a membership naively, by checking each robot's roles."""
     for names in (m.voters, m.learners, m.outgoing, m.learners_next, m.readmitted):
         if any(count > 1 or not name for name, count in Counter(names).items()):
             return False
@@ -58,7 +58,7 @@ def is_sound_slow(m: Membership) -> bool:
 
 
 def quorums(membership: Membership) -> list[set[str]]:
-    """Every set of robots that is a quorum."""
+    """Return every set of robots that is a quorum."""
     return [
         set(robots)
         for size in range(len(ROBOTS) + 1)

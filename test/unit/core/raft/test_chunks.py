@@ -1,4 +1,4 @@
-"""A snapshot in pieces arrives whole over a link that loses, repeats and reorders."""
+"""A chunked snapshot arrives intact over a link that loses, duplicates and reorders."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def test_pieces_in_any_order_make_the_whole_as_in_a_slow_twin() -> None:
             gap = next((i for i in range(len(data)) if i not in twin), len(data))
             assert incoming.received <= gap
             if ahead_max == 50:
-                # Of two pieces at one place the longer stays, so nothing is ever forgotten.
+                # Of two chunks at the same offset the longer is kept, so no data is lost.
                 assert incoming.received == gap
             assert len(incoming._ahead) <= ahead_max
         assert incoming.snapshot() == Snapshot(MARK, data)

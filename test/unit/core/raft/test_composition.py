@@ -26,7 +26,7 @@ def parts() -> dict[str, object]:
 
 
 def attributes(source: Path) -> Iterator[tuple[str, ast.Attribute]]:
-    """Yield each attribute access in a file, with the text of the object that it applies to."""
+    """Yield each attribute access in a file, with the source text of its object."""
     for node in ast.walk(ast.parse(source.read_text())):
         if isinstance(node, ast.Attribute):
             yield ast.unparse(node.value), node

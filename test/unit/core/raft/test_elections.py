@@ -1,4 +1,4 @@
-"""Elections, a few lines a rule (paper 5.2, 5.4; thesis 4.2.3, 6.2, 9.6)."""
+"""Short tests of each election rule (paper 5.2, 5.4; thesis 4.2.3, 6.2, 9.6)."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ NEW = HardState()
 
 
 def alone(name: str = 'a', voters: str = 'abc', hard_state: HardState = NEW) -> Raft:
-    """One robot of a swarm, to be spoken to by hand."""
+    """Return a single Raft to which the test delivers messages directly."""
     return Raft(RaftConfig(name, tuple(voters)), Restored(hard_state), Random(1))
 
 
 def sent(raft: Raft) -> list:
-    """All messages that wait to be sent."""
+    """Return all pending outgoing messages."""
     messages = []
     while (effects := raft.take_effects()) is not None:
         messages += [send.message for send in effects.send_now + effects.send_after]

@@ -1,5 +1,5 @@
 """
-Random swarms in bad weather hold the invariants, and agree once the weather is good.
+Random swarms keep the invariants under faults, and converge once the faults end.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ def storm(seed: int) -> Cluster:
         'proposal_ticks': random.choice([20, 60]),
         'election_ticks': random.choice([5, 10]),
     }
-    # A stream of its own: what is drawn here leaves the rest of the seed as it is.
+    # A separate random stream, so these draws do not affect the rest of the seed.
     more = Random(f'{seed}/more')
     handovers = more.choice([0, 0.02, 0.2])
     ranks = more.choice([1, 1, 2, 9])
@@ -42,17 +42,17 @@ def storm(seed: int) -> Cluster:
     turnover = Turnover(seed, settings['election_ticks'])
     settings |= turnover.settings
     voters, names = names, names + learners + turnover.others
-    # And another one: how snapshots are taken and sent.
+    # Another random stream controls how snapshots are taken and sent.
     bulk = Random(f'{seed}/bulk')
     snapshots = bulk.choice([0, 0.05, 0.1, 0.2, 0.5])
     settings['trailing_entries'] = bulk.choice([0, 0, 1, 4])
     settings['snapshot_chunk_bytes'] = bulk.choice([50, 200, 1000])
     settings['snapshot_window'] = bulk.choice([1, 3, 8])
-    # And one of a radio that is too slow in every fifth seed, so that what was made waits at times.
+    # In every fifth seed the radio is too slow, so outgoing messages are sometimes queued.
     radio = Random(f'{seed}/radio')
     pauses = radio.choice([0.1, 0.5]) if seed % 5 == 3 else 0
     settings['append_target_bytes'] = radio.choice([1, 60]) if pauses else 0
-    # One robot is away for so long that the log has gone on without it.
+    # One robot is disconnected long enough to fall behind the log.
     away = bulk.choice(names)
     away_from = bulk.randrange(10, 80)
     away_to = away_from + bulk.choice([0, 40, 80, 120])
@@ -101,12 +101,12 @@ def storm(seed: int) -> Cluster:
             if robot.alive:
                 turnover.step(cluster, name, names)
             if turnover.leases and robot.stalled_until >= cluster.now:
-                # It takes nothing in before the time that it missed.
+                # A stalled robot accepts no input until it has caught up on the missed ticks.
                 continue
             if robot.alive and random.random() < load / len(names):
                 (cluster.propose if random.random() < 0.7 else cluster.read)(name)
             if robot.alive and cluster.role(name) is Role.LEADER and random.random() < load:
-                # Most of all where it may be a leader of the past.
+                # Read more often on leaders, since they may already be deposed.
                 cluster.read(name)
             if robot.alive and more.random() < handovers:
                 cluster.transfer(name, more.choice(['', 'stranger', *names]))
@@ -133,7 +133,7 @@ def storm(seed: int) -> Cluster:
 
 
 def heal(cluster: Cluster, voters_max: int = 0) -> None:
-    """Let all robots up, the network whole; hold that they agree on one log and all is ended."""
+    """Heal all robots and the network; check that logs agree and no request is pending."""
     cluster.lost = lambda sender, to, message: False
     cluster.weather = Weather()
     for robot in cluster.robots.values():
@@ -164,7 +164,7 @@ def heal(cluster: Cluster, voters_max: int = 0) -> None:
 
 
 def is_quiet(cluster: Cluster, voters_max: int) -> bool:
-    """Return whether one robot leads and no change of membership is under way or wanted."""
+    """Return whether there is one leader and no membership change is running or needed."""
     if len(cluster.leaders) != 1:
         return False
     status = cluster[cluster.leaders[0]].status()

@@ -1,4 +1,4 @@
-"""Nothing that a peer sends raises, whatever state it meets; it is counted and dropped."""
+"""No invalid peer message raises an exception in any state; it is counted and dropped."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ numbers = st.one_of(
 )
 names = st.sampled_from(['a', 'b', 'c', 'b', 'c', 'stranger', ''])
 payloads = st.binary(max_size=8)
-# Mostly a log that follows on itself, so that it gets past the first checks.
+# Mostly generate consecutive entries, so that they pass the first checks.
 entries = st.one_of(
     st.lists(
         st.builds(Entry, numbers, numbers, st.sampled_from(EntryKind), payloads), max_size=4

@@ -1,4 +1,4 @@
-"""Learners hold the log and serve their robot like any other, and count for nothing (4.2.1)."""
+"""Learners replicate the log and serve requests, but never count towards a quorum (4.2.1)."""
 
 from __future__ import annotations
 
@@ -125,7 +125,7 @@ def test_a_learner_that_is_asked_answers_by_the_rules_of_all_voters() -> None:
     swarm.tick('d', count=12)
     asked = [(1, 1, True, True), (0, 0, True, False), (1, 1, False, True), (1, 1, False, False)]
     for number, (index, term, pre, granted) in enumerate(asked):
-        # The last one comes from another candidate in a term in which the vote is given.
+        # The last request comes from another candidate, after the vote for this term was cast.
         candidate = 'c' if number == 3 else 'b'
         swarm.receive('d', VoteRequest(2, candidate, index, term, pre))
         sender, to, reply = swarm.trace[-1]

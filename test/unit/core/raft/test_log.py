@@ -1,4 +1,4 @@
-"""The log against a slow twin, and the rules of what is restored and configured."""
+"""Tests of the log against a naive model, and of the validation of restored state and settings."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def terms_of(log: RaftLog) -> str:
 def test_merge_does_what_a_slow_twin_does() -> None:
     random = Random(11)
     for _ in range(3000):
-        # As in real logs: behind the first difference, no term is in common.
+        # As in real logs, the two logs share no term after their first difference.
         common = '1' * random.randint(0, 4)
         ours = common + ''.join(sorted(random.choices('24', k=random.randint(0, 5))))
         theirs = common + ''.join(sorted(random.choices('35', k=random.randint(0, 5))))
@@ -86,7 +86,7 @@ def test_what_is_saved_rebuilds_the_log() -> None:
 
 
 class StoredLog:
-    """What is on the disk, after the rules on `Persist`."""
+    """Model of the disk contents, following the rules documented on `Persist`."""
 
     def __init__(self) -> None:
         self.mark = (0, 0)
@@ -120,7 +120,7 @@ def test_snapshots_between_cuts_leave_memory_and_disk_as_a_slow_twin_has_them() 
     for _ in range(800):
         log, disk = RaftLog(Restored(HardState(9))), StoredLog()
         written: deque[tuple[Persist, list[int]]] = deque()
-        twin = [0]  # the term at each index, from the beginning on
+        twin = [0]  # the term at each index, starting from 0
         for term in range(1, 10):
             step = random.choice(['merge', 'merge', 'commit', 'compact', 'install', 'sync'])
             if step == 'merge':
@@ -135,7 +135,8 @@ def test_snapshots_between_cuts_leave_memory_and_disk_as_a_slow_twin_has_them() 
                 log.compact(snapshot_at(index, twin[index]), index + 1 - random.choice([0, 1, 3]))
             elif step == 'install':
                 index = log.commit + random.randint(1, 4)
-                # The committed part of the log, and other entries than ours behind it.
+                # The snapshot covers the committed prefix, followed by entries that differ from
+                # ours.
                 twin[log.commit + 1 :] = [term] * (index - log.commit)
                 log.install(snapshot_at(index, term))
                 installed += 1
@@ -148,7 +149,7 @@ def test_snapshots_between_cuts_leave_memory_and_disk_as_a_slow_twin_has_them() 
                 persist, then = written.popleft()
                 disk.write(persist)
                 log.saved(*persist.end)
-                # What counts as durable is on the disk, and is what is in the log now.
+                # Entries marked as durable are on disk and match the current log.
                 for index in range(disk.mark[0], log.persisted + 1):
                     assert disk.term(index) == twin[index]
                 assert max(disk.terms, default=disk.mark[0]) == len(then) - 1

@@ -1,4 +1,4 @@
-"""Changes of membership by joint consensus (thesis 4.3): what is in force where, when it ends."""
+"""Tests of membership changes by joint consensus (thesis 4.3): when they apply and finish."""
 
 from __future__ import annotations
 
@@ -217,7 +217,7 @@ def test_a_removed_robot_that_alone_has_the_entry_for_it_is_elected_once_more() 
     assert [configs(swarm, name) for name in 'abcd'] == [[2, 3], [2, 3], [2], [2]]
     swarm.crash('a')
     swarm.lost = lambda sender, to, message: False
-    # Only d is to vote, and its log and that of c are too short for the vote of b.
+    # d is the only new voter, but b will not vote for d or c because their logs are too short.
     swarm.run(100)
     assert swarm.leaders == ['d']
     assert member(swarm, 'd') == Membership(('d',))
@@ -300,7 +300,7 @@ def test_no_change_begins_while_leadership_is_handed_over() -> None:
         assert result.end is ChangeEnd.BUSY and 'handed over to b' in result.reason
 
 
-# -- from other robots ----------------------------------------------------------------------------
+# -- changes requested on other robots -------------------------------------------------------------
 
 
 @pytest.mark.parametrize('origin', ['b', 'd', 'x'])
@@ -308,7 +308,7 @@ def test_any_robot_may_be_asked(origin: str) -> None:
     swarm = elected(others='x')
     swarm.run(2)
     if origin == 'x':
-        # Who is no member hears of no leader.
+        # A non-member does not know the leader.
         change = swarm.change('x', 'abd', 'ce', deadline_ticks=5)
         swarm.run(6)
         assert swarm.change_result(change).end is ChangeEnd.NOT_LEADER
@@ -373,7 +373,7 @@ def test_too_many_changes_at_once_are_refused() -> None:
     assert all(swarm.change_result(change) for change in changes)
 
 
-# -- hostile --------------------------------------------------------------------------------------
+# -- invalid input ---------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""Which membership is in force where, against a slow twin that keeps one for each place."""
+"""Tests of the membership at each log index, against a naive model that stores one per index."""
 
 from __future__ import annotations
 

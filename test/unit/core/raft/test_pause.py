@@ -1,4 +1,4 @@
-"""What was made waits for a slow radio: no more is made meanwhile, and nothing taken for lost."""
+"""While messages are queued for a slow radio, Raft creates no more and treats none as lost."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def elected(**settings: int) -> Cluster:
 
 
 def made(raft: Raft, kind: type) -> list:
-    """Everything of a kind that a robot has to send now; what is written is durable at once."""
+    """Return a robot's outgoing messages of one type; writes complete immediately."""
     found = []
     while (effects := raft.take_effects()) is not None:
         for send in (*effects.send_now, *effects.send_after):
@@ -50,7 +50,7 @@ def test_while_appends_wait_no_more_are_made_and_then_one_carries_all() -> None:
     leader.pause(False, False)
     [append] = made(leader, AppendEntries)
     assert indexes([append]) == [3, 4, 5]
-    # Said once more it changes nothing.
+    # Unpausing a second time has no effect.
     leader.pause(False, False)
     assert made(leader, AppendEntries) == []
 
@@ -68,7 +68,7 @@ def test_what_waits_here_is_not_taken_for_lost_when_heartbeats_overtake_it() -> 
             leader.receive(HeartbeatReply(leader.term, follower, rounds[-1], 1))
         assert made(leader, AppendEntries) == []
     assert len(rounds) == 5
-    # It has left now. What the answers to the next round do not know of is lost.
+    # The append has now been sent. It counts as lost if the next round's replies do not cover it.
     leader.pause(False, False)
     assert made(leader, AppendEntries) == []
     for _ in range(3):
@@ -99,7 +99,7 @@ def test_a_follower_keeps_its_proposals_until_what_it_made_has_left() -> None:
     follower.pause(False, False)
     [forward] = made(follower, ProposalForward)
     assert len(forward.request_ids) == 4
-    # While it waits in its turn it is not asked again; after it has left the wait begins anew.
+    # A queued forward is not retried; the retry timer restarts once it has been sent.
     follower.pause(True, False)
     for _ in range(8):
         follower.tick()

@@ -1,4 +1,4 @@
-"""Rank prefers a leader, and never costs one (the rules stand in election.py and transfer.py)."""
+"""Rank biases the choice of leader but never prevents one (see election.py and transfer.py)."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ HANDOVER_TICKS = 80
 
 
 def voter(priority: int = 10, **settings: tuple[str, ...]) -> Raft:
-    """Robot a with a log of one entry, to be asked by hand."""
+    """Return robot a with a one-entry log, for the test to send vote requests to."""
     members = {'voters': ('a', 'b', 'c'), **settings}
     log = (Entry(1, 1, EntryKind.NOOP),)
     config = RaftConfig('a', priority=priority, **members)
@@ -40,7 +40,7 @@ def votes(raft: Raft, priority: int, *, term: int = 2, last: int = 1, **kind: bo
 
 
 def ranked(names: str = 'abc', **priorities: int) -> Cluster:
-    """A swarm that `a` leads, whose robots have told their ranks."""
+    """Return a swarm led by `a` whose robots have reported their ranks."""
     swarm = Cluster(names, priorities=priorities)
     swarm.elect('a')
     swarm.run(4)
@@ -92,7 +92,7 @@ def test_what_a_voter_asks_falls_while_nobody_leads_and_is_back_with_a_leader() 
     raft = voter()
     least = []
     for _ in range(7):
-        # Asked as another term's candidate, so that no election of its own is in the way.
+        # Ask for the next term, so that the voter's own election does not interfere.
         least.append(min(rank for rank in range(20) if votes(raft, rank, term=raft.term + 1)))
         for _ in range(20):
             raft.tick()
@@ -114,7 +114,7 @@ def test_a_lower_rank_leads_where_the_highest_is_silent() -> None:
 def test_a_lower_rank_leads_where_the_highest_can_refuse_but_not_win(seed: int) -> None:
     swarm = Cluster('abc', seed, priorities={'a': 0, 'b': 100})
     swarm.crash('c')
-    # What b asks is lost, what it answers arrives.
+    # Drop the vote requests of b, but deliver its replies.
     swarm.lost = lambda sender, to, message: sender == 'b' and isinstance(message, VoteRequest)
     swarm.run(90)
     assert swarm.leaders == [], 'b still waits for better'

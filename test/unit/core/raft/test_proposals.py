@@ -1,4 +1,4 @@
-"""Proposals always end, and truly (thesis 6.3, 6.4; the rules stand in proposals.py)."""
+"""Every proposal ends with a correct outcome (thesis 6.3, 6.4; see proposals.py)."""
 
 from __future__ import annotations
 
@@ -103,7 +103,9 @@ def test_a_forwarded_proposal_without_answer_ends_unknown() -> None:
 
 
 def silenced() -> Cluster:
-    """Three robots; `b` has not heard the leader for an election timeout, but still waits."""
+    """
+    Return three robots; `b` has not heard the leader for an election timeout but still follows.
+    """
     swarm = elected()
     swarm.lost = lambda sender, to, message: 'b' in (sender, to)
     for _ in range(100):
@@ -295,7 +297,7 @@ def test_a_leader_by_itself_names_no_place_before_its_term_is_durable() -> None:
         raft.tick()
     raft.receive(ProposalForward('x', ('x/1',), (b'x',)))
     effects = raft.take_effects()
-    # After a crash it may lead the same term again, and give the place to another proposal.
+    # After a crash, it may lead the same term again and assign the index to another proposal.
     assert all(type(send.message) is not ProposalReply for send in effects.send_now)
     assert ProposalReply(1, 'a', ('x/1',), (2,)) in [s.message for s in effects.send_after]
     raft.persisted(*effects.persist.end)
@@ -306,7 +308,7 @@ def test_a_leader_by_itself_names_no_place_before_its_term_is_durable() -> None:
 
 
 def test_two_proposals_told_the_same_place_do_not_go_to_and_fro() -> None:
-    """A leader remembers places of its earlier terms; the one in doubt asks again, but later."""
+    """A leader may report indexes from earlier terms; the ambiguous proposal is retried later."""
     raft = Raft(RaftConfig('b', ('a', 'b', 'c'), retry_ticks=4), Restored(), Random(1))
     raft.receive(Heartbeat(4, 'a', 0, 0))
     raft.propose('one', b'1')

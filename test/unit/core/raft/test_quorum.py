@@ -1,4 +1,4 @@
-"""Quorum arithmetic against slow twins that try every set of robots."""
+"""Tests of quorum arithmetic against brute force over every set of robots."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ ROBOTS = 'abcdefgh'
 
 
 def is_quorum_slow(membership: Membership, robots: set[str]) -> bool:
-    """More than half of the voters, of each half."""
+    """Return whether the robots are a majority of each voter group."""
     groups = [membership.voters] + ([membership.outgoing] if membership.outgoing else [])
     return all(2 * len([v for v in group if v in robots]) > len(group) for group in groups)
 
@@ -77,7 +77,7 @@ def test_halves_are_the_voters_and_while_joint_those_being_left() -> None:
         membership = draw(random)
         groups = (membership.voters, membership.outgoing)
         assert halves(membership) == groups[: 1 + membership.joint]
-        # Learners hold the log and count nowhere.
+        # Learners replicate the log but never count towards a quorum.
         learners = tuple(robot for robot in ROBOTS if robot not in membership.robots)
         with_learners = replace(membership, learners=learners)
         robots = set(random.sample(ROBOTS, random.randint(0, 8)))

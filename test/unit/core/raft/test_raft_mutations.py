@@ -1,8 +1,8 @@
 """
-The fault simulation finds the classic mistakes: each is built in, one at a time, and is caught.
+The fault simulation catches each classic Raft bug when it is injected on its own.
 
-A mutation replaces one method of a component of Raft for one test. test_faults.py shows that
-nothing is found without a mutation.
+A mutation replaces one method of a Raft component for one test. test_faults.py shows that the
+simulation passes without a mutation.
 """
 
 from __future__ import annotations
@@ -301,7 +301,7 @@ def a_rebooted_robot_votes_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Elector, '__init__', init)
 
 
-# Caught by random faults within SEEDS_MAX seeds.
+# Mutations that random faults catch within SEEDS_MAX seeds.
 BY_STORM: list[Callable[[pytest.MonkeyPatch], None]] = [
     two_votes_in_a_term,
     truncation_without_conflict,
@@ -324,7 +324,7 @@ BY_STORM: list[Callable[[pytest.MonkeyPatch], None]] = [
     a_cut_off_membership_stays_in_force,
     a_membership_counts_once_it_is_committed,
 ]
-# These take thousands of seeds, or cost no safety, but have a scenario of their own.
+# These mutations need thousands of seeds or do not affect safety, so each has its own scenario.
 BY_SCENARIO: list[tuple[Callable[[pytest.MonkeyPatch], None], Callable[[], None]]] = [
     (
         commit_by_counting_an_old_term,

@@ -195,7 +195,7 @@ def test_a_read_waits_for_the_log_not_for_a_message_that_promises_it() -> None:
 
 
 def test_with_leases_a_rebooted_robot_votes_only_after_an_election_timeout() -> None:
-    """Before it was down it may have answered a leader that holds a lease by this answer."""
+    """Before the reboot, its reply may have granted the leader a lease."""
     swarm = Cluster('abc', clock_drift_percent=0)
     swarm.elect('a')
     swarm.run(4)

@@ -1,4 +1,4 @@
-"""Replication, a few lines a rule (paper 5.3, 5.4.2; thesis 3.5, 3.6, 10.2)."""
+"""Short tests of each replication rule (paper 5.3, 5.4.2; thesis 3.5, 3.6, 10.2)."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from swarm_consensus.core.raft.status import Drop, LogConflict, Role
 
 
 def entries(terms: str, first: int = 1) -> tuple[Entry, ...]:
-    """Entries of these terms, one digit each, as a cluster starts with."""
+    """Return entries with the given terms, one digit each, like a cluster's initial logs."""
     return tuple(
         Entry(index, int(term), EntryKind.COMMAND, f'{index}@{term}'.encode())
         for index, term in enumerate(terms, first)
@@ -49,7 +49,7 @@ def leader(terms: str = '', **settings: int) -> Raft:
 
 
 def answer(raft: Raft, message: object) -> list:
-    """Messages that follow from one."""
+    """Deliver a message and return the messages sent in response."""
     raft.receive(message)
     effects = raft.take_effects()
     if effects is None:
@@ -81,7 +81,7 @@ def test_figure_7_finds_the_match_in_one_answer_a_term() -> None:
 
 
 def test_figure_8_an_entry_of_an_older_term_is_not_committed_by_counting() -> None:
-    # (a) to (c) of the figure: a leads term 4, and its entry of term 2 gets to a majority.
+    # Figure 8 (a) to (c): a leads term 4, and its entry from term 2 reaches a majority.
     swarm = Cluster('abcde', logs={'a': '12', 'b': '12', 'c': '1', 'd': '1', 'e': '13'}, term=3)
     swarm.lost = lambda sender, to, message: (
         'e' in (sender, to)
@@ -97,7 +97,7 @@ def test_figure_8_an_entry_of_an_older_term_is_not_committed_by_counting() -> No
     match = swarm['a'].status().match
     assert (match['a'], match['b'], match['c']) == (3, 2, 2), 'three of five hold entry 2'
     assert swarm['a'].commit_index == 0
-    # (d): e leads and overwrites it, which is why it must not have been committed.
+    # Figure 8 (d): e becomes leader and overwrites the entry, so it must not have been committed.
     swarm.lost = lambda sender, to, message: False
     for name in 'abc':
         swarm.crash(name)
@@ -112,7 +112,7 @@ def test_figure_8_it_is_committed_with_an_entry_of_the_leaders_own_term() -> Non
     with swarm.cut('e'):
         swarm.elect('a')
         assert swarm['a'].commit_index == 3 and swarm.terms('c') == [1, 2, 4]
-    # (e): now e cannot win.
+    # Figure 8 (e): e can no longer win an election.
     swarm.crash('a')
     swarm.campaign('e')
     assert swarm.role('e') is not Role.LEADER
@@ -433,7 +433,7 @@ def test_a_leader_that_contradicts_what_is_committed_is_counted_said_and_not_fol
     status = raft.status()
     assert status.drops == {Drop.BELOW_COMMIT: 2} and status.leader != 'c'
     assert status.contradictions == (LogConflict('c', place, 1, 5),)
-    # Its disk was replaced, and it has caught up: it is a leader like any other.
+    # Once c has a new disk and has caught up, it is accepted as leader again.
     answer(raft, AppendEntries(6, 'c', 4, 1, (), 3))
     assert raft.leader == 'c' and raft.status().contradictions == ()
 
@@ -460,12 +460,12 @@ def test_what_got_lost_is_sent_again_once_and_the_flow_goes_on() -> None:
         raft.propose(request_id, b'-')
         sent += [send.message for send in raft.take_effects().send_now]
     assert [append.prev_index for append in sent] == [3, 4, 5, 6]
-    # The first one never reached b, which therefore rejects the others.
+    # The first append never reached b, so b rejects the others.
     (again,) = answer(raft, AppendReply(9, 'b', True, 4, 3, 9))
     assert (again.prev_index, len(again.entries)) == (3, 4)
     assert answer(raft, AppendReply(9, 'b', True, 5, 3, 9)) == []
     assert answer(raft, AppendReply(9, 'b', True, 6, 3, 9)) == []
-    # Nothing waits for the answer; and an append that came after it shows whether it was lost too.
+    # The leader does not wait for the reply; a later append reveals whether the retry was lost too.
     raft.propose('z', b'-')
     (send,) = raft.take_effects().send_now
     assert (send.to, send.message.prev_index) == (('b', 'c'), 7)

@@ -1,4 +1,4 @@
-"""Scenarios mean what they say: what is wrong is named with file and line, nothing is guessed."""
+"""Errors in a scenario are reported with file and line instead of being guessed at."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ HEADER = '# What it shows.\n# Source: nowhere.\n'
 
 
 def run(text: str) -> str:
-    """Return the scenario with the output that it gives."""
+    """Run a scenario and return its text with the actual output."""
     return render(parse('s.txt', HEADER + text, VERBS), Stage().run).removeprefix(HEADER)
 
 

@@ -1,4 +1,4 @@
-"""Each scenario sees the mistake that it is about: with it built into Raft, the scenario fails."""
+"""Each scenario fails when the bug that it covers is injected into Raft."""
 
 from __future__ import annotations
 

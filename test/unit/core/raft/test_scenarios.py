@@ -1,8 +1,8 @@
 """
-The scenarios in scenarios/, each a file of a few readable lines with golden output.
+Runs the scenarios in scenarios/, each a short readable file with golden output.
 
-`REWRITE_SCENARIOS=1` writes the output that they give now into the files, for people to look
-through; lines with `expect` hold whatever is written.
+`REWRITE_SCENARIOS=1` writes the current output into the files for review; `expect` lines are still
+checked.
 """
 
 from __future__ import annotations

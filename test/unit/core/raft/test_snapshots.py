@@ -1,4 +1,4 @@
-"""Compacted logs, and the state sent in pieces to robots that were away (thesis 5)."""
+"""Tests of log compaction and of chunked snapshot transfer to lagging robots (thesis 5)."""
 
 from __future__ import annotations
 
@@ -36,12 +36,12 @@ ABC = Membership(('a', 'b', 'c'))
 
 
 def chunks(swarm: Cluster, since: int = 0) -> list[tuple[str, int, int]]:
-    """Return receivers, index and offset of each piece that was sent."""
+    """Return the receivers, index and offset of each sent chunk."""
     return [(to, m.index, m.offset) for _, to, m in swarm.trace[since:] if type(m) is SnapshotChunk]
 
 
 def compacted(count: int = 20, away: str = 'c', names: str = 'abc', **settings: int) -> Cluster:
-    """Return a swarm that `a` leads, whose log went on and was compacted while some were away."""
+    """Return a swarm led by `a` whose log grew and was compacted while `away` was cut off."""
     swarm = Cluster(names, **{**SETTINGS, **settings})
     swarm.elect('a')
     swarm.run(4)
@@ -351,7 +351,7 @@ def test_a_leader_does_not_believe_in_more_than_it_sent(received: int) -> None:
     assert swarm['a'].status().drops[Drop.STALE] == before.get(Drop.STALE, 0) + 2
 
 
-# -- from robot to robot --------------------------------------------------------------------------
+# -- transfer between robots -----------------------------------------------------------------------
 
 
 def test_a_robot_that_was_away_gets_the_state_and_then_the_log() -> None:
@@ -369,7 +369,7 @@ def test_a_follower_that_was_throttled_recovers_after_compaction() -> None:
     swarm = Cluster('abc', **SETTINGS, **settings)
     swarm.elect('a')
     swarm.run(4)
-    # Its answers are lost: the window closes, and the log goes from under what it waits for.
+    # The replies of c are lost, so its window fills and the entries it needs are compacted.
     swarm.lost = lambda sender, to, message: sender == 'c'
     for _ in range(10):
         swarm.propose('a')
@@ -383,7 +383,7 @@ def test_a_follower_that_was_throttled_recovers_after_compaction() -> None:
 
 def test_a_snapshot_older_than_the_one_pending_still_lets_the_follower_recover() -> None:
     swarm = compacted(trailing_entries=4)
-    # It is being sent state 21, and says meanwhile that it has 18: the log goes on from there.
+    # While receiving snapshot 21, c acknowledges index 18, so replication resumes from there.
     swarm.lost = lambda sender, to, message: type(message) is SnapshotChunk
     swarm.run(4)
     assert chunks(swarm)
@@ -450,7 +450,7 @@ def test_the_next_leader_goes_on_where_the_last_one_stopped() -> None:
     swarm.run(30)
     assert swarm.installs == 1 and len(swarm.robots['c'].applied) >= 41
     again = [offset for _, _, offset in chunks(swarm, sent)]
-    # Its first piece shows how far the follower is.
+    # The reply to the new leader's first chunk reveals the follower's progress.
     assert again[0] == 0 and min(again[1:]) >= 250
 
 
@@ -488,7 +488,7 @@ def test_a_snapshot_on_its_way_is_finished_although_there_is_a_newer_one() -> No
     swarm = compacted(trailing_entries=2)
     swarm.lost = lambda sender, to, message: type(message) is SnapshotChunk and message.offset > 100
     swarm.run(10)
-    # Beyond what trails a snapshot, yet within what is kept for a robot that is being sent one.
+    # Exceed `trailing_entries`, but stay within the entries kept for a snapshot receiver.
     for _ in range(8):
         swarm.propose('a')
         swarm.run(1)
@@ -498,7 +498,7 @@ def test_a_snapshot_on_its_way_is_finished_although_there_is_a_newer_one() -> No
     swarm.run(40)
     assert {index for _, index, _ in chunks(swarm)} == {21}
     agree(swarm)
-    # There is no end of what is kept only for as long as it is of use.
+    # The extra entries are kept only while the transfer needs them.
     swarm.snapshot('a')
     assert swarm['a'].status().first_index == swarm['a'].status().last_index - 1
 
@@ -535,7 +535,8 @@ def test_a_dead_robot_is_sent_one_piece_and_no_more() -> None:
     swarm = compacted()
     swarm.crash('c')
     swarm.run(200)
-    # None before a probe shows how far it is, and its window stays at one after.
+    # No chunk is sent before a probe reveals the robot's progress, and the window then stays at
+    # one.
     assert len(chunks(swarm)) <= 1
 
 
@@ -555,7 +556,7 @@ def test_an_install_is_not_acknowledged_before_it_is_durable() -> None:
     assert applied_in(swarm.robots['c'].disk.snapshot.data) == swarm.robots['a'].applied
 
 
-# -- proposals and reads over it ------------------------------------------------------------------
+# -- proposals and reads across a snapshot ---------------------------------------------------------
 
 
 def test_a_proposal_whose_place_came_under_a_snapshot_ends() -> None:
@@ -572,7 +573,7 @@ def test_a_proposal_whose_place_came_under_a_snapshot_ends() -> None:
     swarm.lost = lambda sender, to, message: False
     swarm.run(20)
     assert swarm.installs == 1 and swarm['c'].status().proposals == 2
-    # The state machine finds the first one in its sessions; of the other nobody says anything.
+    # The state machine finds the first proposal in its sessions; the second is never settled.
     swarm['c'].settle(requests[0], 2, 1)
     swarm.carry_out('c')
     assert swarm.result(requests[0]).outcome is ProposalOutcome.COMMITTED

@@ -1,4 +1,4 @@
-"""Leadership goes to a robot that can take it, or stays (thesis 3.10)."""
+"""Leadership is transferred to an eligible robot, or stays with the leader (thesis 3.10)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The leader keeps the voters that the swarm needs: which change comes next, and that it comes."""
+"""The leader maintains the voter set: tests of planning the next change and applying it."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ def planned(
     voters: str, learners: str = '', voters_max: int = 5, lost_only: bool = False, **marks: str
 ) -> tuple[str, str] | None:
     """
-    Plan for robots of one letter; a leads. Learners are fit.
+    Plan a change for robots with one-letter names; a is the leader, and learners are fit.
 
     :param marks: which robots are silent, lost, or behind.
     """
@@ -39,8 +39,8 @@ def planned(
     ('arguments', 'expected'),
     [
         ({'voters': 'abc'}, None),
-        ({'voters': 'abc', 'learners': 'd'}, None),  # a fourth voter survives no more
-        ({'voters': 'a', 'learners': 'd'}, None),  # nor does a second
+        ({'voters': 'abc', 'learners': 'd'}, None),  # a fourth voter adds no fault tolerance
+        ({'voters': 'a', 'learners': 'd'}, None),  # neither does a second voter
         ({'voters': 'abc', 'learners': 'de'}, ('abcde', '')),
         ({'voters': 'ab', 'learners': 'de'}, ('abd', 'e')),
         ({'voters': 'abc', 'learners': 'defg'}, ('abcde', 'fg')),
@@ -53,10 +53,10 @@ def planned(
         ({'voters': 'abc', 'lost': 'c', 'lost_only': True}, ('ab', 'c')),
         ({'voters': 'abc', 'learners': 'd', 'lost': 'c'}, ('abd', 'c')),
         ({'voters': 'abc', 'learners': 'd', 'lost': 'd'}, ('abc', 'd')),  # to name the loss
-        ({'voters': 'abc', 'lost': 'c', 'silent': 'b'}, None),  # a alone is no majority
+        ({'voters': 'abc', 'lost': 'c', 'silent': 'b'}, None),  # robot a alone is not a majority
         ({'voters': 'abcdefg'}, ('abcde', 'fg')),
         ({'voters': 'abcdefg', 'silent': 'bd'}, ('acefg', 'bd')),
-        ({'voters': 'cba', 'voters_max': 1}, ('a', 'bc')),  # the leader stays
+        ({'voters': 'cba', 'voters_max': 1}, ('a', 'bc')),  # the leader stays a voter
     ],
 )
 def test_the_most_pressing_change(arguments: dict, expected: tuple[str, str] | None) -> None:

@@ -1,4 +1,4 @@
-"""The file below recordings: readable at any time, on the disk soon, whole where that is full."""
+"""A recording's file is always readable, is synced promptly, and stays valid on a full disk."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from swarm_consensus.core.recording.mending import mend
 
 
 class Notes:
-    """A recording of notes, each on the disk before the next."""
+    """A recording of notes, each flushed before the next is written."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -38,7 +38,7 @@ class Notes:
         self.writer.flush()
 
     def read(self) -> list[bytes]:
-        """Return what a reader finds that knows nothing of us."""
+        """Return the messages that a standard MCAP reader finds."""
         with self.path.open('rb') as file:
             return [message.data for _, _, message in make_reader(file).iter_messages()]
 
@@ -74,7 +74,7 @@ def test_cut_off_in_the_middle_it_is_read_up_to_there(notes: Notes) -> None:
         for record in StreamReader(file).records:
             found.append(record)
     assert [each.data for each in found if isinstance(each, Message)] == [b'first']
-    # Readers that look for the end first need one.
+    # Readers that seek to the footer first need the file to be repaired.
     data = notes.path.read_bytes()
     rest = mend(notes.path)
     assert notes.read() == [b'first'] and mend(notes.path) is None
@@ -82,7 +82,7 @@ def test_cut_off_in_the_middle_it_is_read_up_to_there(notes: Notes) -> None:
 
 
 def test_the_disk_has_it_within_two_seconds(notes: Notes, monkeypatch: pytest.MonkeyPatch) -> None:
-    """At the next time that it looks, however late the machine is."""
+    """Data is synced at the next periodic check, however slow the machine is."""
     assert SYNC_S < 2.0
     synced = []
     sync = os.fdatasync

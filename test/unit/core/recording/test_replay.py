@@ -1,4 +1,4 @@
-"""A robot that is recorded, and run again: the same to the last frame, or where it is not."""
+"""Tests that a replay reproduces a recorded robot exactly, or reports the divergence."""
 
 from __future__ import annotations
 
@@ -127,7 +127,7 @@ class Studio:
 def maker(
     config: RuntimeConfig, keys: Keys | None = None, missions: Registry | None = None
 ) -> Callable[[Begun], Make]:
-    """Return what makes the runtime of a replay."""
+    """Return the runtime factory for a replay."""
 
     def begin(begun: Begun) -> Make:
         def make(clock: Any, transport: Any, storage: Any, random: Random) -> RobotRuntime:
@@ -152,7 +152,7 @@ def maker(
 
 
 def config_of(name: str) -> RuntimeConfig:
-    """Return the settings of a robot of the studio, by the name of a recording."""
+    """Return the configuration of a `Studio` robot, given the name of its recording."""
     robots = names(3)
     return RuntimeConfig(
         swarm='zoo',
@@ -165,7 +165,7 @@ def config_of(name: str) -> RuntimeConfig:
 
 @pytest.fixture
 def studio(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Studio:
-    """A run in which the leader is killed, and comes back."""
+    """Record a run in which the leader is killed and restarts."""
     found = Studio(tmp_path, monkeypatch, seed=7, faults=Faults(loss=0.1, duplication=0.05))
     swarm = found.swarm
     leader = swarm.elect()
@@ -189,7 +189,7 @@ def studio(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Studio:
 
 
 def test_every_boot_of_every_robot_does_the_same_again(studio: Studio) -> None:
-    """To the last frame; also one that was killed, and the boot after it."""
+    """Every boot replays frame for frame, including a killed boot and the next one."""
     assert len(studio.configs) == 4
     decided: list[tuple[str, ...]] = []
     for path, told in studio.told.items():
@@ -229,7 +229,7 @@ def test_signed_frames_the_common_coin_and_a_byte_budget_are_the_same_again(
         found = replay(path, maker(config, keys[config.robot]))
         assert found.divergence is None, found.divergence
         assert [each.choice for each in found.decisions] == ['dog']
-        # With the keys of another robot not a frame is the same.
+        # With another robot's keys, every frame differs.
         other = next(robot for robot in swarm.robots if robot != config.robot)
         wrong = replay(path, maker(config, keys[other])).divergence
         assert wrong is not None and wrong.what == 'sends frames'
@@ -284,7 +284,7 @@ def test_missions_are_run_again_and_their_activities_are_not(
         assert found.divergence is None, (path.name, found.divergence)
         assert found.calls > 100
     assert len(swarm.jobs) == begun
-    # Other code is found out where it was run; a robot that ran none did the same.
+    # Changed mission code diverges only on robots that ran the mission.
     others = {
         path.name.partition('-')[0]
         for path, config in studio.configs.items()
@@ -305,13 +305,13 @@ def test_code_that_is_another_one_than_was_recorded_is_refused() -> None:
             registry_from(wrong)
     with pytest.raises(ValueError, match='importing none.such failed'):
         registry_from({**recorded, 'missions': ['none.such:steps']})
-    # Of robots without any, and of recordings from before there were some.
+    # Robots without missions and older recordings have no mission code.
     assert registry_from({'missions': []}).missions == ()
     assert code_of(None) == {}
 
 
 def test_it_is_the_same_again_under_another_hash_seed(studio: Studio) -> None:
-    """Files are of one process, replays of another."""
+    """A replay matches the recording in another process with a different hash seed."""
     path = next(iter(studio.configs))
     program = (
         'import sys, pathlib\n'
@@ -349,7 +349,7 @@ def test_other_settings_are_told_by_the_first_thing_that_is_not_the_same(studio:
 
 
 def changed(path: Path, change: Callable[[int, Any], Any]) -> Path:
-    """Return a recording with other messages."""
+    """Return a copy of a recording with `change` applied to each message."""
     other = path.with_name('other.mcap')
     with JournalWriter(other, '/r1/recording') as journal:
         for number, message in enumerate(read_journal(path)):
@@ -386,7 +386,7 @@ def test_a_recording_that_was_cut_off_anywhere_is_replayed_as_far_as_it_goes(
 
 
 def test_recordings_of_the_first_release_are_read(tmp_path: Path) -> None:
-    """They have no checksums."""
+    """Recordings of the first release, which have no checksums, are readable."""
     path = tmp_path / 'old.mcap'
     with path.open('wb') as file:
         writer = Writer(file, use_chunking=False)
@@ -401,7 +401,7 @@ def test_recordings_of_the_first_release_are_read(tmp_path: Path) -> None:
 
 
 def test_a_recording_of_another_release_is_read_and_not_run(tmp_path, monkeypatch, capsys) -> None:
-    """The settings of these lack parameters, as those of the first release do."""
+    """A recording that lacks parameters, as in the first release, is read but not run."""
     studio = Studio(tmp_path, monkeypatch)
     leader = studio.swarm.elect()
     subject = 'animal/it\'s "<Level.FUSED: 1>"'
@@ -418,7 +418,7 @@ def test_a_recording_of_another_release_is_read_and_not_run(tmp_path, monkeypatc
 
 
 def test_a_recording_with_earlier_names_of_requests_is_replayed(studio: Studio) -> None:
-    """As releases wrote them that had all of them in one module."""
+    """Recordings of releases that defined all requests in one module still replay."""
     earlier = {now: name for name, now in FORMER_NAMES.items()}
     renamed: set[str] = set()
 
@@ -459,7 +459,7 @@ def test_every_type_name_that_recordings_hold_is_still_known() -> None:
 
 
 def test_requests_can_be_imported_by_earlier_names() -> None:
-    """Programs do so for swarms in one process."""
+    """Programs that run a swarm in one process can import requests by their former names."""
     for name, now in FORMER_NAMES.items():
         assert getattr(events, name).__name__ == now
     assert events.ModelJob.__name__ == 'ModelJob'  # type: ignore[attr-defined]
@@ -468,7 +468,7 @@ def test_requests_can_be_imported_by_earlier_names() -> None:
 
 
 def messages(path: Path) -> tuple[list[Any], str]:
-    """Return what is in a recording, and how it is damaged."""
+    """Return the messages of a recording and a description of any damage."""
     found: list[Any] = []
     try:
         for message in read_journal(path):
@@ -479,7 +479,7 @@ def messages(path: Path) -> tuple[list[Any], str]:
 
 
 def test_a_damaged_recording_is_never_taken_for_another_run(studio: Studio) -> None:
-    """Whatever byte is wrong: up to there it is what it was, and the place is said."""
+    """Messages before a corrupt byte are intact, and the damage is reported."""
     path = next(iter(studio.configs))
     data = path.read_bytes()
     whole, _ = messages(path)
@@ -489,7 +489,7 @@ def test_a_damaged_recording_is_never_taken_for_another_run(studio: Studio) -> N
         other.write_bytes(data[:at] + bytes([data[at] ^ 0x10]) + data[at + 1 :])
         found, damage = messages(other)
         assert found == whole[: len(found)], at
-        # What is left are the times of the messages, which are for people.
+        # Only corrupt message timestamps go undetected; they are informational.
         assert damage or len(found) == len(whole), at
         damaged += bool(damage)
     assert damaged > 40
@@ -560,7 +560,7 @@ def test_only_types_that_were_declared_come_back() -> None:
 def test_what_is_said_while_the_disk_is_slow_is_said_again(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Another thread says it in the middle of a write, so it falls between two things of a step."""
+    """Frames that the standby thread sends during a slow write are replayed correctly."""
     studio = Studio(tmp_path, monkeypatch)
     world, robot = studio.swarm.world, 'r1'
     recorded, disk = world.runtime(robot), world.disk(robot)

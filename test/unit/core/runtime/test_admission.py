@@ -1,4 +1,4 @@
-"""Where swarm.yaml names other robots than the log: who founds no log, and what people are told."""
+"""Tests of log bootstrap and warnings when swarm.yaml and the log list different robots."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 
 def with_another_file(*robots: str, before: int = 3) -> Swarm:
-    """Robots that have decided something, and then those of another swarm.yaml."""
+    """Return a swarm that committed a value and then restarted with another swarm.yaml."""
     swarm = Swarm(before, replace_ns=3600 * SECOND)
     swarm.elect()
     key = swarm.change('r1', Put('a', b'1'))
@@ -36,12 +36,12 @@ def with_another_file(*robots: str, before: int = 3) -> Swarm:
 
 
 def warnings(swarm: Swarm, robot: str) -> list[str]:
-    """What a robot has warned of."""
+    """Return the warnings that a robot has logged."""
     return [notice.text for notice in swarm.outputs(robot, Notice) if notice.warning]
 
 
 def type_in(swarm: Swarm, text: str) -> None:
-    """Do what the command in a text does."""
+    """Apply the `swarm members` command quoted in `text`."""
     words = text.split('`')[1].split()
     assert words[:3] == ['swarm', 'members', '--robot']
     asked, option, *robots = words[3:]
@@ -59,7 +59,7 @@ def type_in(swarm: Swarm, text: str) -> None:
 
 
 def value_at(swarm: Swarm, robot: str) -> bytes | str:
-    """Read the key that was written before, or why it cannot be read."""
+    """Return the value written earlier, or the reason why it cannot be read."""
     key = swarm.range(robot, 'a')
     swarm.run(3.0)
     answer = swarm.ranged(key)
@@ -68,7 +68,7 @@ def value_at(swarm: Swarm, robot: str) -> bytes | str:
 
 
 def test_robots_that_were_added_to_the_file_are_let_in_by_what_they_say() -> None:
-    """Each says it in its log, once, and in every answer; the leader says it of all."""
+    """A new robot reports the fix once in its log and in every response; the leader lists all."""
     swarm = with_another_file(*names(5))
     for robot in ('r4', 'r5'):
         (said,) = (text for text in warnings(swarm, robot) if 'swarm.yaml' in text)
@@ -78,14 +78,14 @@ def test_robots_that_were_added_to_the_file_are_let_in_by_what_they_say() -> Non
     assert 'r4, r5 are in swarm.yaml and not in the log' in together
     type_in(swarm, said)
     assert value_at(swarm, 'r5') == b'1'
-    # What was said of both is done for one; what is said now is for the other.
+    # Only r5 has been added, so the leader's latest warning is about r4.
     type_in(swarm, warnings(swarm, swarm.leader)[-1])
     assert value_at(swarm, 'r4') == b'1'
     assert not any(swarm.status(robot).status.admission for robot in swarm.robots)
 
 
 def test_a_robot_serves_from_the_moment_it_is_let_in() -> None:
-    """Not only from its next status on."""
+    """An admitted robot serves requests immediately, before its next status report."""
     swarm = with_another_file(*names(4))
     swarm.change_members(swarm.leader, ['r1', 'r2', 'r3'], ['r4'])
     runtime = swarm.world.runtime('r4')
@@ -109,7 +109,7 @@ def test_a_robot_serves_from_the_moment_it_is_let_in() -> None:
 def test_new_robots_that_are_a_majority_of_the_file_found_no_second_log(
     robots: tuple[str, ...],
 ) -> None:
-    """The log that is there stays, and goes on where it has its quorum."""
+    """The existing log is kept, and stays available if it has a quorum."""
     swarm = with_another_file(*robots)
     assert swarm.status('r1').status.last_index >= 2
     assert all(
@@ -122,7 +122,7 @@ def test_new_robots_that_are_a_majority_of_the_file_found_no_second_log(
 
 
 def test_a_robot_that_nobody_runs_and_no_file_names_is_not_alive() -> None:
-    """Two of three were sold. The last one says what to do, and shows them for what they are."""
+    """With two of three robots gone, the last one shows them as absent and suggests a fix."""
     swarm = with_another_file('r1')
     status = swarm.status('r1').status
     assert status.alive == ('r1',)
@@ -135,7 +135,7 @@ def test_a_robot_that_nobody_runs_and_no_file_names_is_not_alive() -> None:
     assert '  r3               voter, not in swarm.yaml' in lines
     said = warnings(swarm, 'r1')[-1]
     assert 'no quorum without them' in said
-    # As it says: once more all with a file that names them.
+    # Follow the warning: restart all robots with a file that lists all three.
     for robot in ('r1', 'r2', 'r3'):
         if swarm.world.up(robot):
             swarm.world.crash(robot)
@@ -148,7 +148,7 @@ def test_a_robot_that_nobody_runs_and_no_file_names_is_not_alive() -> None:
 
 
 def test_one_obsolete_robot_leaves_while_another_one_is_still_there() -> None:
-    """Neither is in a file any more."""
+    """One of two robots that no swarm.yaml lists can be removed while the other remains."""
     swarm = with_another_file(*names(3), before=5)
     key = swarm.change_members('r2', ['r1', 'r2', 'r3', 'r5'], [])
     swarm.run(3.0)
@@ -159,7 +159,7 @@ def test_one_obsolete_robot_leaves_while_another_one_is_still_there() -> None:
 
 
 def test_a_robot_that_the_files_of_others_do_not_name_is_told_so_by_all() -> None:
-    """It hears them and would look healthy; now it says what to do, which then helps."""
+    """A robot that its peers do not list reports the problem and a fix that works."""
     swarm = Swarm(3, own={'r1': {'robots': names(2)}, 'r2': {'robots': names(2)}})
     swarm.run(13.0)
     for robot in names(2):
@@ -178,7 +178,7 @@ def test_a_robot_that_the_files_of_others_do_not_name_is_told_so_by_all() -> Non
         swarm.reconfigure(robot, robots=names(3))
         swarm.world.start(robot)
     swarm.run(5.0)
-    # From here on it is a robot that was added to the file.
+    # From here on, r3 is like any robot that was newly added to the file.
     type_in(swarm, swarm.status('r3').status.admission)
     swarm.run(1.0)
     assert not swarm.status('r3').status.admission
@@ -186,7 +186,7 @@ def test_a_robot_that_the_files_of_others_do_not_name_is_told_so_by_all() -> Non
 
 
 def test_a_robot_finds_by_the_silence_of_others_that_their_files_do_not_name_it() -> None:
-    """Where they may not tell it, because one of them keeps to an earlier format."""
+    """A robot infers that it is unlisted if an older format keeps peers from reporting it."""
     swarm = Swarm(3, own={'r1': {'robots': names(2), 'format_max': 1}, 'r2': {'robots': names(2)}})
     swarm.run(13.0)
     (said,) = warnings(swarm, 'r3')
@@ -197,7 +197,7 @@ def test_a_robot_finds_by_the_silence_of_others_that_their_files_do_not_name_it(
 
 
 def test_a_new_swarm_waits_for_nobody_who_answers() -> None:
-    """Whoever founds the log asks all first, which takes a round trip where all are there."""
+    """Bootstrapping the log takes only one extra round trip if all robots respond."""
     swarm = Swarm(7)
     began = swarm.world.now_ns
     while not any(swarm.outputs(robot, Notice) and swarm.leader for robot in swarm.robots):

@@ -1,4 +1,4 @@
-"""Who is there, worked out only when something has changed, is the same as worked out anew."""
+"""Tests that the cached set of live robots equals the set computed from scratch."""
 
 from __future__ import annotations
 

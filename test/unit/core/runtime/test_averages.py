@@ -1,4 +1,4 @@
-"""Subjects that are fused by averaging, with the whole loop of several robots on virtual time."""
+"""Tests of subjects fused by averaging, with several full runtimes on virtual time."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ ROWS = [(0.7, 0.2, 0.1), (0.5, 0.3, 0.2), (0.2, 0.5, 0.3), (0.6, 0.1, 0.3), (0.4
 
 
 def averaged(robots: int, **changes: object) -> Policy:
-    """A subject that is averaged, and said again whenever it changes."""
+    """Return the policy of an averaged subject that is republished on every change."""
     settings: dict[str, object] = {
         'level': Level.FUSED,
         'quorum': 1,
@@ -33,7 +33,7 @@ def averaged(robots: int, **changes: object) -> Policy:
 
 
 def chain(swarm: Swarm) -> None:
-    """Let each robot hear the one before and the one after it only."""
+    """Connect the robots in a chain, so that each reaches only its neighbors."""
     for here, one in enumerate(swarm.robots):
         for there, other in enumerate(swarm.robots):
             if abs(here - there) > 1:
@@ -41,12 +41,12 @@ def chain(swarm: Swarm) -> None:
 
 
 def newest(swarm: Swarm, robot: str) -> Decision:
-    """The answer in force at a robot."""
+    """Return the latest decision of a robot."""
     return swarm.decisions(robot)[-1]
 
 
 def check(swarm: Swarm, robots: Sequence[str], rows: Sequence[Sequence[float]], rule: str) -> None:
-    """See that robots say what a centre makes of these rows."""
+    """Assert that the robots' decisions match a centralized fusion of `rows`."""
     logs = np.log(np.array(rows))
     logs -= logs.max(axis=1, keepdims=True)
     weights = np.ones(len(rows))
@@ -55,7 +55,7 @@ def check(swarm: Swarm, robots: Sequence[str], rows: Sequence[Sequence[float]], 
         decision = newest(swarm, robot)
         assert decision.robots == len(rows), robot
         assert decision.voters == ()
-        # An answer is said anew when its confidence has moved by 0.01.
+        # A decision is republished when its confidence changes by 0.01.
         assert decision.confidence == pytest.approx(expected.max(), abs=0.011)
         assert decision.choice == LABELS[int(expected.argmax())]
         assert decision.spread == pytest.approx(spread(logs, weights), abs=0.02)
@@ -64,7 +64,7 @@ def check(swarm: Swarm, robots: Sequence[str], rows: Sequence[Sequence[float]], 
 @pytest.mark.parametrize('rule', ['log_linear', 'linear'])
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 def test_a_chain_of_robots_averages_what_all_believe(rule: str, loss: float) -> None:
-    """Each hears the next ones only, and none knows the names of those that are in it."""
+    """Robots that reach only their neighbors average all beliefs, without a list of voters."""
     swarm = Swarm(5, 1, Faults(loss=loss), [averaged(5, fusion=rule)])
     chain(swarm)
     swarm.run(1.0)
@@ -75,7 +75,7 @@ def test_a_chain_of_robots_averages_what_all_believe(rule: str, loss: float) -> 
 
 
 def test_halves_average_apart_and_together_again() -> None:
-    """What a robot put in leaves with it and comes back."""
+    """A robot's contribution leaves the average during a partition and returns afterwards."""
     swarm = Swarm(4, policies=[averaged(4)])
     swarm.run(1.0)
     rows = dict(zip(swarm.robots, ROWS, strict=False))
@@ -97,7 +97,7 @@ def test_halves_average_apart_and_together_again() -> None:
 
 
 def test_a_robot_that_restarts_is_counted_once() -> None:
-    """And new evidence takes the place of old by its difference."""
+    """A restarted robot counts once, and its new evidence replaces the old."""
     swarm = Swarm(3, policies=[averaged(3)])
     swarm.run(1.0)
     for robot in swarm.robots:
@@ -113,7 +113,7 @@ def test_a_robot_that_restarts_is_counted_once() -> None:
 
 
 def test_a_robot_without_evidence_takes_part_and_evidence_that_is_too_old_leaves() -> None:
-    """When nobody has any left, the subject is over and nothing more is sent about it."""
+    """Once all evidence has expired, the subject closes and causes no more traffic."""
     swarm = Swarm(3, policies=[averaged(3, evidence_age_max_ns=20 * SECOND)])
     swarm.run(1.0)
     swarm.believe('r1', 0.8, 0.1, 0.1)
@@ -125,12 +125,12 @@ def test_a_robot_without_evidence_takes_part_and_evidence_that_is_too_old_leaves
     before = sum(swarm.status(robot).status.frames.sent for robot in swarm.robots)
     swarm.run(10.0)
     after = sum(swarm.status(robot).status.frames.sent for robot in swarm.robots)
-    # Heartbeats, signs of life and hellos go on.
+    # Heartbeats, presence messages and hellos continue.
     assert after - before < 3 * 10 * 20
 
 
 def test_too_few_robots_are_said_to_be_too_few() -> None:
-    """The quorum is of robots that are in it; at the deadline there is no answer."""
+    """The quorum counts contributing robots; without it, the subject ends undecided."""
     swarm = Swarm(3, policies=[averaged(3, quorum=2, deadline_ns=20 * SECOND)])
     swarm.run(1.0)
     swarm.believe('r1', 0.8, 0.1, 0.1)
@@ -144,7 +144,7 @@ def test_too_few_robots_are_said_to_be_too_few() -> None:
 @seeds(200)
 @pytest.mark.parametrize('rule', ['log_linear', 'linear'])
 def test_sums_say_what_a_centre_says(rule: str, seed: int) -> None:
-    """The vectors of the robots, added up, hold the pool and the spread."""
+    """The sum of the robots' vectors yields the pooled belief and the spread."""
     random = np.random.default_rng(seed)
     robots, labels = int(random.integers(1, 20)), int(random.integers(2, 12))
     rows = random.uniform(-100.0, 5.0, (robots, labels))

@@ -1,4 +1,4 @@
-"""The rate that producers of beliefs are told: falls while beliefs wait, rises, and is lifted."""
+"""Tests that the belief rate limit falls under backpressure, recovers and is lifted."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from swarm_consensus.core.decisions.belief_flow import (
 
 
 def periods(flow: BeliefFlow, now_ns: int, count: int, hz: float, pressure: float) -> int:
-    """Let periods pass with beliefs at a rate; returns the time then."""
+    """Simulate `count` periods with beliefs at `hz`; return the end time."""
     for _ in range(count):
         for _ in range(round(hz * PERIOD_NS / 1e9)):
             flow.seen()

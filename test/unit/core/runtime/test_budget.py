@@ -1,4 +1,4 @@
-"""A swarm within its byte budget: the urgent is as fast as ever, the rest thins out and says so."""
+"""Tests of the byte budget: urgent traffic stays fast, the rest is throttled and reported."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ class Radio(Observer):
         self._reader = FrameReader()
 
     def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
-        """Take down frames."""
+        """Record the sent frames."""
         for frame in frames:
             header, batch, signature = frame
             cost = wire_bytes(len(robot), len(header.to), len(batch), len(signature))
@@ -69,18 +69,18 @@ def swarm_of(robots: int, radio: Radio, seed: int = 1, **changes: object) -> Swa
 
 
 def flood(swarm: Swarm, seconds: float, hz: float = 250.0) -> None:
-    """Have every robot believe more than ten times what its budget carries."""
+    """Make every robot publish beliefs at more than ten times its budget."""
     random = Random(1)
     for step in range(max(1, int(seconds * hz))):
         for robot in swarm.robots:
-            # Such as a model gives: float32, and no two alike.
+            # Use realistic model output: distinct float32 values.
             values = np.float32([random.uniform(0.001, 1.0) for _ in LABELS])
             swarm.believe(robot, *values.tolist(), subject=f'crowd/{step % 50}')
         swarm.run(1.0 / hz)
 
 
 def latency(swarm: Swarm, robot: str) -> float:
-    """How long a proposal at a robot takes until it is answered, in s of virtual time."""
+    """Return the latency of a proposal at a robot, in seconds of virtual time."""
     began = swarm.world.now_ns
     key = swarm.propose(robot, 'x', subject=f'load/{robot}')
     while swarm.proposed(key) is None:
@@ -90,7 +90,7 @@ def latency(swarm: Swarm, robot: str) -> float:
 
 
 def check_counts(swarm: Swarm) -> dict[str, StatusReport]:
-    """Hold that what every robot says of its traffic adds up and is bounded."""
+    """Assert that each robot's traffic counters add up and its queues are bounded."""
     reports = {robot: swarm.status(robot).status for robot in swarm.robots}
     for status in reports.values():
         for count in status.traffic:
@@ -120,7 +120,7 @@ def test_a_flood_of_beliefs_leaves_the_log_as_fast_as_it_was() -> None:
     assert beliefs.offered > 10 * beliefs.sent and beliefs.coalesced > beliefs.sent
     assert beliefs.pressure == 1.0 and status.traffic[TrafficClass.LOG].pressure == 0.0
     assert status.bytes_per_second == RATE
-    # Nobody lost contact, and nobody else was elected meanwhile.
+    # No robot lost contact, and the leader did not change.
     assert {swarm.status(robot).status.term for robot in swarm.robots} == {status.term}
     assert all(len(swarm.status(robot).status.alive) == 3 for robot in swarm.robots)
 
@@ -158,7 +158,7 @@ def test_producers_are_told_a_rate_that_the_budget_carries_and_are_let_go_again(
         told = swarm.outputs('r1', FlowNotification)
         hz = min(250.0, told[-1].belief_rate_max_hz or 250.0) if told else 250.0
         rates.append(hz)
-    # A belief of 200 labels takes about 1 kB, compressed: some 15 a second fit beside the rest.
+    # A belief of 200 labels compresses to about 1 kB, so about 15 per second fit the budget.
     settled = rates[20:]
     assert 5 < sum(settled) / len(settled) < 25, rates
     began_ns = swarm.world.now_ns
@@ -202,7 +202,7 @@ def test_proposals_beyond_the_budget_are_refused_and_nothing_is_sent_twice() -> 
     refused = [d for key in keys if (d := swarm.proposed(key)).status is Status.REFUSED]
     assert ends[Status.DECIDED] > 200 and len(refused) > 100
     assert all(decision.reason.startswith('OVERLOADED: ') for decision in refused)
-    # Of what is in the log, hardly any entry travelled more than once to the same robot.
+    # Almost no log entry was sent to the same robot twice.
     last_index = swarm.status(leader).status.last_index
     for follower in set(swarm.robots) - {leader}:
         entries = sum(len(m.entries) for m in radio.of(AppendEntries, follower))

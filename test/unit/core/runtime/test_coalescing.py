@@ -1,4 +1,4 @@
-"""What makes an older message useless, and what does not."""
+"""Tests of which messages supersede older ones."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from swarm_consensus.features.agreed.protocol import messages as agreement
 ONE, ALL = ('r2',), ()
 ENTRY = Entry(8, 5, EntryKind.COMMAND, b'x')
 
-# Two messages of which the second makes the first useless where both are for the same robots.
+# Pairs in which the second message supersedes the first if the receivers are the same.
 SUPERSEDING = [
     (Heartbeat(5, 'r1', 6, 3), Heartbeat(5, 'r1', 7, 4)),
     (HeartbeatReply(5, 'r1', 3, 6), HeartbeatReply(6, 'r1', 1, 6)),
@@ -36,7 +36,7 @@ SUPERSEDING = [
     (agreement.Statement('a', 1, True), agreement.Statement('a', 1, True, ((0, b'h'),))),
     (agreement.OutcomeWanted('a', 1), agreement.OutcomeWanted('a', 2)),
 ]
-# Two that both have to be said.
+# Pairs in which both messages must be sent.
 BOTH = [
     (Heartbeat(5, 'r1', 6, 3), Heartbeat(5, 'r1', 7, 0)),
     (AppendReply(5, 'r1', True, 6), AppendReply(5, 'r1', True, 9)),
@@ -57,7 +57,7 @@ def test_the_newer_takes_the_place_of_the_older(
 ) -> None:
     key = coalescing_key(older, to)
     assert key is not None and key == coalescing_key(newer, to)
-    # But never where others are to have it.
+    # A message for other receivers is never superseded.
     assert key != coalescing_key(newer, ('r3',)) and hash(key) is not None
 
 
@@ -69,7 +69,7 @@ def test_what_is_about_something_else_stays(first: object, second: object) -> No
 
 def test_only_the_whole_of_what_was_said_replaces_a_statement() -> None:
     new = agreement.Statement('a', 1, False, ((0, b'h'),))
-    # To all goes what is new; an answer to one robot is everything, and so is what is said again.
+    # A broadcast carries only new votes; a direct reply or a retransmission carries all.
     assert coalescing_key(new, ALL) is None
     assert coalescing_key(new, ONE) is not None
     again = agreement.Statement('a', 1, True, ((0, b'h'),))

@@ -1,4 +1,4 @@
-"""Snapshots instead of log: at a reboot, for a robot that was away, and for one that lost all."""
+"""Tests of recovery from snapshots after a reboot, a long absence or a lost disk."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ SMALL = {'snapshot_entries': 20, 'trailing_entries': 5}
 
 
 def fill(swarm: Swarm, robot: str, count: int, prefix: str = 'p') -> None:
-    """Have values committed, one after another."""
+    """Commit `count` values in sequence."""
     for number in range(count):
         key = swarm.propose(robot, f'{prefix}{number}', subject=f'{prefix}/{number % 7}')
         swarm.run(0.1)
@@ -21,7 +21,7 @@ def fill(swarm: Swarm, robot: str, count: int, prefix: str = 'p') -> None:
 
 
 def test_the_log_is_cut_and_a_reboot_finds_the_same_state() -> None:
-    """What a snapshot covers is not in the log any more, and nothing is missing."""
+    """Entries covered by a snapshot are removed from the log, and no state is lost."""
     swarm = Swarm(3, **SMALL)
     leader = swarm.elect()
     fill(swarm, leader, 70)
@@ -45,7 +45,7 @@ def test_the_log_is_cut_and_a_reboot_finds_the_same_state() -> None:
 
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 def test_a_robot_that_was_away_for_long_gets_the_snapshot(loss: float) -> None:
-    """It tells what was decided meanwhile, once each, and follows the log from there on."""
+    """A returning robot publishes each missed decision once, then follows the log."""
     swarm = Swarm(3, seed=3, **SMALL)
     leader = swarm.elect()
     away = next(robot for robot in swarm.robots if robot != leader)
@@ -70,7 +70,7 @@ def test_a_robot_that_was_away_for_long_gets_the_snapshot(loss: float) -> None:
 
 
 def test_a_large_state_travels_in_pieces() -> None:
-    """Values of many frames' size together; the swarm decides meanwhile."""
+    """A snapshot spanning many frames is transferred while the swarm keeps deciding."""
     swarm = Swarm(3, **SMALL)
     leader = swarm.elect()
     away = next(robot for robot in swarm.robots if robot != leader)
@@ -89,7 +89,7 @@ def test_a_large_state_travels_in_pieces() -> None:
 
 
 def test_a_robot_with_a_new_disk_rejoins_and_does_not_vote_before() -> None:
-    """Its old promises are gone, so it counts for nothing until a majority without it agreed."""
+    """A robot that lost its disk does not vote until a majority of the others has agreed."""
     swarm = Swarm(3, **SMALL)
     leader = swarm.elect()
     fill(swarm, leader, 30)
@@ -109,7 +109,7 @@ def test_a_robot_with_a_new_disk_rejoins_and_does_not_vote_before() -> None:
 
 
 def test_a_retry_after_a_snapshot_is_still_applied_once() -> None:
-    """The sessions are part of the snapshot: a robot that installed it knows the request."""
+    """Snapshots include sessions, so a robot that installed one detects a duplicate request."""
     swarm = Swarm(3, **SMALL)
     leader = swarm.elect()
     away = next(robot for robot in swarm.robots if robot != leader)

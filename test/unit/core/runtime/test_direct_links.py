@@ -1,4 +1,4 @@
-"""Direct frames between a few robots: negotiation, bad links, their figures, and the budget."""
+"""Tests of direct frames: negotiation, bad links, link statistics and the budget."""
 
 from __future__ import annotations
 
@@ -100,7 +100,7 @@ def test_a_link_shows_its_loss_and_round_trip_time():
 
 def test_a_robot_without_progress_is_a_warning_on_both_sides_until_it_recovers():
     swarm, leader, last = led()
-    # Heartbeats pass, and pieces do not.
+    # Heartbeats fit the MTU, but pieces do not.
     swarm.world.network.mtus[last] = 600
     write(swarm, leader, 1, 3_000, 6)
     assert last in swarm.status(leader).status.alive

@@ -1,4 +1,4 @@
-"""A disk that takes long for a write makes no robot pass for dead, and no leader step down."""
+"""Tests that a slow disk neither makes a robot appear dead nor the leader step down."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 
 def test_a_leader_stays_while_the_disks_of_all_its_followers_stall() -> None:
-    """Longer than its patience; what it is asked is committed when they are done."""
+    """The leader outlasts a stall beyond its timeout and commits once the writes finish."""
     swarm = Swarm(3)
     leader = swarm.elect()
     term = swarm.status(leader).status.term
@@ -48,7 +48,7 @@ def test_a_leader_stays_while_the_disks_of_all_its_followers_stall() -> None:
 
 
 def test_the_others_go_on_where_the_disk_of_the_leader_stalls() -> None:
-    """Signs of life are no heartbeats: who cannot decide does not lead."""
+    """Presence messages are not heartbeats, so a leader with a stalled disk is replaced."""
     swarm = Swarm(3)
     leader = swarm.elect()
     other = next(robot for robot in swarm.robots if robot != leader)
@@ -63,7 +63,7 @@ def test_the_others_go_on_where_the_disk_of_the_leader_stalls() -> None:
 
 
 class Slow:
-    """A storage whose disk takes a while for each write."""
+    """A storage wrapper that delays each write."""
 
     def __init__(self, storage: Storage) -> None:
         self._storage = storage
@@ -81,7 +81,7 @@ class Slow:
 
 
 class Robot:
-    """A runtime in its own thread, on a real disk and clock, and the ports to the others."""
+    """A runtime in its own thread, with a real disk and clock and a transport to its peers."""
 
     def __init__(self, name: str, folder: Path, others: list[Robot]) -> None:
         self.name = name
@@ -144,7 +144,7 @@ class Robot:
 
 
 def until(true: Callable[[], bool], seconds: float = WAIT_S) -> None:
-    """Wait until something holds."""
+    """Wait until a condition is true."""
     end = time.monotonic() + seconds
     while not true():
         assert time.monotonic() < end, 'not in time'
@@ -163,7 +163,7 @@ def robots(tmp_path: Path) -> Iterator[list[Robot]]:
 
 
 def test_a_thread_stands_in_for_a_robot_whose_real_disk_stalls(robots: list[Robot]) -> None:
-    """The leader stays, and those whose disks were slow say so."""
+    """The leader stays in office, and followers report their slow disks."""
     until(lambda: len({robot.leader for robot in robots}) == 1 and robots[0].leader[0] != '')
     before = robots[0].leader
     leader = next(robot for robot in robots if robot.name == before[0])
@@ -180,7 +180,7 @@ def test_a_thread_stands_in_for_a_robot_whose_real_disk_stalls(robots: list[Robo
 
 
 def test_quick_writes_do_not_wake_the_thread_that_stands_by(tmp_path: Path) -> None:
-    """Each time that it wakes, the runtime has to hand the interpreter over."""
+    """Fast writes do not wake the standby thread, which would cost the runtime the GIL."""
     disk = AttendedStorage(Mock())
     disk.writing = writing = Mock(wraps=disk.writing)
     runtime = Mock(disk=disk, sleep_ns=lambda: SECOND)
@@ -199,7 +199,7 @@ def test_quick_writes_do_not_wake_the_thread_that_stands_by(tmp_path: Path) -> N
 
 
 class ClearedLate(threading.Event):
-    """An event that whoever waits for it clears only when it has been set once more."""
+    """An event whose `clear` blocks until it has been set a second time."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -218,7 +218,7 @@ class ClearedLate(threading.Event):
 def test_a_robot_that_ends_just_after_a_write_does_end(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The end is not overlooked by the thread that stands by."""
+    """The standby thread does not miss a stop request that directly follows a write."""
     disks: list[AttendedStorage] = []
 
     def attended(*arguments: Any) -> None:

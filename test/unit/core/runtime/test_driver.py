@@ -1,4 +1,4 @@
-"""The thread of a runtime: whoever publishes its outputs may have it send to the others first."""
+"""Tests that the driver can flush pending frames before outputs are published."""
 
 from queue import SimpleQueue
 import threading

@@ -1,4 +1,4 @@
-"""Evidence reaches every robot of a connected part, through others where it must, and once."""
+"""Tests that evidence reaches every robot in a partition once, relayed if necessary."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ ROWS = {
 
 
 def fused(robots: int, quorum: int = 1, **changes: object) -> Policy:
-    """A subject of the level fused that is said again whenever it changes."""
+    """Return the policy of a fused subject that is republished on every change."""
     settings: dict[str, object] = {'evidence_age_max_ns': 0, 'deadline_ns': 3600 * SECOND}
     return policy(
         robots, level=Level.FUSED, quorum=quorum, confidence=0.0, **{**settings, **changes}
@@ -43,7 +43,7 @@ def fused(robots: int, quorum: int = 1, **changes: object) -> Policy:
 
 
 def chain(swarm: Swarm) -> None:
-    """Let each robot hear the one before and the one after it only."""
+    """Connect the robots in a chain, so that each reaches only its neighbors."""
     for here, one in enumerate(swarm.robots):
         for there, other in enumerate(swarm.robots):
             if abs(here - there) > 1:
@@ -51,7 +51,7 @@ def chain(swarm: Swarm) -> None:
 
 
 def central(robots: Sequence[str], rule: str = 'log_linear') -> tuple[list[float], float]:
-    """What a centre makes of the evidence: the probabilities, and how far the robots are apart."""
+    """Return the probabilities and the spread from a centralized fusion of the evidence."""
     rows = np.log(np.array([ROWS[robot] for robot in robots]))
     rows -= rows.max(axis=1, keepdims=True)
     weights = np.ones(len(robots))
@@ -59,12 +59,12 @@ def central(robots: Sequence[str], rule: str = 'log_linear') -> tuple[list[float
 
 
 def newest(swarm: Swarm, robot: str) -> Decision:
-    """The answer in force at a robot."""
+    """Return the latest decision of a robot."""
     return swarm.decisions(robot)[-1]
 
 
 def check(swarm: Swarm, robots: Sequence[str], rule: str = 'log_linear') -> None:
-    """See that robots have fused the evidence of exactly these."""
+    """Assert that each of `robots` has fused the evidence of exactly those robots."""
     probabilities, apart = central(robots, rule)
     for robot in robots:
         decision = newest(swarm, robot)
@@ -79,7 +79,7 @@ def check(swarm: Swarm, robots: Sequence[str], rule: str = 'log_linear') -> None
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 @pytest.mark.parametrize('signed', [False, True], ids=['no keys', 'keys'])
 def test_a_chain_of_robots_fuses_all_evidence(rule: str, loss: float, signed: bool) -> None:
-    """Its ends never hear each other; with keys each checks the origin of what others bring."""
+    """Evidence is relayed along a chain; with keys, each robot verifies its origin."""
     keys: dict[str, Keys] | None = None
     if signed:
         keys = dict(deal('zoo', names(5), 0, Random(1).randbytes))
@@ -93,7 +93,7 @@ def test_a_chain_of_robots_fuses_all_evidence(rule: str, loss: float, signed: bo
 
 
 def test_the_age_of_evidence_grows_on_its_way_and_is_said() -> None:
-    """It was half a second old when its robot had it, and waits another one."""
+    """The reported age includes the initial 0.5 s and a further 1 s of waiting."""
     swarm = Swarm(5, policies=[fused(5)])
     chain(swarm)
     swarm.run(1.0)
@@ -104,12 +104,12 @@ def test_the_age_of_evidence_grows_on_its_way_and_is_said() -> None:
     for robot in swarm.robots:
         decision = newest(swarm, robot)
         assert decision.voters == ('r1', 'r5')
-        # A tick of 20 ms too old a hop at most.
+        # Each hop overestimates the age by at most one tick of 20 ms.
         assert 1.5 <= decision.oldest_age_s <= 1.5 + 0.5
 
 
 def test_halves_go_on_apart_with_the_right_count_and_mend() -> None:
-    """Evidence leaves with the robots that are out of reach, and comes back with them."""
+    """Evidence of unreachable robots is dropped, and restored when they reconnect."""
     swarm = Swarm(6, policies=[fused(6)])
     everybody = swarm.robots
     rows = dict(zip(everybody, [*ROWS.values(), (0.3, 0.3, 0.4)], strict=True))
@@ -123,7 +123,7 @@ def test_halves_go_on_apart_with_the_right_count_and_mend() -> None:
     for robot in everybody:
         mine = everybody[:3] if robot in everybody[:3] else everybody[3:]
         assert (newest(swarm, robot).voters, newest(swarm, robot).robots) == (mine, 3)
-    # Each half goes on.
+    # Each half keeps fusing new evidence.
     for half in (everybody[:3], everybody[3:]):
         before = {robot: newest(swarm, robot).confidence for robot in half}
         swarm.believe(half[0], 0.1, 0.1, 0.8)
@@ -138,7 +138,7 @@ def test_halves_go_on_apart_with_the_right_count_and_mend() -> None:
 
 
 def test_a_robot_that_is_gone_takes_its_evidence_with_it_though_nobody_heard_it_directly() -> None:
-    """In a chain the far end learns of it by the signs of life that no longer come."""
+    """The far end of a chain detects a crash by the missing presence messages."""
     swarm = Swarm(4, policies=[fused(4)])
     chain(swarm)
     swarm.run(1.0)
@@ -152,7 +152,7 @@ def test_a_robot_that_is_gone_takes_its_evidence_with_it_though_nobody_heard_it_
 
 
 def test_a_robot_that_restarts_is_counted_once() -> None:
-    """Its new evidence takes the place of that of the boot before, everywhere."""
+    """A restarted robot's evidence replaces that of its previous boot on all robots."""
     swarm = Swarm(4, policies=[fused(4)])
     chain(swarm)
     swarm.run(1.0)
@@ -170,7 +170,7 @@ def test_a_robot_that_restarts_is_counted_once() -> None:
 
 
 def test_evidence_on_a_committed_subject_reaches_the_leader_through_others() -> None:
-    """The leader does not hear r4, and decides with all four behind it."""
+    """The decision includes all four robots, although the leader cannot reach one directly."""
     swarm = Swarm(4, policies=[policy(4, quorum=4, deadline_ns=5 * SECOND)])
     leader = swarm.elect()
     far = next(robot for robot in swarm.robots if robot != leader)
@@ -183,12 +183,12 @@ def test_evidence_on_a_committed_subject_reaches_the_leader_through_others() -> 
     [decision] = swarm.decisions(leader)
     assert decision.status is Status.DECIDED
     assert decision.voters == swarm.robots and decision.robots == 4
-    # The log says whose evidence it was, and no more.
+    # The log stores only which robots contributed evidence.
     assert decision.oldest_age_s == decision.spread == -1.0
 
 
 def test_evidence_fades() -> None:
-    """With a half-life of a second the older evidence weighs half after one more."""
+    """With a half-life of 1 s, evidence that is 1 s older has half the weight."""
     swarm = Swarm(2, policies=[fused(2, half_life_ns=SECOND)])
     swarm.run(1.0)
     swarm.believe('r1', 0.8, 0.1, 0.1)
@@ -203,13 +203,13 @@ def test_evidence_fades() -> None:
         assert at_once.confidence == pytest.approx(expected.max(), abs=0.03)
 
 
-# -- what others may not do ----------------------------------------------------------------------
+# -- forged and invalid evidence -------------------------------------------------------------------
 
 COUNT = itertools.count(1)
 
 
 def frame(sender: str, *messages: object, keys: dict[str, Keys] | None = None) -> FrameArrived:
-    """A frame of a robot, ahead of all that it has sent itself."""
+    """Return a frame from `sender` that is newer than any it has really sent."""
     batch = MESSAGES.encode_batch(messages)
     header = FrameHeader(
         VERSION, TrafficClass.BELIEF, swarm_hash('zoo'), sender, '', 2**62, 1, next(COUNT)
@@ -219,7 +219,7 @@ def frame(sender: str, *messages: object, keys: dict[str, Keys] | None = None) -
 
 
 def claim(robot: str, signer: Signer | None = None) -> RelayItem:
-    """An item by which a robot says 'fox'."""
+    """Return a relay item in which `robot` claims 'fox'."""
     body = BODIES.encode(Evidence(labels_hash(LABELS), (-5.0, -5.0, 0.0), 1.0, 0))
     item = RelayItem(robot, 2**61, 1, 'animal', body)
     if signer is None:
@@ -228,7 +228,7 @@ def claim(robot: str, signer: Signer | None = None) -> RelayItem:
 
 
 def test_with_keys_no_robot_can_say_what_another_believes() -> None:
-    """Neither without a signature nor with its own; what the other has signed it may pass on."""
+    """A robot can relay a peer's evidence only with that peer's signature."""
     keys = dict(deal('zoo', names(3), 0, Random(1).randbytes))
     swarm = Swarm(3, policies=[fused(3)], keys=keys)
     swarm.run(1.0)
@@ -244,7 +244,7 @@ def test_with_keys_no_robot_can_say_what_another_believes() -> None:
 
 
 def test_a_contribution_is_told_by_the_robot_alone_that_has_it() -> None:
-    """The older form of evidence has no signature of its own."""
+    """The older, unsigned form of evidence is accepted only directly from its origin."""
     swarm = Swarm(3, policies=[fused(3)])
     swarm.run(1.0)
     contribution = RobotEvidence(
@@ -260,7 +260,7 @@ def test_a_contribution_is_told_by_the_robot_alone_that_has_it() -> None:
 
 
 def test_noise_in_the_place_of_evidence_is_counted() -> None:
-    """A body that does not decode is known and not asked for again."""
+    """A body that cannot be decoded is counted once and not requested again."""
     swarm = Swarm(2, policies=[fused(2)])
     swarm.run(1.0)
     swarm.world.put('r1', frame('r2', Items((RelayItem('r2', 2**61, 1, 'animal', b'\xff'),))))
@@ -270,7 +270,7 @@ def test_noise_in_the_place_of_evidence_is_counted() -> None:
 
 
 def test_where_no_subject_needs_it_nothing_is_said() -> None:
-    """Subjects decided by proposals alone cost no hello."""
+    """Subjects that are decided only by proposals cause no hello messages."""
     swarm = Swarm(3, policies=[policy(3, labels=(), labels_hash=labels_hash(()))])
     sent: list[int] = []
     broadcast = swarm.world.broadcast
@@ -285,7 +285,7 @@ def test_where_no_subject_needs_it_nothing_is_said() -> None:
 
 
 def test_a_subject_that_is_decided_is_compared_no_more() -> None:
-    """Between decisions a robot says hello at its own period, with nothing in it to compare."""
+    """Between decisions, a robot sends only periodic hellos without digests."""
     swarm = Swarm(3)
     swarm.elect()
     for robot in swarm.robots:

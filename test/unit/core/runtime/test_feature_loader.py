@@ -1,4 +1,4 @@
-"""Features are imported at their first use, and behave as if they had been there since boot."""
+"""Tests that features are imported on first use and behave as if loaded at boot."""
 
 from __future__ import annotations
 

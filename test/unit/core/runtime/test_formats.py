@@ -1,4 +1,4 @@
-"""Robots of several releases in one swarm: nobody uses what a member does not know."""
+"""Tests that a swarm of mixed releases uses only formats that all members support."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ from swarm_consensus.simulation.observer import Observer
 
 
 def formats(swarm: Swarm) -> set[int]:
-    """The formats that the robots say are in force."""
+    """Return the active formats that the robots report."""
     return {swarm.status(robot).status.format for robot in swarm.robots}
 
 
 def test_a_swarm_uses_the_newest_format_that_all_members_know() -> None:
-    """Also where a third of all frames is lost; users see nothing of it in their keys."""
+    """The format is negotiated despite 30 % loss, and its key is hidden from users."""
     swarm = Swarm(3, faults=Faults(loss=0.3))
     swarm.elect()
     watch = swarm.watch('r1')
@@ -53,7 +53,7 @@ def test_a_swarm_uses_the_newest_format_that_all_members_know() -> None:
 
 
 def test_one_member_that_holds_back_keeps_the_way_back_open_for_all() -> None:
-    """Until it is told otherwise, and begins again."""
+    """The swarm keeps the old format until the last robot restarts without `format_max`."""
     swarm = Swarm(3, own={'r3': {'format_max': 1}})
     swarm.elect()
     swarm.run(10.0)
@@ -67,7 +67,7 @@ def test_one_member_that_holds_back_keeps_the_way_back_open_for_all() -> None:
 
 
 def test_a_member_that_is_away_is_waited_for() -> None:
-    """It may come back with any release."""
+    """An absent member blocks the upgrade, because it may return with any release."""
     swarm = Swarm(3)
     swarm.world.crash('r3')
     swarm.elect()
@@ -88,7 +88,7 @@ def test_a_robot_that_went_back_to_an_older_release_is_named() -> None:
 
 
 def test_a_robot_stops_before_it_applies_what_it_does_not_know() -> None:
-    """The log stays as it is, so that the right release goes on from there."""
+    """An outdated robot stops with its log intact, so that a newer release can resume."""
     swarm = Swarm(3)
     leader = swarm.elect()
     swarm.run(5.0)

@@ -1,4 +1,4 @@
-"""Robots have Python look for garbage seldom, and programs as before once they are done."""
+"""Tests that garbage collection is throttled while a robot runs and restored afterwards."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def settings() -> Iterator[None]:
     gc.unfreeze()
     gc.set_threshold(*BEFORE)
     yield
-    # As conftest.py has it for all tests.
+    # Restore the state that conftest.py sets for all tests.
     gc.freeze()
     gc.set_threshold(*thresholds)
 

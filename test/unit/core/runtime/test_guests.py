@@ -1,4 +1,4 @@
-"""What a guest may do with missions, tasks and keys: nothing, and it says so at once."""
+"""Tests that a guest immediately refuses requests for missions, tasks and keys."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ _keys = itertools.count(1)
 
 
 async def anywhere(mission: Mission, robot: Any) -> object:
-    """Something that is done by whoever can, or by one robot."""
+    """Run six activities on any capable robot, or on a given one."""
     return await mission.gather(
         *[
             mission.activity('where', n, robot=robot, schedule_to_start=4, retry=Retry(1))
@@ -57,7 +57,7 @@ def code(robot: str) -> Registry:
 
 
 def join(swarm: Swarm) -> None:
-    """Have a guest join that has what all robots have."""
+    """Add a guest with the same configuration as the other robots."""
     config = swarm.world._hosts['r1'].config
     swarm.world.add(replace(config, robot=GUEST))
     swarm.run(1.0)
@@ -98,14 +98,14 @@ def test_changes_of_missions_are_refused_at_once(swarm: MissionSwarm) -> None:
 
 
 def test_a_guest_runs_nothing_for_missions(swarm: MissionSwarm) -> None:
-    """Though it has the code, and is the only one that is asked for."""
+    """A guest runs no activity, even if it has the code and is requested by name."""
     swarm.begin('r1', 'any', 'anywhere', ANY_ROBOT)
     swarm.begin('r2', 'guest', 'anywhere', GUEST)
     assert swarm.finish('any') is MissionStatus.COMPLETED
     assert swarm.finish('guest') is MissionStatus.FAILED
     assert len(swarm.runs) == 6 and all(robot != GUEST for _, robot, _ in swarm.jobs)
     assert 'ran out of schedule-to-start time' in str(swarm.events('guest')[-1])
-    # When the others are gone it does not take over either.
+    # The guest does not take over when the other robots are down.
     swarm.begin('r1', 'late', 'anywhere', ANY_ROBOT)
     swarm.run(0.02)
     for robot in swarm.robots:
@@ -118,7 +118,7 @@ def test_a_guest_runs_nothing_for_missions(swarm: MissionSwarm) -> None:
 
 
 def test_a_guest_adds_no_tasks_and_is_given_none(swarm: MissionSwarm) -> None:
-    """Though it says that it is ready, and is the nearest; said once."""
+    """A guest gets no task even if it is ready and nearest, and it reports this once."""
     operations: tuple[Operation, ...] = (AddTask(Task('g', 0.0, 0.0)), CancelTask('t', ''))
     for operation in operations:
         key = next(_keys)
@@ -141,7 +141,7 @@ def test_a_guest_adds_no_tasks_and_is_given_none(swarm: MissionSwarm) -> None:
 
 
 def test_the_key_value_store_is_asked_elsewhere(swarm: MissionSwarm) -> None:
-    """A read of what a guest has would find nothing, and be wrong."""
+    """A guest refuses key-value requests, because its empty store would give wrong results."""
     key = next(_keys)
     swarm.world.put(GUEST, KeyValueRequest(key, Put('k', b'v'), '', 2 * SECOND))
     answer = swarm.outputs(GUEST, KeyValueResponse)[-1]

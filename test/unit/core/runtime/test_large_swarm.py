@@ -1,4 +1,4 @@
-"""A swarm in which robots talk to their neighbours only. `format_max: 13` is the comparison."""
+"""Tests of neighbor-only messaging in a large swarm, compared with `format_max: 13`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Handing leadership over: from any robot, and always with an answer."""
+"""Tests that any robot can request a leadership transfer and always gets a response."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarm_consensus.simulation.network import Faults
 
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 def test_any_robot_may_be_asked_and_the_target_leads(loss: float) -> None:
-    """The wish finds the leader; with a bad radio it is repeated until it is answered."""
+    """The request is forwarded to the leader and retried until it is answered."""
     swarm = Swarm(3, seed=1, faults=Faults(loss=loss))
     leader = swarm.elect()
     target, third = [robot for robot in swarm.robots if robot != leader]
@@ -50,7 +50,7 @@ def test_who_is_said_to_lead_does_even_where_the_answer_comes_before_the_new_lea
 
 
 def test_the_most_fit_robot_is_found_where_none_is_named() -> None:
-    """The leader can be asked itself, and may choose."""
+    """If no target is named, the leader chooses its successor."""
     swarm = Swarm(5)
     leader = swarm.elect()
     key = swarm.transfer(leader)
@@ -62,7 +62,7 @@ def test_the_most_fit_robot_is_found_where_none_is_named() -> None:
 
 
 def test_a_target_that_is_down_or_unknown_is_refused_with_the_reason() -> None:
-    """The leader leads on, and proposals go through."""
+    """After a refused transfer, the leader stays in office and proposals succeed."""
     swarm = Swarm(3)
     leader = swarm.elect()
     down, third = [robot for robot in swarm.robots if robot != leader]
@@ -80,7 +80,7 @@ def test_a_target_that_is_down_or_unknown_is_refused_with_the_reason() -> None:
 
 
 def test_without_a_quorum_the_deadline_answers() -> None:
-    """A robot that is alone cannot move leadership, and says so."""
+    """An isolated robot cannot transfer leadership and reports NO_QUORUM."""
     swarm = Swarm(3)
     swarm.elect()
     swarm.world.network.split([['r1'], ['r2', 'r3']])
@@ -93,7 +93,7 @@ def test_without_a_quorum_the_deadline_answers() -> None:
 
 
 def test_the_robot_of_the_highest_rank_comes_to_lead() -> None:
-    """Whoever was elected first hands over to it, once it has the log."""
+    """The first leader hands over to the highest-priority robot once that has caught up."""
     swarm = Swarm(3)
     best = swarm.robots[2]
     swarm.world.crash(best)

@@ -1,4 +1,4 @@
-"""The clock of the leases: no stretch of time counts twice, and little is lost."""
+"""Tests that the lease clock never counts time twice and loses little of it."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ PERIOD = 100 * MILLISECOND
 
 
 def test_a_leader_loses_no_time_between_two_moves() -> None:
-    """It measures on from where the last stretch ended, however long the log took."""
+    """Each interval starts where the last one ended, regardless of the commit latency."""
     clock, now, counted = LeaseClock(PERIOD), 0, 0
     assert clock.poll(now, 1, True, 0) == 0
     index = 0
@@ -31,7 +31,7 @@ def test_a_leader_loses_no_time_between_two_moves() -> None:
 
 
 def test_it_runs_only_while_the_robot_leads_and_there_are_leases() -> None:
-    """And begins anew each time, so that the time without a leader does not count."""
+    """The clock restarts with each term, so that time without a leader is not counted."""
     clock = LeaseClock(PERIOD)
     assert clock.poll(0, 0, True, 0) == 0
     assert clock.due_ns is None
@@ -44,7 +44,7 @@ def test_it_runs_only_while_the_robot_leads_and_there_are_leases() -> None:
 
 
 def test_what_another_leader_counted_is_not_counted_again() -> None:
-    """It measures from when it saw that applied."""
+    """The leader measures from the moment it applied the previous leader's time command."""
     clock = LeaseClock(PERIOD)
     clock.poll(0, 2, True, 0)
     clock.poll(PERIOD, 2, True, 0)
@@ -55,7 +55,9 @@ def test_what_another_leader_counted_is_not_counted_again() -> None:
 
 
 def test_a_move_that_was_not_taken_is_made_up_for() -> None:
-    """Up to the bound of one command; beyond it leases live longer."""
+    """
+    A lost time command is made up for, up to `ELAPSED_MS_MAX`; beyond that leases last longer.
+    """
     clock = LeaseClock(PERIOD)
     clock.poll(0, 2, True, 0)
     assert clock.poll(PERIOD, 2, True, 0) == 100
@@ -73,7 +75,7 @@ def test_a_move_that_was_not_taken_is_made_up_for() -> None:
 
 
 def test_two_robots_that_lead_in_turn_never_count_more_than_has_passed() -> None:
-    """Random leaders, delays and losses, against the time that has truly passed."""
+    """Counted time never exceeds real time under random leaders, delays and losses."""
     for seed in range(50):
         draw = Random(seed)
         clocks = [LeaseClock(PERIOD), LeaseClock(PERIOD)]

@@ -1,4 +1,4 @@
-"""Guests that are let into the log while all robots run: they then take part like any other."""
+"""Tests that guests admitted to the log at runtime participate like any other robot."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ GUESTS = ('g1', 'g2', 'g3')
 
 
 def open_swarm(**changes: object) -> Swarm:
-    """Three robots with a leader, and three guests."""
+    """Return a swarm of three robots with a leader, and three guests."""
     swarm = Swarm(3, open_membership=True, policies=[policy(3, quorum=3)], **changes)
     swarm.elect()
     for guest in GUESTS:
         swarm.world.add(replace(swarm.world.config('r1'), robot=guest))
-    # Until all have said which formats they know.
+    # Wait until all robots have announced their supported formats.
     swarm.run(8.0)
     return swarm
 
@@ -44,7 +44,7 @@ def change(
 
 
 def let_in(swarm: Swarm) -> None:
-    """Let all guests into the log, as people are told to do it."""
+    """Admit all guests to the log, as the operator hint recommends."""
     answer = change(swarm, 'r2', swarm.robots, GUESTS)
     assert answer.status is Status.DECIDED, answer.reason
 
@@ -58,7 +58,7 @@ def write(swarm: Swarm, robot: str, key: str) -> Status:
 
 
 def test_guests_that_are_let_in_serve_what_the_log_decides() -> None:
-    """Keys, tasks and beliefs; before, each refuses and says what lets it in."""
+    """Admitted guests serve keys, tasks and beliefs; until then they refuse with a hint."""
     swarm = open_swarm()
     asked = swarm.change('g1', Put('a', b'1'))
     swarm.run(0.1)
@@ -85,7 +85,7 @@ def test_guests_that_are_let_in_serve_what_the_log_decides() -> None:
         assert not status.guest and not any(peer.guest for peer in status.peers), robot
         assert not status.admission
 
-    # The nearest of those on duty is one of them.
+    # The nearest available worker is a former guest.
     for n, robot in enumerate(everybody):
         swarm.world.put(robot, WorkerUpdate(Worker(robot, 100.0 - n, 0.0)))
     swarm.world.put('r1', TaskRequest(0, AddTask(Task('t', 0.0, 0.0)), '', 2 * SECOND))
@@ -100,7 +100,7 @@ def test_guests_that_are_let_in_serve_what_the_log_decides() -> None:
 
 
 def test_a_robot_that_was_away_follows_a_leader_that_it_never_heard_of() -> None:
-    """Three guests take the places of the voters meanwhile."""
+    """A returning robot follows a leader that was only a guest when the robot left."""
     swarm = open_swarm(replace_ns=3600 * SECOND)
     swarm.world.crash('r3')
     let_in(swarm)
@@ -110,7 +110,7 @@ def test_a_robot_that_was_away_follows_a_leader_that_it_never_heard_of() -> None
     swarm.world.start('r3')
     swarm.run(4.0)
     assert write(swarm, 'r3', 'b') is Status.DECIDED
-    # And all start again with the file that they had.
+    # Restart all robots with their original swarm.yaml.
     for robot in (*swarm.robots, *GUESTS):
         swarm.world.crash(robot)
     for robot in (*swarm.robots, *GUESTS):
@@ -122,7 +122,7 @@ def test_a_robot_that_was_away_follows_a_leader_that_it_never_heard_of() -> None
 
 @pytest.mark.parametrize('older', [False, True], ids=['new disk', 'older copy'])
 def test_a_voter_that_no_file_names_is_told_what_its_disk_has_lost(older: bool) -> None:
-    """It has promised as much as the others, and must not vote against that."""
+    """An admitted guest that lost disk state must not vote against its earlier promises."""
     swarm = open_swarm(name_probe_ns=SECOND)
     let_in(swarm)
     assert change(swarm, 'r1', ('r1', 'r2', 'g1'), ('r3', 'g2', 'g3')).status is Status.DECIDED
@@ -171,7 +171,7 @@ def test_who_is_not_there_or_in_a_closed_swarm_is_not_let_in() -> None:
 
 
 def test_robots_with_a_newer_file_are_let_in_by_those_with_the_old_one() -> None:
-    """The file of the newcomers names all six, and they are the larger half of it."""
+    """Newcomers are admitted even if they form the majority in their own swarm.yaml."""
     swarm = Swarm(3, open_membership=True, replace_ns=3600 * SECOND)
     swarm.elect()
     swarm.run(6.0)

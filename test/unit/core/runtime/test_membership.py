@@ -1,4 +1,4 @@
-"""Who votes: at the beginning, by request, and when a voter stays away."""
+"""Tests of the voter set: at bootstrap, on request, and when a voter stays absent."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from swarm_consensus.core.runtime.events import Notice
 
 
 def members(swarm: Swarm, robot: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """Voters and learners as a robot sees them, sorted."""
+    """Return the sorted voters and learners that a robot reports."""
     status = swarm.status(robot).status
     return tuple(sorted(status.voters)), tuple(sorted(status.learners))
 
@@ -20,7 +20,7 @@ def members(swarm: Swarm, robot: str) -> tuple[tuple[str, ...], tuple[str, ...]]
 def change(
     swarm: Swarm, robot: str, voters: str, learners: str, timeout: float = 5.0
 ) -> VoterChangeResponse:
-    """Ask for a membership and wait for the answer."""
+    """Request a membership change and wait for the response."""
     key = swarm.change_members(robot, voters.split(), learners.split(), timeout)
     swarm.run(timeout + 0.5)
     answer = swarm.was_changed(key)
@@ -29,7 +29,7 @@ def change(
 
 
 def test_the_first_robots_vote_and_the_others_learn() -> None:
-    """Seven robots, five voters; all hold the log, and a learner can be asked like any other."""
+    """Five of seven robots vote; all replicate the log, and learners accept requests."""
     swarm = Swarm(7, replace_ns=3600 * SECOND)
     swarm.elect()
     key = swarm.propose('r7', 'here')
@@ -42,7 +42,7 @@ def test_the_first_robots_vote_and_the_others_learn() -> None:
 
 
 def test_a_request_changes_who_votes_from_any_robot() -> None:
-    """A learner takes the place of a voter, asked for at the learner itself."""
+    """A learner can itself request to replace a voter."""
     swarm = Swarm(4, voters_max=3, replace_ns=3600 * SECOND)
     swarm.elect()
     answer = change(swarm, 'r4', 'r1 r2 r4', 'r3')
@@ -68,7 +68,7 @@ def test_a_request_changes_who_votes_from_any_robot() -> None:
 def test_what_is_no_membership_is_refused_with_the_reason(
     voters: str, learners: str, reason: str
 ) -> None:
-    """The one in force stays."""
+    """An invalid change is refused and leaves the current membership intact."""
     swarm = Swarm(4, voters_max=3, replace_ns=3600 * SECOND)
     swarm.elect()
     answer = change(swarm, 'r1', voters, learners, timeout=1.0)
@@ -78,7 +78,7 @@ def test_what_is_no_membership_is_refused_with_the_reason(
 
 
 def test_without_a_quorum_a_change_ends_at_its_deadline() -> None:
-    """Nothing is changed."""
+    """Without a quorum, the request times out and the membership is unchanged."""
     swarm = Swarm(4, voters_max=3, replace_ns=3600 * SECOND)
     swarm.elect()
     swarm.world.network.split([['r1'], ['r2'], ['r3'], ['r4']])
@@ -91,7 +91,7 @@ def test_without_a_quorum_a_change_ends_at_its_deadline() -> None:
 
 
 def test_a_voter_that_stays_away_is_replaced_and_comes_back_as_a_learner() -> None:
-    """The swarm then stands the loss of a second voter, which it could not before."""
+    """After an absent voter is replaced, the swarm tolerates the loss of a second one."""
     swarm = Swarm(4, voters_max=3, replace_ns=3 * SECOND)
     swarm.elect()
     swarm.world.crash('r2')
@@ -110,7 +110,7 @@ def test_a_voter_that_stays_away_is_replaced_and_comes_back_as_a_learner() -> No
 
 
 def test_the_membership_outlives_a_reboot_and_another_swarm_yaml() -> None:
-    """What the swarm agreed on holds, not what a file says afterwards."""
+    """The committed membership takes precedence over a later swarm.yaml."""
     swarm = Swarm(4, voters_max=3, replace_ns=3600 * SECOND)
     swarm.elect()
     assert change(swarm, 'r1', 'r1 r2 r4', 'r3').status is Status.DECIDED
@@ -125,7 +125,7 @@ def test_the_membership_outlives_a_reboot_and_another_swarm_yaml() -> None:
 
 
 def test_a_swarm_that_never_decided_anything_keeps_its_first_membership() -> None:
-    """Also a robot that was booted once, and never heard anybody, keeps what it began with."""
+    """A robot keeps its initial membership even if it never reached a peer."""
     swarm = Swarm(3, replace_ns=3600 * SECOND)
     for robot in swarm.robots:
         swarm.world.crash(robot)

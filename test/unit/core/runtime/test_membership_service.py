@@ -1,4 +1,4 @@
-"""Who is there, as the whole runtime sees it on virtual time: deaths, leaves, guests, stalls."""
+"""Tests of membership in the full runtime: crashes, departures, guests and stalls."""
 
 from __future__ import annotations
 
@@ -89,7 +89,7 @@ def test_a_robot_that_leaves_is_missed_at_once_and_never_called_dead() -> None:
 
 
 class SwarmObserver(Observer):
-    """Counts the messages on the air by their type."""
+    """Counts transmitted messages by type."""
 
     def __init__(self) -> None:
         self.kinds: Counter[type] = Counter()
@@ -100,7 +100,7 @@ class SwarmObserver(Observer):
 
 
 def test_an_idle_swarm_sends_no_probes() -> None:
-    """Signs of life are heard by all, so nobody has to be asked."""
+    """No probes are needed while all robots receive the presence messages."""
     ears = SwarmObserver()
     swarm = Swarm(5, observer=ears)
     swarm.elect()
@@ -108,7 +108,7 @@ def test_an_idle_swarm_sends_no_probes() -> None:
     ears.kinds.clear()
     swarm.run(60.0)
     kinds = {kind: ears.kinds[kind] for kind in MESSAGE_TYPES}
-    # All that is left is to compare hashes, twice a minute.
+    # The only membership traffic is a hash comparison twice a minute.
     assert kinds.pop(Digest) == kinds.pop(Roll) <= 5 * 5
     assert not any(kinds.values()), kinds
     assert ears.kinds[Presence] >= 5 * 2 * 59
@@ -121,7 +121,7 @@ def test_a_robot_that_hears_nobody_knows_it_as_soon_as_before() -> None:
     swarm.world.network.split([['r1'], ['r2', 'r3', 'r4', 'r5']])
     swarm.run(2.6)
     assert swarm.status('r1').status.alive == ('r1',)
-    # It may be the one that is cut off, so it does not call the others dead yet.
+    # r1 may be the isolated robot, so it does not declare the others dead yet.
     assert set(states(swarm, 'r1').values()) == {MemberState.SUSPECT}
     swarm.run(3.0)
     assert states(swarm, 'r2')['r1'] is MemberState.DEAD
@@ -184,7 +184,7 @@ def test_a_guest_joins_an_open_swarm_and_counts_at_the_level_fused_only() -> Non
         (fused,) = [d for d in swarm.decisions(robot) if d.subject == 'weather']
         assert (fused.choice, fused.voters) == (LABELS[1], (GUEST,))
         assert not [d for d in swarm.decisions(robot) if d.subject == 'animal']
-    # Nobody waits for its evidence where it does not count.
+    # A committed subject does not wait for the guest's evidence.
     for robot in swarm.robots:
         swarm.believe(robot, 0.9, 0.05, 0.05, subject='animal/1')
     swarm.run(0.04)
@@ -204,7 +204,7 @@ def test_a_guest_is_asked_in_vain_for_what_needs_the_log_or_an_agreement() -> No
     for answer in (swarm.proposed(key), swarm.decided(waiting), swarm.was_read(reading)):
         assert answer is not None and answer.status is Status.REFUSED
         assert 'is a guest' in answer.reason
-    # And it hears nothing of the log.
+    # The guest receives no log entries.
     swarm.propose('r1', 'charger')
     swarm.run(1.0)
     assert swarm.status('r1').status.last_index > 0
@@ -278,7 +278,7 @@ def test_what_a_guest_believes_travels_to_robots_that_do_not_hear_it() -> None:
     swarm.believe(GUEST, 0.05, 0.9, 0.05, subject='weather')
     swarm.run(1.0)
     assert [d.voters for d in swarm.decisions('r3')] == [(GUEST,)]
-    # With the guest its evidence leaves.
+    # The guest's evidence is dropped when it leaves.
     swarm.world.leave(GUEST)
     swarm.believe('r1', 0.9, 0.05, 0.05, subject='weather')
     swarm.run(1.0)

@@ -1,4 +1,4 @@
-"""Noise on the topics is counted, and never drives a robot out of its swarm."""
+"""Tests that noise on the topics is counted and never forces a robot out of its swarm."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_frames_of_noise_under_our_name_are_counted_and_change_nothing() -> None
 def test_frames_for_others_are_counted_and_stir_nothing_that_can_wait(
     due_in_ns: int, steps: int
 ) -> None:
-    """Most of what a robot of a large swarm hears are answers to somebody else."""
+    """Frames for other robots, the majority in a large swarm, do not step the features."""
     swarm = Swarm(3)
     swarm.elect()
     runtime = swarm.world.runtime('r1')
@@ -77,7 +77,7 @@ def test_frames_of_a_robot_under_our_name_are_believed() -> None:
 
 
 def test_numbers_as_large_as_a_header_holds_are_told_on() -> None:
-    """Of one that probes, and of one that speaks under the same name; both are somebody's word."""
+    """Maximum header values from an untrusted prober or name duplicate cause no crash."""
     swarm = Swarm(3)
     swarm.elect()
     largest = 2**64 - 1

@@ -1,4 +1,4 @@
-"""What is too large is refused where it is made, aloud, and with the limit in the message."""
+"""Tests that oversized input is refused at its source, with the limit in the message."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def test_more_labels_than_a_frame_carries_are_refused_at_start() -> None:
 
 
 def test_as_many_labels_as_are_allowed_do_fit() -> None:
-    """With the longest names that there may be, and the numbers that take most room."""
+    """The maximum number of labels fits a frame, even with the longest names and numbers."""
     labels = tuple(str(n) for n in range(1_088))
     subject = 'animal/' + 'ß' * 249
     swarm = Swarm(3, policies=[policy(3, labels=labels, quorum=4)], frame_bytes_max=12_000,
@@ -70,6 +70,6 @@ def test_beliefs_that_are_dropped_for_their_size_or_number_are_told_of() -> None
     told = warnings(swarm, 'r1')
     assert '3 beliefs were dropped: their subjects have more than 256 characters' in told
     assert any(text.startswith('17 beliefs were dropped: they arrived faster') for text in told)
-    # Each once, and no more of it while nothing more is dropped.
+    # Each warning is repeated only if more beliefs are dropped.
     swarm.run(5)
     assert warnings(swarm, 'r1') == told

@@ -1,4 +1,4 @@
-"""A robot is told how far it had been before it takes part again."""
+"""Tests that peers report a restarted robot's earlier progress before it rejoins."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarm_consensus.core.runtime.events import Notice
 
 
 def swarm_of(robots: int) -> tuple[Swarm, str]:
-    """Return a swarm whose robots listen for their names, with a follower of it."""
+    """Return a swarm with name probing enabled, and one of its followers."""
     swarm = Swarm(robots, name_probe_ns=SECOND)
     swarm.run(2.0)
     leader = swarm.elect()
@@ -62,7 +62,9 @@ def test_a_robot_with_an_older_copy_of_its_disk_comes_back_as_one_that_lost_its_
 def test_where_nobody_could_know_both_sides_keep_their_data_and_say_so(
     snapshot_entries: int,
 ) -> None:
-    """r1 gets an older copy while r2, which knows more, is off; r3 had been off before."""
+    """
+    r1 is restored from an old copy while r2 is off and r3 is outdated; no data is overwritten.
+    """
     swarm = Swarm(3, name_probe_ns=SECOND, snapshot_entries=snapshot_entries, trailing_entries=0)
     world = swarm.world
     swarm.run(2.0)
@@ -71,7 +73,7 @@ def test_where_nobody_could_know_both_sides_keep_their_data_and_say_so(
     copy = world.disk('r1').copy()
     world.leave('r3')
     swarm.run(2.0)
-    # More than the others will come to: a snapshot that reaches further cannot be compared.
+    # Commit more entries than the others will: a snapshot beyond them could not be compared.
     assert all(decided(swarm, 'r2', f'two {n}') for n in range(8))
     world.leave('r1')
     world.leave('r2')
@@ -93,7 +95,7 @@ def test_where_nobody_could_know_both_sides_keep_their_data_and_say_so(
 
 
 def test_a_snapshot_that_begins_behind_the_other_continuation_overwrites_nothing() -> None:
-    """As above, but the two that did not know better have gone on for longer, and compacted."""
+    """A diverged log is not overwritten by a later snapshot from the other two robots."""
     swarm = Swarm(3, name_probe_ns=SECOND, snapshot_entries=5, trailing_entries=0)
     world = swarm.world
     swarm.run(2.0)
@@ -130,7 +132,7 @@ def test_a_robot_that_only_rebooted_keeps_its_log() -> None:
 
 
 def test_a_new_disk_and_a_clock_in_the_past_shut_nobody_out() -> None:
-    """The boots of a robot are numbered above all that others heard, whatever its clock says."""
+    """A new incarnation exceeds all that peers have seen, regardless of the robot's clock."""
     swarm, victim = swarm_of(3)
     for _ in range(3):
         swarm.world.crash(victim)
@@ -159,7 +161,7 @@ def test_a_new_disk_and_a_clock_in_the_past_shut_nobody_out() -> None:
         (Promise(3, 'b'), False),
         (Promise(2, 'c'), False),
         (Promise(2, '', 4, 2), False),
-        # It has other entries there, which no leader of that term had sent.
+        # The log has an entry of a different term at that index.
         (Promise(2, '', 2, 2), False),
     ],
 )

@@ -1,4 +1,4 @@
-"""How the settings of a robot become those of its Raft: nothing that a frame could not carry."""
+"""Tests that the derived Raft settings never exceed the frame size."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def test_what_a_robot_makes_fits_into_its_frames(
     assert raft.append_target_bytes <= raft.append_bytes_max <= room
     assert raft.snapshot_chunk_bytes <= frame_bytes_max // 2
     if bytes_per_second:
-        # And what is under way takes a second at most.
+        # Data in flight takes at most one second to send.
         assert raft.uncommitted_bytes_max <= bytes_per_second
         assert raft.append_target_bytes <= max(1_000, bytes_per_second // 10)
     else:

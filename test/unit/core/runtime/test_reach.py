@@ -1,4 +1,4 @@
-"""A missing link stops nobody: leadership goes to a robot that reaches more, and rests there."""
+"""Tests that leadership moves to a better-connected robot and stays there."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ WAYS = {'there': (True, False), 'back': (False, True), 'both': (True, True)}
 
 
 def cut(swarm: Swarm, one: str, other: str, ways: str = 'both') -> None:
-    """Take one link out, from one robot to the other, back, or both."""
+    """Cut the link between two robots in one or both directions."""
     there, back = WAYS[ways]
     if there:
         swarm.world.network.cut_one_way(one, other)
@@ -23,13 +23,13 @@ def cut(swarm: Swarm, one: str, other: str, ways: str = 'both') -> None:
 
 
 def moves(swarm: Swarm) -> list[str]:
-    """What leaders said of handing over for the reach of others."""
+    """Return the notices about leadership transfers for better connectivity."""
     said = [notice.text for robot in swarm.robots for notice in swarm.outputs(robot, Notice)]
     return [text for text in said if 'transferring leadership to ' in text]
 
 
 def write(swarm: Swarm, robot: str, seconds: float) -> float:
-    """Have a robot write until it is done, as a client does; returns how long that took."""
+    """Retry a write until it succeeds, as a client does; return the elapsed seconds."""
     for tenth in range(int(seconds * 10)):
         if not tenth % 10:
             key = swarm.change(robot, Put('k', b'1'), request_id='the only one', timeout=1.0)
@@ -74,7 +74,7 @@ def test_loss_alone_moves_no_leader() -> None:
 
 
 def test_leadership_stays_where_nobody_reaches_more() -> None:
-    """Four robots in a ring: each misses the one on the other side."""
+    """The leader stays in a ring of four, where no robot reaches the opposite one."""
     swarm = Swarm(4)
     leader = swarm.elect()
     cut(swarm, 'r1', 'r3')
@@ -85,7 +85,7 @@ def test_leadership_stays_where_nobody_reaches_more() -> None:
 
 
 def test_a_higher_rank_does_not_take_back_what_it_does_not_reach() -> None:
-    """It leads again once its link is there again."""
+    """The highest-priority robot leads again only after its link is restored."""
     swarm = Swarm(3, own={'r1': {'priority': 5}})
     swarm.run(10.0)
     assert swarm.leader == 'r1'
@@ -99,7 +99,7 @@ def test_a_higher_rank_does_not_take_back_what_it_does_not_reach() -> None:
 
 
 def test_the_one_robot_that_reaches_a_quorum_leads() -> None:
-    """All the others hear only that one, so none of them could commit anything."""
+    """In a star topology the hub becomes leader, because no other robot could commit."""
     swarm = Swarm(5)
     leader = swarm.elect()
     hub, *others = [robot for robot in swarm.robots if robot != leader]

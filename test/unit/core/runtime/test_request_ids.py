@@ -1,4 +1,4 @@
-"""The ids of a robot's own proposals, and what it acknowledges of them."""
+"""Tests of the request IDs of a robot's own proposals and their acknowledgement."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarm_consensus.simulation.network import Faults
 
 
 def test_only_what_has_ended_is_acknowledged() -> None:
-    """In whatever order it ends."""
+    """Only finished requests are acknowledged, in whatever order they finish."""
     ids = RequestIds('r1', 4)
     assert ids.acked == 1
     first, second, third = ids.new(), ids.new(), ids.new()
@@ -36,7 +36,7 @@ def test_only_what_has_ended_is_acknowledged() -> None:
 
 
 def test_what_is_acknowledged_is_all_below_the_lowest_that_is_open() -> None:
-    """Against looking through all that are open, in any order of beginnings and ends."""
+    """`acked` matches a scan of all open requests, for any order of starts and finishes."""
     for seed in range(50):
         random = Random(seed)
         ids = RequestIds('r1', 4)
@@ -53,7 +53,7 @@ def test_what_is_acknowledged_is_all_below_the_lowest_that_is_open() -> None:
 
 
 def test_proposals_that_commit_out_of_order_are_all_done_once() -> None:
-    """Lost and forwarded again, they overtake each other; none is taken for an old copy."""
+    """Retried proposals may commit out of order, and none is mistaken for a duplicate."""
     for seed in range(6):
         faults = Faults(loss=0.3, duplication=0.3, delay_max_ns=80 * MILLISECOND)
         swarm = Swarm(3, seed=seed, faults=faults)

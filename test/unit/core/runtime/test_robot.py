@@ -1,4 +1,4 @@
-"""The whole loop of several robots on virtual time: beliefs in, decisions out."""
+"""Tests of several full runtimes on virtual time, from beliefs to decisions."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def test_beliefs_become_one_committed_decision_on_all_robots(robots: int) -> Non
 
 
 def test_a_hundred_robots_decide() -> None:
-    """The largest swarm that is promised: nothing on the wire is too long for it."""
+    """The largest supported swarm decides without exceeding any wire limit."""
     swarm = Swarm(100, crowd=True)
     swarm.elect()
     key = swarm.propose('r100', 'all of us')
@@ -48,7 +48,7 @@ def test_a_hundred_robots_decide() -> None:
 
 
 def test_the_sum_of_weak_evidence_decides() -> None:
-    """No robot alone is sure enough; together they are, and the two outvote the one."""
+    """Robots that are each too uncertain decide together, and two outvote the third."""
     swarm = Swarm(3)
     swarm.elect()
     swarm.believe('r1', 0.62, 0.19, 0.19)
@@ -73,7 +73,7 @@ def test_a_leader_that_sees_nothing_decides_by_what_the_others_see() -> None:
 
 
 def test_followers_propose_within_a_tick_of_their_patience(monkeypatch) -> None:
-    """The leader judges nothing here."""
+    """Followers propose a decision if the leader does not evaluate the evidence."""
     swarm = Swarm(3)
     leader = swarm.elect()
     runtime = swarm.world.runtime(leader)
@@ -83,14 +83,14 @@ def test_followers_propose_within_a_tick_of_their_patience(monkeypatch) -> None:
     config = runtime._config
     swarm.run(config.propose_patience_ns * 1e-9)
     assert not swarm.decisions(leader)
-    # A tick to look at the evidence, one to see that the patience is over, and the radio.
+    # Allow one tick to evaluate the evidence, one to detect the timeout, and the radio delay.
     swarm.run(2.5 * config.tick_ns * 1e-9)
     (decision,) = swarm.decisions(leader)
     assert decision.choice == 'cat' and decision.proposer != leader
 
 
 def test_proposals_from_any_robot_and_linearizable_reads() -> None:
-    """A read after an acknowledged proposal sees it, wherever it is asked."""
+    """A read at any robot sees a proposal that was acknowledged before it."""
     swarm = Swarm(3)
     swarm.elect()
     for number, robot in enumerate(swarm.robots, start=1):
@@ -113,7 +113,7 @@ def test_proposals_from_any_robot_and_linearizable_reads() -> None:
 
 
 def test_expected_revision_and_request_id() -> None:
-    """Compare-and-set refuses with the decision in force; a repeated request acts once."""
+    """A failed compare-and-set returns the current decision; a duplicate is applied once."""
     swarm = Swarm(3)
     swarm.elect()
     one = swarm.propose('r1', 'x', expected=0, request_id='same')
@@ -132,7 +132,7 @@ def test_expected_revision_and_request_id() -> None:
 @pytest.mark.parametrize('robot', ['r1', 'r2', 'r3'])
 @pytest.mark.parametrize('choice', ['x', 'y'])
 def test_a_request_repeated_at_its_robot_gets_its_first_outcome(robot: str, choice: str) -> None:
-    """Leader or not, and even if the repetition asks for something else, it is answered."""
+    """Any robot answers a duplicate request with the first outcome, even if its choice differs."""
     swarm = Swarm(3)
     swarm.elect()
     one = swarm.propose(robot, 'x', request_id='same')
@@ -158,7 +158,7 @@ def test_a_request_repeated_at_its_robot_gets_its_first_outcome(robot: str, choi
 def test_wrong_proposals_are_refused_with_the_reason(
     subject: str, choice: str, value: bytes, reason: str
 ) -> None:
-    """At once, at the robot that was asked."""
+    """The robot that receives an invalid proposal refuses it immediately."""
     fused = policy(3, name='mood', level=Level.FUSED)
     swarm = Swarm(3, policies=[policy(3), fused])
     swarm.elect()
@@ -169,7 +169,7 @@ def test_wrong_proposals_are_refused_with_the_reason(
 
 
 def test_minority_says_no_quorum_and_recovers() -> None:
-    """Cut off, a robot refuses and says why; healed, it has what the majority decided."""
+    """An isolated minority reports NO_QUORUM, and catches up when the partition heals."""
     swarm = Swarm(5, policies=[policy(5, quorum=1)])
     swarm.elect()
     majority, minority = swarm.robots[:3], swarm.robots[3:]
@@ -200,7 +200,7 @@ def test_minority_says_no_quorum_and_recovers() -> None:
 
 
 def test_leader_crash_loses_nothing_and_the_swarm_goes_on() -> None:
-    """What was acknowledged is on every robot, also on the one that crashed and came back."""
+    """Acknowledged proposals reach every robot, including the restarted leader."""
     swarm = Swarm(5)
     leader = swarm.elect()
     keys = [swarm.propose(robot, f'before {robot}') for robot in swarm.robots]
@@ -220,7 +220,7 @@ def test_leader_crash_loses_nothing_and_the_swarm_goes_on() -> None:
 
 
 def test_fused_goes_on_in_every_part_of_a_split_swarm() -> None:
-    """Each part answers alone and says how many robots are in the answer."""
+    """Each partition decides on its own and reports which robots contributed."""
     swarm = Swarm(4, policies=[policy(4, level=Level.FUSED, quorum=1, settle_ns=0)])
     swarm.run(1.0)
     swarm.world.network.split([('r1', 'r2'), ('r3', 'r4')])
@@ -236,7 +236,7 @@ def test_fused_goes_on_in_every_part_of_a_split_swarm() -> None:
 
 
 def test_revise_on_change_follows_new_evidence_and_never_does_not() -> None:
-    """Evidence that confirms makes no new decision; evidence for another label does."""
+    """Only evidence for a different label causes a new decision."""
     revised = policy(3, name='weather', revise=True)
     swarm = Swarm(3, policies=[policy(3), revised])
     swarm.elect()
@@ -260,7 +260,7 @@ def test_revise_on_change_follows_new_evidence_and_never_does_not() -> None:
 def test_an_answer_of_low_confidence_gives_way_to_evidence_that_meets_the_policy(
     level: Level, revise: bool, sure: str
 ) -> None:
-    """Of the same label as well; a second guess is no reason to decide again."""
+    """Confident evidence replaces a low-confidence decision, even for the same label."""
     swarm = Swarm(3, policies=[policy(3, level=level, revise=revise)])
     swarm.elect()
     chances = (0.9, 0.05, 0.05) if sure == 'cat' else (0.05, 0.9, 0.05)
@@ -286,7 +286,7 @@ def test_with_revise_never_one_guess_does_not_replace_another() -> None:
 
 
 def test_too_little_evidence_is_undecided_with_the_reason() -> None:
-    """One robot of three has seen something: at the deadline there is no answer, said once."""
+    """With evidence from only one of three robots, UNDECIDED is reported once at the deadline."""
     swarm = Swarm(3)
     swarm.elect()
     swarm.believe('r1', 0.9, 0.05, 0.05)
@@ -302,7 +302,7 @@ def test_too_little_evidence_is_undecided_with_the_reason() -> None:
 
 
 def test_full_disk_stops_the_log_and_loses_nothing() -> None:
-    """The robot says so, refuses, and goes on when there is room; the others never stop."""
+    """A robot with a full disk warns and refuses until there is space; the others continue."""
     swarm = Swarm(3)
     leader = swarm.elect()
     victim = next(robot for robot in swarm.robots if robot != leader)
@@ -322,7 +322,7 @@ def test_full_disk_stops_the_log_and_loses_nothing() -> None:
 
 
 def twins(pause_ns: int, probe_ns: int = SECOND) -> list[tuple[int, str, str]]:
-    """Two robots named r1, the second `pause_ns` after the first; returns who was refused."""
+    """Start two robots named r1, `pause_ns` apart; return the refusals."""
     refused: list[tuple[int, str, str]] = []
 
     def listen(time_ns: int, place: str, output: object) -> None:
@@ -338,7 +338,7 @@ def twins(pause_ns: int, probe_ns: int = SECOND) -> list[tuple[int, str, str]]:
 
 @pytest.mark.parametrize('pause_ms', [1, 200, 950, 1001, 5000])
 def test_one_of_two_robots_of_the_same_name_is_refused(pause_ms: int) -> None:
-    """A newcomer gives way to the one that takes part; of two that probe, exactly one goes."""
+    """A newcomer yields to an active robot; if both are probing, exactly one is refused."""
     refused = twins(pause_ms * MILLISECOND)
     assert len(refused) == 1
     _, place, reason = refused[0]
@@ -348,7 +348,7 @@ def test_one_of_two_robots_of_the_same_name_is_refused(pause_ms: int) -> None:
 
 
 def test_a_refused_newcomer_leaves_the_robot_of_its_name_in_the_swarm() -> None:
-    """Though its boot was a later one, the others go on listening to the first."""
+    """Peers keep accepting the original robot, although the duplicate booted later."""
     swarm = Swarm(3, name_probe_ns=SECOND)
     leader = swarm.elect()
     config = RuntimeConfig('zoo', leader, names(3), ())
@@ -368,7 +368,7 @@ def test_a_refused_newcomer_leaves_the_robot_of_its_name_in_the_swarm() -> None:
 
 
 def test_a_newcomer_that_the_robot_of_its_name_cannot_hear_is_told_by_the_others() -> None:
-    """Discovery takes seconds at times; who hears both answers for the one that does not."""
+    """Discovery can be slow, so a peer that hears both robots reports the duplicate name."""
     swarm = Swarm(3, name_probe_ns=SECOND)
     leader = swarm.elect()
     swarm.world.network.cut_one_way(leader, 'namesake')
@@ -381,7 +381,7 @@ def test_a_newcomer_that_the_robot_of_its_name_cannot_hear_is_told_by_the_others
 
 
 def test_a_robot_that_hears_nobody_listens_longer_and_then_takes_part() -> None:
-    """It may be the others who are late; alone it can still serve its own users."""
+    """An isolated robot probes longer in case its peers are late, then serves requests."""
     swarm = Swarm(3, name_probe_ns=SECOND)
     swarm.world.network.split([['r1'], ['r2', 'r3']])
     swarm.run(3.0)
@@ -393,7 +393,7 @@ def test_a_robot_that_hears_nobody_listens_longer_and_then_takes_part() -> None:
 
 
 def test_a_robot_that_reboots_at_once_is_not_taken_for_its_own_namesake() -> None:
-    """Though frames of its previous boot may still be on their way."""
+    """In-flight frames of the previous boot are not mistaken for a duplicate name."""
     faults = Faults(delay_max_ns=200 * MILLISECOND)
     for seed in range(20):
         swarm = Swarm(3, seed, faults, name_probe_ns=SECOND)
@@ -408,7 +408,7 @@ def test_a_robot_that_reboots_at_once_is_not_taken_for_its_own_namesake() -> Non
 def test_frames_held_up_over_a_reboot_are_not_taken_for_a_namesake(
     lots_ms: tuple[int, ...],
 ) -> None:
-    """A clogged link lets go of what the last boot said when the next one listens already."""
+    """Frames of the last boot that a congested link delivers during name probing are ignored."""
     for seed in range(10):
         swarm = Swarm(3, seed, name_probe_ns=SECOND)
         victim = swarm.elect()
@@ -424,12 +424,12 @@ def test_frames_held_up_over_a_reboot_are_not_taken_for_a_namesake(
 
 
 def test_two_robots_of_one_name_that_never_probed_part_when_they_meet() -> None:
-    """As after a split: exactly one stays."""
+    """If two active robots with the same name meet, as after a partition, exactly one stays."""
     assert len(twins(SECOND, probe_ns=0)) == 1
 
 
 def test_beliefs_before_the_election_are_decided_after_it() -> None:
-    """Evidence that comes while there is no leader yet is not lost."""
+    """Evidence that arrives before a leader is elected is not lost."""
     swarm = Swarm(3)
     for robot in swarm.robots:
         swarm.believe(robot, 0.9, 0.05, 0.05)
@@ -438,7 +438,7 @@ def test_beliefs_before_the_election_are_decided_after_it() -> None:
 
 
 def test_subject_too_long_for_the_wire_is_counted_and_harms_nobody() -> None:
-    """A sensor that names its objects endlessly does not stop the robot."""
+    """An overlong subject name is dropped and counted, and the robot keeps running."""
     swarm = Swarm(1)
     swarm.elect()
     swarm.believe('r1', 0.9, 0.05, 0.05, subject='animal/' + 'x' * 300)
@@ -449,7 +449,7 @@ def test_subject_too_long_for_the_wire_is_counted_and_harms_nobody() -> None:
 
 
 def test_two_runs_of_a_seed_tell_the_same() -> None:
-    """Everything told, with its time, is equal."""
+    """Two runs with the same seed produce the same outputs at the same times."""
 
     def told(seed: int) -> list[str]:
         faults = Faults(loss=0.2, duplication=0.2, delay_max_ns=30 * MILLISECOND)
@@ -469,10 +469,10 @@ def test_two_runs_of_a_seed_tell_the_same() -> None:
 @seeds(25)
 def test_faults_by_seed_lose_and_repeat_nothing(seed: int) -> None:
     """
-    Loss, delay, splits and crashes under proposals and beliefs; then healed, all agree.
+    All robots agree once loss, delay, partitions and crashes under load have ended.
 
-    Each acknowledged proposal stands in the log once; no robot publishes two decisions for one
-    revision, and no two robots different ones.
+    Each acknowledged proposal is in the log once. No robot publishes two decisions for one
+    revision, and no two robots publish different ones.
     """
     draw = Random(seed)
     faults = Faults(

@@ -1,4 +1,4 @@
-"""Subjects that are fused in the robust mode, with the whole loop of several robots."""
+"""Tests of subjects fused in robust mode, with several full runtimes."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ LIE = (1e-12, 1e-12, 1.0)
 
 
 def robust(robots: int, liars: int = 1, **changes: object) -> Policy:
-    """A subject of the robust mode that is said again whenever it changes."""
+    """Return the policy of a robust subject that is republished on every change."""
     settings: dict[str, object] = {
         'level': Level.FUSED,
         'quorum': 1,
@@ -34,12 +34,12 @@ def robust(robots: int, liars: int = 1, **changes: object) -> Policy:
 
 
 def newest(swarm: Swarm, robot: str) -> Decision:
-    """The answer in force at a robot."""
+    """Return the latest decision of a robot."""
     return swarm.decisions(robot)[-1]
 
 
 def bounds() -> tuple[float, float]:
-    """The least and the most that honest evidence alone could say for 'cat'."""
+    """Return the lowest and highest confidence in 'cat' that honest evidence can give."""
     logs = np.log(np.array(HONEST))
     logs -= logs.max(axis=1, keepdims=True)
     low, high = logs.min(axis=0), logs.max(axis=0)
@@ -51,7 +51,7 @@ def bounds() -> tuple[float, float]:
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 @pytest.mark.parametrize('signed', [False, True], ids=['no keys', 'keys'])
 def test_a_liar_is_outvoted_where_all_hear_each_other(loss: float, signed: bool) -> None:
-    """Six robots, one of whom says that it is quite sure of something else."""
+    """Five honest robots outvote one that is certain of a different label."""
     keys: dict[str, Keys] | None = None
     if signed:
         keys = dict(deal('zoo', names(6), 0, Random(1).randbytes))
@@ -65,13 +65,13 @@ def test_a_liar_is_outvoted_where_all_hear_each_other(loss: float, signed: bool)
         decision = newest(swarm, robot)
         assert (decision.status, decision.choice) == (Status.DECIDED, 'cat'), decision.reason
         assert least <= decision.confidence <= most
-        # Whose evidence is there is known, that of the liar among it, and how far it is apart.
+        # The voters and the spread include the liar's evidence.
         assert decision.voters == swarm.robots and decision.robots == 6
         assert decision.spread > 0.3
 
 
 def test_where_too_few_hear_each_other_it_is_said() -> None:
-    """In a line nobody is outvoted; when all are in reach it is said anew."""
+    """A chain topology yields NOT_ROBUST; the decision is republished once all are connected."""
     swarm = Swarm(6, policies=[robust(6)])
     for here, one in enumerate(swarm.robots):
         for there, other in enumerate(swarm.robots):
@@ -93,7 +93,7 @@ def test_where_too_few_hear_each_other_it_is_said() -> None:
 
 
 def test_evidence_leaves_with_its_robot_and_new_evidence_comes_in() -> None:
-    """The estimate follows what is there."""
+    """The estimate follows the current evidence of the live robots."""
     swarm = Swarm(6, policies=[robust(6)])
     swarm.run(2.0)
     for robot in swarm.robots:
@@ -112,7 +112,7 @@ def test_evidence_leaves_with_its_robot_and_new_evidence_comes_in() -> None:
 
 
 def test_an_answer_that_may_be_pulled_ends_no_wait() -> None:
-    """Who waits for a decision gets none that liars may have made."""
+    """A decision that liars may have influenced does not complete a pending request."""
     swarm = Swarm(3, policies=[robust(3)])
     swarm.run(2.0)
     key = swarm.decide('r1', timeout=20.0)

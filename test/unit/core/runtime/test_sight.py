@@ -1,4 +1,4 @@
-"""A robot whose evidence does not count says so, with the reason, once; and when it is over."""
+"""Tests that a robot reports once why its evidence is ignored, and when it recovers."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ DAY_MS = 86_400_000.0
 
 
 def warnings(swarm: Swarm, robot: str) -> list[str]:
-    """What a robot said of evidence in its log as a warning."""
+    """Return the warnings about evidence that a robot has logged."""
     told = [notice.text for notice in swarm.outputs(robot, Notice) if notice.warning]
     return [text for text in told if 'not heard' not in text and 'quorum' not in text]
 
@@ -27,7 +27,7 @@ def warnings(swarm: Swarm, robot: str) -> list[str]:
 def believe(
     swarm: Swarm, robots: Sequence[str], seconds: float, age_ms: float = 0.0, **own_ms: float
 ) -> None:
-    """Let robots see the same for some time, five times a second; `own_ms` by robot."""
+    """Publish the same belief on `robots` at 5 Hz; `own_ms` overrides the age per robot."""
     for _ in range(int(5 * seconds)):
         for robot in robots:
             swarm.believe(robot, 0.9, 0.05, 0.05, age_ms=own_ms.get(robot, age_ms))
@@ -35,7 +35,7 @@ def believe(
 
 
 def revised(robots: int = 3, **changes: object) -> Policy:
-    """A subject that is decided again and again."""
+    """Return the policy of a subject whose decision can be revised."""
     return policy(robots, revise=True, **changes)
 
 
@@ -115,7 +115,7 @@ def test_what_inference_node_says_is_passed_on_and_so_is_its_silence() -> None:
     status = swarm.status('r3').status
     assert status.sees == 'no frame on /r3/image for 9 s'
     assert status.sight_problems == ('no frame on /r3/image for 9 s: why',)
-    # The log of inference_node has it.
+    # inference_node logs this problem itself.
     assert not warnings(swarm, 'r3')
     believe(swarm, ['r1', 'r2'], 32.0)
     (said,) = warnings(swarm, 'r3')
@@ -135,7 +135,7 @@ def test_another_order_of_labels_is_said_on_both_sides_and_who_is_odd() -> None:
 
 
 def test_without_enough_evidence_the_answer_names_whose_is_missing() -> None:
-    """Of itself a robot knows why, and of one that it does not hear, before others say more."""
+    """The reason names the robots without evidence, and the cause if it is known locally."""
     swarm = Swarm(4, policies=[revised(4)])
     swarm.elect()
     swarm.world.crash('r4')
@@ -152,7 +152,7 @@ def test_without_enough_evidence_the_answer_names_whose_is_missing() -> None:
 
 @pytest.mark.parametrize('level', list(Level))
 def test_others_know_why_a_robot_has_no_evidence_and_when_it_has_again(level: Level) -> None:
-    """Once all robots know the kind of message that says it."""
+    """Peers learn why a robot has no evidence, once all robots support that message type."""
     swarm = Swarm(policies=[revised(level=level, quorum=2, support=2)])
     swarm.elect()
     for _ in range(8):

@@ -1,4 +1,4 @@
-"""A swarm with keys: it works as one without, and nobody without a key moves anything in it."""
+"""Tests that a swarm with keys works normally and ignores senders without a valid key."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ LARGEST = 2**64 - 1
 
 
 class Recorder:
-    """Keeps every frame that is sent in a world."""
+    """Records every frame that is sent in a world."""
 
     def __init__(self, world: World) -> None:
         self.frames: list[Frame] = []
@@ -42,7 +42,7 @@ class Recorder:
 
 
 def decides(swarm: Swarm) -> None:
-    """Every robot has a value committed."""
+    """Assert that each robot can commit a value."""
     for robot in swarm.robots:
         key = swarm.propose(robot, robot)
         swarm.run(0.5)
@@ -51,7 +51,7 @@ def decides(swarm: Swarm) -> None:
 
 
 def forged(sender: str, number: int, signature: bytes = b'', to: str = '') -> FrameArrived:
-    """Return a frame as a forger makes it: right in all but the signature, and far ahead."""
+    """Return a forged frame with very high counters that is valid except for its signature."""
     batch = MESSAGES.encode_batch([Presence(probing=bool(number % 2))])
     header = FrameHeader(
         VERSION, TrafficClass.ELECTION, swarm_hash('zoo'), sender, to, LARGEST, LARGEST,
@@ -110,14 +110,14 @@ def test_forged_frames_change_nothing_but_a_counter() -> None:
     for robot in ROBOTS:
         status = swarm.status(robot).status
         assert not swarm.outputs(robot, NameTaken)
-        # In 40 turns of three senders and three wrong signatures.
+        # There were 40 rounds of three senders with three invalid signatures each.
         assert status.frames.forged == 40 * 9 and status.frames.impostor == 0
         assert status.frames.received == status.frames.accepted + status.frames.dropped
         assert (status.term, status.leader) == (before[robot].term, before[robot].leader)
 
 
 def test_forged_frames_keep_no_robot_from_taking_part() -> None:
-    """While it listens for its name, somebody claims it, and says that others are there."""
+    """Forged name claims and presence messages during name probing are ignored."""
     swarm = Swarm(3, keys=KEYS, name_probe_ns=SECOND)
     for number in range(30):
         for victim in ROBOTS:
@@ -131,7 +131,7 @@ def test_forged_frames_keep_no_robot_from_taking_part() -> None:
 
 
 def test_nobody_is_there_because_a_frame_that_nobody_signed_says_so() -> None:
-    """A robot alone listens longer for its name; frames for others do not make it less alone."""
+    """Unsigned frames for other robots do not shorten an isolated robot's name probing."""
     swarm = Swarm(3, keys=KEYS, name_probe_ns=SECOND)
     swarm.world.network.split([['r1'], ['r2', 'r3']])
     for number in range(20):
@@ -146,7 +146,7 @@ def test_nobody_is_there_because_a_frame_that_nobody_signed_says_so() -> None:
 
 
 def test_what_earlier_boots_have_signed_drives_nobody_out_when_it_is_sent_again() -> None:
-    """Recorded frames are signed by our key; only a newer boot, or an answer to us, counts."""
+    """Replayed frames have valid signatures, so only a newer boot or a reply to us counts."""
     swarm = Swarm(3, keys=KEYS, name_probe_ns=SECOND)
     recorder = Recorder(swarm.world)
     victim = swarm.elect()
@@ -169,7 +169,7 @@ def test_what_earlier_boots_have_signed_drives_nobody_out_when_it_is_sent_again(
 def test_a_robot_that_lies_cannot_talk_another_out_of_its_name(
     tellers: list[str], refused: bool
 ) -> None:
-    """As many as may lie say that the name is in use, again and again; one more is believed."""
+    """A name conflict is accepted only if more robots report it than are allowed to lie."""
     keys = deal('zoo', names(4), 1, Random(1).randbytes)
     swarm = Swarm(4, keys=keys)
     swarm.elect()
@@ -193,11 +193,11 @@ def test_a_robot_that_lies_cannot_talk_another_out_of_its_name(
     assert bool(swarm.outputs('r1', NameTaken)) is refused
 
 
-# -- two robots with one name and one key ----------------------------------------------------------
+# -- two robots with the same name and key ---------------------------------------------------------
 
 
 def namesakes(pause_ns: int, probe_ns: int = SECOND) -> list[tuple[str, str]]:
-    """Two robots named r1 with the same key, one later; returns who was refused and why."""
+    """Start two robots with the same name and key; return which was refused and why."""
     refused: list[tuple[str, str]] = []
 
     def listen(_time_ns: int, place: str, output: object) -> None:
@@ -209,7 +209,7 @@ def namesakes(pause_ns: int, probe_ns: int = SECOND) -> list[tuple[str, str]]:
 
     def second() -> None:
         world.add(config, 'second r1')
-        # A later boot has a larger number.
+        # A restart raises the incarnation.
         world.crash('second r1')
         world.start('second r1')
 
@@ -220,7 +220,7 @@ def namesakes(pause_ns: int, probe_ns: int = SECOND) -> list[tuple[str, str]]:
 
 @pytest.mark.parametrize('pause_ms', [1, 200, 950, 1001, 5000])
 def test_one_of_two_robots_with_the_same_key_is_refused(pause_ms: int) -> None:
-    """A folder that was copied to two robots: the newcomer gives way where one takes part."""
+    """If two robots share a copied key directory, the newcomer yields to the active one."""
     refused = namesakes(pause_ms * MILLISECOND)
     assert len(refused) == 1
     place, reason = refused[0]

@@ -1,4 +1,4 @@
-"""Snapshots of the state: equal states are equal bytes, and nothing damaged is taken in."""
+"""Tests that snapshots are deterministic and that damaged ones are rejected."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
 
 
 def random_entries(seed: int, length: int) -> list[bytes]:
-    """Data of log entries of all kinds, some repeated and some empty."""
+    """Return random log entry payloads of all kinds, some duplicate and some empty."""
     draw = Random(seed)
     entries: list[bytes] = []
     time_index = 0
@@ -86,7 +86,7 @@ def replay(state: ReplicatedState, entries: list[bytes]) -> None:
 def test_a_snapshot_and_the_rest_of_the_log_is_the_whole_log(
     seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """To the byte, through any number of snapshots."""
+    """Replaying through any number of snapshots gives a byte-identical state."""
     monkeypatch.setattr(sessions_module, 'SESSIONS_MAX', 20)
     entries = random_entries(seed, 400)
     whole = ReplicatedState()
@@ -105,7 +105,7 @@ def test_a_snapshot_and_the_rest_of_the_log_is_the_whole_log(
 
 
 def test_equal_states_are_equal_bytes_under_any_hash_seed() -> None:
-    """The order of sets and dicts of strings shows nowhere."""
+    """The encoded state does not depend on the iteration order of sets and dicts."""
     program = (
         'import hashlib, importlib.util, sys\n'
         f'spec = importlib.util.spec_from_file_location("t", {__file__!r})\n'
@@ -132,14 +132,14 @@ def test_equal_states_are_equal_bytes_under_any_hash_seed() -> None:
 
 @pytest.fixture(scope='module')
 def snapshot() -> bytes:
-    """A snapshot with something of everything."""
+    """Return a snapshot that contains every kind of state."""
     state = ReplicatedState()
     replay(state, random_entries(3, 300))
     return encode_state(state)
 
 
 def test_a_damaged_snapshot_is_refused_and_leaves_the_state_alone(snapshot: bytes) -> None:
-    """Every single flipped bit, and every length."""
+    """A snapshot with a flipped bit or a wrong length is rejected."""
     state = ReplicatedState()
     state.apply(1, 1, b'', None)
     before = encode_state(state)
@@ -158,7 +158,7 @@ def test_a_damaged_snapshot_is_refused_and_leaves_the_state_alone(snapshot: byte
 
 
 def test_a_newer_snapshot_says_what_to_do(snapshot: bytes) -> None:
-    """And one of something else what it is not."""
+    """The error distinguishes a newer snapshot from data that is not a snapshot."""
     state = ReplicatedState()
     with pytest.raises(SnapshotError, match='version 3, this robot reads version 2; bring it'):
         restore_state(state, snapshot[:4] + b'\3' + snapshot[5:])
@@ -172,7 +172,7 @@ def test_a_newer_snapshot_says_what_to_do(snapshot: bytes) -> None:
 def test_whatever_stands_behind_a_right_check_only_the_error_comes_out(
     snapshot: bytes, seed: int
 ) -> None:
-    """Somebody computed the check over nonsense: it is refused, or it is a valid state."""
+    """A corrupt body with a matching checksum is either rejected or yields a valid state."""
     draw = Random(seed)
     for _ in range(200):
         body = bytearray(snapshot[21:])

@@ -1,4 +1,4 @@
-"""The list of nodes that a swarm is composed of."""
+"""Tests of composing the list of nodes of a swarm."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def environment_of(network: str) -> dict[str, str]:
 
 
 def test_small_swarm_exactly() -> None:
-    """The golden list: everything that a node of the smallest swarm is started with."""
+    """A node of the smallest swarm is started with exactly the expected settings."""
     first, second = compose(read(SMALL))
     assert first == NodeSpec(
         robot='a',
@@ -49,7 +49,7 @@ def test_small_swarm_exactly() -> None:
         },
         remappings=(),
         environment={
-            # Its profile keeps it on this host.
+            # The DDS profile restricts the node to this host.
             'ROS_AUTOMATIC_DISCOVERY_RANGE': 'SYSTEM_DEFAULT',
             'CYCLONEDDS_URI': first.environment['CYCLONEDDS_URI'],
         },
@@ -124,7 +124,7 @@ def test_what_to_do_on_damage_follows_from_the_storage_section(tmp_path: Path) -
 
 
 def test_every_robot_knows_the_weights_of_all() -> None:
-    """A robot must not be believed about its own weight."""
+    """All robots are configured with all weights, so none is trusted to report its own."""
     robots = '[a, {name: b, consensus: {weight: 0.5}}]'
     content = f'swarm: team\nrobots: {robots}\nsubjects: {{mode: {{}}}}\n'
     first, second = compose(read(content))
@@ -135,7 +135,7 @@ def test_every_robot_knows_the_weights_of_all() -> None:
 
 
 def test_hints_name_commands_that_work_in_a_shell_that_knows_nothing_of_the_swarm() -> None:
-    """Where the name of a robot is enough nothing is said, nor what opens the network by itself."""
+    """Command hints are set only if the robot name alone does not reach the robot."""
     for network in ('', 'network: {transport: udp}\n'):
         assert 'members_commands' not in compose(read(SMALL + network))[0].parameters
     content = (
@@ -215,7 +215,7 @@ def test_network_becomes_environment(monkeypatch: pytest.MonkeyPatch) -> None:
         'RMW_IMPLEMENTATION': 'rmw_fastrtps_cpp',
     }
     assert environment_of(network) == variables
-    # Where a profile of the user's own says how datagrams are sent, that much is still asked for.
+    # With a user-supplied profile, the transport is still requested by an environment variable.
     monkeypatch.setenv('FASTDDS_DEFAULT_PROFILES_FILE', '/etc/dds.xml')
     assert environment_of(network) == variables | {'FASTDDS_BUILTIN_TRANSPORTS': 'UDPv4'}
 
@@ -264,7 +264,7 @@ def test_cyclone_is_held_on_loopback_by_default() -> None:
 
 
 def test_cyclone_leaves_loopback_for_static_peers(monkeypatch: pytest.MonkeyPatch) -> None:
-    """ROS itself has Cyclone ask this host and the peers; nothing else may keep it here."""
+    """With static peers, ROS configures Cyclone's discovery, so loopback is not enforced."""
     without_a_profile_of_the_users(monkeypatch)
     peers = 'middleware: rmw_cyclonedds_cpp, transport: udp, static_peers: [10.0.0.2]'
     environment = environment_of(f'{{{peers}}}')
@@ -288,7 +288,7 @@ def test_the_file_and_not_an_old_variable_says_how_far_ros_reaches(
 
 
 def fake_rclpy(monkeypatch: pytest.MonkeyPatch, installed: str) -> None:
-    """Have the installed rclpy be of a version; '': none is installed."""
+    """Fake the installed rclpy version; '' means that it is not installed."""
 
     def version(name: str) -> str:
         if not installed:
@@ -351,7 +351,7 @@ PROPAGATED = 'fastdds.type_propagation'
 
 
 def properties(spec: NodeSpec) -> dict[str | None, str | None]:
-    """What the profile of a node asks of Fast DDS."""
+    """Return the Fast DDS properties in the profile of a node."""
     profile = ElementTree.fromstring(spec.files['FASTDDS_DEFAULT_PROFILES_FILE'].encode())
     texts = {
         key: [node.text for node in profile.iter() if node.tag.rpartition('}')[2] == key]
@@ -391,7 +391,7 @@ def test_a_consensus_node_does_not_hear_itself(
         ('{discovery: subnet, static_peers: [10.0.0.2]}', {}, True),
         ('{transport: shared_memory}', {}, False),
         ('{discovery: subnet, transport: shared_memory}', {}, False),
-        # A profile cannot stand for these.
+        # A profile cannot express these settings.
         ('{static_peers: [10.0.0.2]}', {}, False),
         ('{}', {'ROS_STATIC_PEERS': '10.0.0.2'}, False),
         ('{}', {'RMW_IMPLEMENTATION': 'rmw_connextdds'}, False),
@@ -463,7 +463,7 @@ def test_a_process_that_nobody_composed_has_a_profile_unless_the_user_has(
     assert [PROPAGATED, 'disabled'] == [
         node.text for node in profile.iter() if node.tag.rpartition('}')[2] in ('name', 'value')
     ]
-    # `swarm up` is such a process, and its nodes have profiles all the same.
+    # `swarm up` uses the default profile itself, but its nodes still get their own.
     without_a_profile_of_the_users(monkeypatch)
     network = read(SMALL + "network: {discovery: 'off'}\n").network
     assert list(middleware.files(network).values()) == [middleware.PROFILE.read_text()]
@@ -482,21 +482,21 @@ def test_a_process_that_nobody_composed_has_a_profile_unless_the_user_has(
 def test_more_than_the_first_few_participants_of_a_static_peer_are_asked(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    """A robot with drivers has more than the 4 that Fast DDS asks, and would never be met."""
+    """Fast DDS probes only 4 participants by default, too few for a robot with drivers."""
     without_a_profile_of_the_users(monkeypatch)
     fake_rclpy(monkeypatch, '9.1.2')
     monkeypatch.chdir(tmp_path)
     network = read(SMALL + 'network: {discovery: subnet, static_peers: [10.0.0.2]}\n').network
     (profile,) = middleware.files(network).values()
     assert '<maxInitialPeersRange>32</maxInitialPeersRange>' in profile
-    # Clients and commands, which no file tells of peers.
+    # Clients and commands get their static peers from the environment.
     for environ, expected in (
         ({'ROS_STATIC_PEERS': '10.0.0.2'}, middleware.PEERS_PROFILE),
         (
             {'ROS_STATIC_PEERS': '10.0.0.2', 'FASTDDS_BUILTIN_TRANSPORTS': 'UDPv4'},
             middleware.PROFILE,
         ),
-        # rmw_fastrtps asks as many by itself.
+        # With LOCALHOST, rmw_fastrtps already probes that many participants.
         (
             {'ROS_STATIC_PEERS': '10.0.0.2', 'ROS_AUTOMATIC_DISCOVERY_RANGE': 'LOCALHOST'},
             middleware.PROFILE,
@@ -526,7 +526,7 @@ def test_cyclone_on_this_machine_needs_no_profile() -> None:
 def test_who_is_out_of_reach_holds_nobody_up(
     monkeypatch: pytest.MonkeyPatch, network: str, sends: list[str]
 ) -> None:
-    """DDS must not wait in `sendmsg` while the kernel keeps datagrams for a silent neighbour."""
+    """DDS must not block in `sendmsg` while the kernel queues datagrams for a silent peer."""
     without_a_profile_of_the_users(monkeypatch)
     fake_rclpy(monkeypatch, '9.1.2')
     spec = compose(read(SMALL + f'network: {network}\n'))[0]
@@ -552,7 +552,7 @@ def test_who_is_out_of_reach_holds_nobody_up(
         ('{discovery: subnet}', 20, ('2', '0'), ['2.0 s']),
         ('{discovery: subnet, static_peers: [10.0.0.2]}', 100, ('4', '0'), ['3.0 s']),
         ('{discovery: subnet}', 100, ('3', '0'), ['3.0 s']),
-        # Where nothing is sent to other hosts; Cyclone DDS answers newcomers again.
+        # On a single host, Cyclone DDS needs no interval, because it replies to newcomers.
         ('{}', 2, ('0', '300000000'), []),
         ('{transport: udp}', 15, ('1', '500000000'), []),
         # Each peer costs as much as 32 robots.
@@ -582,7 +582,7 @@ def test_the_more_robots_the_more_seldom_each_announces_itself(
     assert multicast == (['false'] if network == '{discovery: subnet}' and robots > 16 else [])
     uri = ElementTree.fromstring(consensus.environment['CYCLONEDDS_URI'])
     assert [node.text for node in uri.findall('Domain/Discovery/SPDPInterval')] == cyclone
-    # What meets nobody on other robots says no more than DDS has it say.
+    # Nodes that do not communicate with other robots keep the default announcement period.
     assert 'leaseAnnouncement' not in ''.join(inference.files.values())
     assert 'SPDPInterval' not in inference.environment['CYCLONEDDS_URI']
 
@@ -595,7 +595,7 @@ def test_what_the_user_says_of_transports_holds(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setenv('CYCLONEDDS_URI', users)
     spec = compose(read(SMALL + 'network: {discovery: subnet}\n'))[0]
     assert 'transport_descriptor' not in ''.join(spec.files.values())
-    # Of several documents the last one holds.
+    # The last of several documents takes precedence.
     assert spec.environment['CYCLONEDDS_URI'].endswith(f'</CycloneDDS>,{users}')
 
 
@@ -636,7 +636,7 @@ def test_too_many_nodes_for_localhost_are_noticed(
 def test_a_machine_with_too_little_room_for_what_it_sends_is_noticed(
     tmp_path: Path, network: str, robots: int, granted: int, wanted: int
 ) -> None:
-    # A container may not tell.
+    # In a container, the sysctl values may be unavailable.
     assert warnings(network, robots=robots, sysctl=tmp_path) == []
     for name, value in (('core/wmem_max', granted), ('neigh/default/unres_qlen_bytes', 212_992)):
         path = tmp_path / (name if name.startswith('core') else f'ipv4/{name}')
@@ -685,7 +685,7 @@ def test_a_guest_is_composed_of_what_the_file_says_for_all_robots() -> None:
     (spec,) = (spec for spec in compose(swarm) if spec.robot == 'scout')
     assert (spec.namespace, spec.parameters['robot']) == ('/scout', 'scout')
     assert (spec.parameters['membership'], spec.parameters['weight']) == ('open', 2.0)
-    # It is in nobody's list, its own included.
+    # The guest is not in any `robots` list, including its own.
     assert all(spec.parameters['robots'] == ['a', 'b'] for spec in compose(swarm))
     assert all(len(spec.parameters['weights']) == 2 for spec in compose(swarm))  # type: ignore[arg-type]
     assert [spec.robot for spec in compose(swarm, 'scout')] == ['scout']

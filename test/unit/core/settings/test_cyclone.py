@@ -1,4 +1,4 @@
-"""What Cyclone DDS is told, and by which release."""
+"""Tests of the configuration generated for each Cyclone DDS release."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ NETWORKS = (
 
 
 def install(folder: Path, *libraries: str) -> str:
-    """Have ROS load its libraries from a folder that holds these; returns LD_LIBRARY_PATH."""
+    """Create a directory with the given libraries; return its LD_LIBRARY_PATH."""
     folder.mkdir()
     for library in libraries:
         (folder / library).touch()
@@ -32,7 +32,7 @@ def install(folder: Path, *libraries: str) -> str:
     [
         (('libddsc.so', 'libddsc.so.11', 'libddsc.so.11.0.1'), True),
         (('libddsc.so.12',), True),
-        # Of 0.10, which does not start with settings that it does not know.
+        # Release 0.10 fails to start with unknown settings.
         (('libddsc.so', 'libddsc.so.0', 'libddsc.so.0.10.5'), False),
         ((), False),
     ],
@@ -109,7 +109,7 @@ def test_interfaces_of_the_user_stay_as_they_are(users: str, kept: bool) -> None
 def test_cyclone_itself_takes_what_it_is_told(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It makes no domain with a setting that it does not know or cannot read."""
+    """Cyclone DDS accepts the configuration; it would reject an unknown or invalid setting."""
     domain = pytest.importorskip('cyclonedds.domain')
     monkeypatch.delenv('CYCLONEDDS_URI', raising=False)
     major = cyclone.FORGETS

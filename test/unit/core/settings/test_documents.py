@@ -1,4 +1,4 @@
-"""What is written from the declarations: the default swarm.yaml and the tables of parameters."""
+"""Tests of the generated default swarm.yaml and parameter tables."""
 
 from __future__ import annotations
 
@@ -37,11 +37,11 @@ def test_every_file_in_config_is_right(repository: Path) -> None:
 
 
 def test_default_file_shows_every_key_with_its_default(tmp_path: Path) -> None:
-    """With every mark taken away the file says exactly the defaults."""
+    """With all keys uncommented, the default file yields exactly the defaults."""
     (tmp_path / 'm.onnx').touch()
     text = re.sub(r'^( *)#(?=[\w-])', r'\1', default_yaml(), flags=re.MULTILINE)
     others, judge = text.split('\njudges:\n')
-    # Of a robot one model judges a subject, and its answers must last until the next.
+    # A robot has one model per subject, and each answer must stay valid until the next.
     judged = {'subject': 'sign/2', 'question': 'Which?', 'endpoint': 'http://127.0.0.1'}
     for name, setting in judged.items():
         judge = judge.replace(f'  {name}: ""', f'  {name}: {setting}', 1)

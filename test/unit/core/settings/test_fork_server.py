@@ -1,4 +1,4 @@
-"""Programs that a fork server starts: processes like any other, and no worse off without it."""
+"""Tests that forked programs behave like ordinary processes and also start without a server."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ sys.exit(3)
 
 @pytest.fixture
 def program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
-    """The name of a module in the folder of the test, which this process is in."""
+    """Write a module to the test directory, change into it, and return the module name."""
     (tmp_path / 'told.py').write_text(PROGRAM)
     monkeypatch.chdir(tmp_path)
     return 'told'
@@ -105,7 +105,7 @@ def test_what_it_started_dies_with_whoever_asked_and_not_with_the_server(program
         left = os.pidfd_open(pid)
         asker.kill()
     try:
-        # Readable once it has ended.
+        # A pidfd becomes readable when its process exits.
         assert select.select([left], [], [], 20.0)[0]
     finally:
         os.close(left)
@@ -118,13 +118,13 @@ def test_few_programs_and_those_of_others_need_no_server() -> None:
 
 
 def test_what_is_imported_before_a_fork_starts_no_thread_and_loads_no_ros() -> None:
-    """Threads are not copied; libraries of ROS start some as soon as they are loaded."""
+    """Forking does not copy threads, and ROS libraries start threads when loaded."""
     code = (
         'import importlib, os, sys\n'
         f'for name in {PRELOADED!r}: importlib.import_module(name)\n'
         "print(len(os.listdir('/proc/self/task')), 'rclpy' in sys.modules)\n"
     )
-    # NumPy's own library ends its threads before a fork, and starts them again.
+    # OpenBLAS is fork-safe: it stops its threads before a fork and restarts them.
     environment = {**os.environ, 'OPENBLAS_NUM_THREADS': '1'}
     done = subprocess.run([sys.executable, '-c', code], env=environment, capture_output=True)
     assert done.stdout.split() == [b'1', b'False'], done.stderr.decode()

@@ -1,4 +1,4 @@
-"""Labels from a file: the same swarm as with labels in swarm.yaml, or what is wrong with it."""
+"""Tests that label files are equivalent to inline labels, and of their error messages."""
 
 from __future__ import annotations
 

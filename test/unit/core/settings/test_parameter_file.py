@@ -1,4 +1,4 @@
-"""Parameter files: what is written is what YAML, and so rcl, reads."""
+"""Tests that generated parameter files are read back unchanged by YAML, and so by rcl."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Quantities and times as people type them."""
+"""Tests of parsing user-entered quantities and times."""
 
 from __future__ import annotations
 

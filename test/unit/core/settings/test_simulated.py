@@ -1,4 +1,4 @@
-"""What is started for a swarm in the embedded world, and section `simulation` of its file."""
+"""Tests of the `simulation` section and the nodes started for the embedded simulator."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def test_the_world_comes_first_and_knows_all_robots_and_their_namespaces() -> No
     assert world.environment == middleware.environment(read().network)
     assert [spec.full_name for spec in others] == [spec.full_name for spec in plain]
     for spec, without in zip(others, plain, strict=True):
-        # All else is as on hardware; what the file says of the radio counts more.
+        # All other parameters match hardware; a `radio` set in the file takes precedence.
         radio = {'a': '/radio_links', 'b': '/another'}[spec.robot]
         assert spec.parameters == {**without.parameters, 'use_sim_time': True, 'radio': radio}
 
@@ -80,7 +80,7 @@ def test_a_wrong_section_is_said_with_its_line(simulation: str, why: str) -> Non
 
 
 def test_the_launch_file_asks_the_one_of_swarms_for_the_world(repository: Path) -> None:
-    """Read from the source: `launch` comes only with a ROS 2 installation."""
+    """The source is parsed, because `launch` is available only in a ROS 2 installation."""
     swarm = (repository / 'launch' / 'swarm.launch.py').read_text()
     tree = ast.parse((repository / 'launch' / 'sim.launch.py').read_text())
     given = [

@@ -1,4 +1,4 @@
-"""The supervisor with real processes: start, restart, kill, clean end, and no orphan."""
+"""Tests of the supervisor with real processes: start, restart, kill, shutdown and orphans."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from swarm_consensus.core.processes.supervisor import Supervisor
 
 QUICK = Respawn(delay_min=0.01, delay_max=0.08)
 
-# Ends cleanly on SIGINT, and says so.
+# Prints a message and exits cleanly on SIGINT.
 POLITE = """
 import signal, sys, time
 def end(*_):
@@ -43,13 +43,13 @@ signal.signal(signal.SIGTERM, signal.SIG_IGN)
 print('ready', flush=True)
 while True: time.sleep(60)
 """
-# Has no opinion on signals, as most nodes have none.
+# Installs no signal handlers, like most nodes.
 PLAIN = """
 import time
 print('ready', flush=True)
 while True: time.sleep(60)
 """
-# Is asked to end while it still imports, and lets signals through when it heeds them.
+# Simulates slow imports, and unblocks signals only after installing its handler.
 SLOW = """
 import signal, sys, time
 print('imports', flush=True)
@@ -58,7 +58,7 @@ signal.signal(signal.SIGINT, lambda *_: sys.exit(0))
 signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT, signal.SIGTERM})
 while True: time.sleep(60)
 """
-# Starts a process of its own, and both would run on for ever.
+# Starts a child process; both run until they are stopped.
 PARENT = """
 import signal, subprocess, sys, time
 signal.signal(signal.SIGINT, lambda *_: sys.exit(0))
@@ -69,12 +69,12 @@ while True: time.sleep(60)
 
 
 def command(code: str, robot: str = 'a', name: str = 'node') -> ProcessCommand:
-    # -S -E: none of the start-up work of an environment, which is no part of these tests.
+    # -S -E skips the site and environment setup, which these tests do not need.
     return ProcessCommand(f'{robot}/{name}', robot, (sys.executable, '-SEu', '-c', code))
 
 
 def alive(pid: int) -> bool:
-    """Whether a process runs; one that has died and waits to be reaped by init does not."""
+    """Return whether a process is running; a zombie is not."""
     try:
         stat = Path(f'/proc/{pid}/stat').read_text()
     except (FileNotFoundError, ProcessLookupError):
@@ -92,7 +92,7 @@ def until(holds: Callable[[], bool]) -> bool:
 
 
 class Watch:
-    """A supervisor with all that it said."""
+    """A supervisor factory that records all output lines and events."""
 
     def __init__(self) -> None:
         self.lines: list[tuple[str, str]] = []
@@ -146,7 +146,7 @@ def test_starts_passes_on_lines_and_ends_with_sigint(watch: Watch) -> None:
 
 
 def test_sigint_ends_processes_also_where_it_is_ignored_here(watch: Watch) -> None:
-    """As in what a script puts into the background; a process would wait for SIGTERM instead."""
+    """SIGINT stops children even if the parent ignores it, as a script's background job does."""
     supervisor = watch(command(PLAIN))
     before = signal.signal(signal.SIGINT, signal.SIG_IGN)
     try:
@@ -280,7 +280,7 @@ def test_what_a_process_started_ends_with_it(watch: Watch) -> None:
     assert until(lambda: bool(watch.lines))
     grandchild = int(watch.lines[0][1])
     assert alive(grandchild)
-    # The signal goes to the whole group; killing only the parent must not leave the other either.
+    # Killing only the parent, not its process group, must also stop the grandchild.
     os.kill(supervisor.states()['a/node'].pid, signal.SIGKILL)
     assert until(lambda: supervisor.states()['a/node'].pid == 0)
     assert until(lambda: not alive(grandchild))
@@ -310,7 +310,7 @@ time.sleep(600)
 
 
 def test_children_outlive_the_thread_that_asked_for_them(watch: Watch) -> None:
-    """The kernel ends a child with the thread that forked it: that must be the owner's."""
+    """The kernel kills a child when the forking thread exits, so the owner thread must fork."""
     supervisor = watch(command(POLITE))
     thread = threading.Thread(target=supervisor.start)
     thread.start()

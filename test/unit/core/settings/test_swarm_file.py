@@ -1,4 +1,4 @@
-"""What a right swarm.yaml means, key by key."""
+"""Tests of the meaning of each key in a valid swarm.yaml."""
 
 from __future__ import annotations
 
@@ -204,7 +204,7 @@ def test_only_the_models_of_robots_that_run_here_must_be_here(tmp_path: Path) ->
 
 
 def test_non_breaking_spaces_are_spaces() -> None:
-    """As web pages and word processors have them, in the indentation too."""
+    """Non-breaking spaces from web pages count as spaces, even in the indentation."""
     content = SMALL.replace(' ', '\u00a0') + 'consensus: {tick: 10\u202fms}\n'
     swarm = read(content.replace('go', '"turn\\_left"'))
     assert swarm.subjects['sign'] == {'labels': ['stop', 'turn\u00a0left']}

@@ -1,4 +1,4 @@
-"""Each way to write swarm.yaml wrongly has one clear message with file, line and what was meant."""
+"""Tests that each mistake in swarm.yaml yields one message with file, line and a hint."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pytest
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
 
-# A file that is right; each case below replaces parts of it.
+# A valid file; each case below replaces parts of it.
 GOOD = """\
 swarm: team
 robots: 3
@@ -187,7 +187,7 @@ CASES = {
         'swarm.yaml:5: storage.folder is a list, but must be text',
         'swarm.yaml:5: tag !!python/object/apply:os.system has no meaning here',
     ),
-    # -- missing -----------------------------------------------------------------------------
+    # -- missing keys ------------------------------------------------------------------------------
     'no swarm': (
         'robots: 3\nsubjects: {sign: {}}\n',
         'swarm.yaml:1: swarm: missing; name the swarm, so that others on the network stay apart',
@@ -393,7 +393,7 @@ CASES = {
         'swarm.yaml:5: inference[0].name: "consensus_node" is the name of the consensus node of '
         'the robot already; give each node a `name` of its own',
     ),
-    # -- what will not do together -----------------------------------------------------------
+    # -- conflicting settings ----------------------------------------------------------------------
     'quorum larger than the swarm': (
         with_policy('quorum: 4'),
         'swarm.yaml:6: subjects.sign.quorum is 4, must be from 1 to the 3 robots of the swarm',
@@ -500,7 +500,7 @@ CASES = {
         with_section('network: {<<: fast}\n'),
         'swarm.yaml:5: `<<` merges mappings; this is none',
     ),
-    # -- the level agreed ----------------------------------------------------------------------
+    # -- level `agreed` ----------------------------------------------------------------------------
     'rule that is none': (
         with_policy('fusion: logliner'),
         "swarm.yaml:6: subjects.sign.fusion is 'logliner', must be one of log_linear, linear, "
@@ -634,7 +634,7 @@ CASES = {
 
 @pytest.mark.parametrize('name', CASES)
 def test_wrong_file_has_its_message(name: str, tmp_path: Path) -> None:
-    """All the messages of a file, exactly, and no others that follow from the first."""
+    """An invalid file yields exactly the expected messages and no follow-up errors."""
     (tmp_path / 'm.onnx').write_bytes(b'model')
     content, *expected = CASES[name]
     places = {'{folder}': str(tmp_path), '{prefix}': sys.prefix}
@@ -743,7 +743,7 @@ def test_folders_that_a_shell_would_know_are_refused_where_they_are_unknown(
 
 
 def test_long_lists_have_the_limits_of_counts(tmp_path: Path) -> None:
-    """One line, and soon: nobody looks at thousands of names one by one."""
+    """An overlong list fails fast with one message, without validating each name."""
     names = ', '.join(f'r{number}' for number in range(7_000))
     (line,) = errors(GOOD.replace('3', f'[{names}]'), tmp_path)
     assert line == 'swarm.yaml:2: robots has 7000 entries, but must have 1000 at most'
@@ -782,7 +782,7 @@ JUNK = ('- ', '&a ', '*a', '!!x ', '-1e999', '1e99999999', '<<: ', '\t', '~', '0
 
 
 def mutated(text: str, seed: int) -> str:
-    """Return a text with a few of its characters and lines changed, doubled, moved or gone."""
+    """Return `text` with a few characters and lines changed, duplicated, moved or deleted."""
     chance = random.Random(seed)
     lines = text.splitlines()
     for _ in range(chance.randint(1, 3)):
@@ -830,7 +830,7 @@ subjects:
 
 
 def test_files_that_were_mangled_are_read_or_refused_and_never_crash(tmp_path: Path) -> None:
-    """Two thousand mutations of a rich file; a failure names its seed."""
+    """The parser survives 2000 mutations of a complex file; a failure reports its seed."""
     (tmp_path / 'm.onnx').touch()
     outcomes = {'read': 0, 'refused': 0}
     for seed in range(2000):

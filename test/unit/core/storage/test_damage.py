@@ -1,4 +1,4 @@
-"""Damage is never read as something else: the true state, or an error that names the place."""
+"""Tests that damaged storage yields either the true state or an error with the location."""
 
 from __future__ import annotations
 
@@ -36,10 +36,10 @@ from swarm_consensus.core.storage.sqlite import SqliteStorage
 
 WAL_FILE = f'{DATABASE_FILE}-wal'
 WRITES = 60
-# The write that brings a snapshot too, and the entry that it stands at.
+# The write that includes a snapshot, and the log index of that snapshot.
 SNAPSHOT_WRITE, MARK = 40, 30
 
-# Writes and then dies without closing, so that its log of SQLite stays as a crash leaves it.
+# Writes and exits without closing, which leaves SQLite's WAL as a crash would.
 WRITER = """
 import os, pathlib, sys
 from swarm_consensus.core.base.records import Record
@@ -63,7 +63,7 @@ os._exit(0)
 """
 
 
-# One transaction of 1300 pages, behind a boot.
+# Boots, then writes one transaction of 1300 pages.
 LARGE_WRITER = """
 import os, pathlib, sys
 from swarm_consensus.core.base.records import Record
@@ -80,7 +80,7 @@ os._exit(0)
 
 
 def records_after(count: int) -> tuple[Record, ...]:
-    """Return the records after so many writes of WRITER."""
+    """Return the records after `count` writes of WRITER."""
     found = {}
     for index in range(1, count + 1):
         found[f'robot/{index % 17:02}'] = b'%d,' % index * 200
@@ -111,7 +111,7 @@ def states(count: int) -> list[Recovered]:
 
 @pytest.fixture(scope='module')
 def crashed(tmp_path_factory: pytest.TempPathFactory, repository: Path) -> Path:
-    """A folder whose writes are still in the write-ahead log."""
+    """Return a directory whose writes are still in the write-ahead log."""
     folder = tmp_path_factory.mktemp('crashed')
     environment = {**os.environ, 'PYTHONPATH': str(repository)}
     numbers = [str(number) for number in (WRITES, SNAPSHOT_WRITE, MARK)]
@@ -122,7 +122,7 @@ def crashed(tmp_path_factory: pytest.TempPathFactory, repository: Path) -> Path:
 
 @pytest.fixture(scope='module')
 def closed(crashed: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A folder whose writes are all in the database."""
+    """Return a directory whose writes are all in the database."""
     folder = tmp_path_factory.mktemp('closed') / 'r'
     shutil.copytree(crashed, folder)
     storage = SqliteStorage(folder, swarm='team', robot='r1')
@@ -141,7 +141,7 @@ def read(folder: Path) -> Recovered:
 
 
 def damage_twice(folder: Path) -> StorageDamaged:
-    """Hold that the damage is found, and found again: the first look must not wipe it away."""
+    """Assert that the damage is detected twice, so the first open does not erase it."""
     found = []
     for _ in range(2):
         with pytest.raises(StorageDamaged) as caught:
@@ -160,14 +160,14 @@ def copy_of(folder: Path, tmp_path: Path) -> Path:
 
 
 def frames(wal: bytes) -> list[int]:
-    """Return the offsets of the frames of the current round."""
+    """Return the offsets of the frames of the current WAL generation."""
     page = int.from_bytes(wal[8:12], 'big')
     offsets = range(32, len(wal), page + 24)
     return [o for o in offsets if wal[o + 8 : o + 16] == wal[16:24] and any(wal[o : o + 4])]
 
 
 def execute(folder: Path, *statements: str) -> None:
-    """Change a database behind the back of its storage."""
+    """Modify a database directly, bypassing the storage."""
     connection = sqlite3.connect(folder / DATABASE_FILE)
     for statement in statements:
         connection.execute(statement)
@@ -192,7 +192,7 @@ def test_a_bit_in_the_middle_of_the_wal_is_damage_with_its_offset(
 
 
 def test_a_torn_tail_is_cut(crashed: Path, tmp_path: Path) -> None:
-    """What remains of the last transaction does not count; all before it does."""
+    """A torn last transaction is discarded, and all earlier ones are kept."""
     whole = (crashed / WAL_FILE).read_bytes()
     last = frames(whole)[-1]
     for torn in (whole[:last], whole[: last + 100], whole[:last] + bytes(len(whole) - last)):
@@ -204,7 +204,7 @@ def test_a_torn_tail_is_cut(crashed: Path, tmp_path: Path) -> None:
 def test_a_last_transaction_that_was_written_out_of_order_is_cut(
     crashed: Path, tmp_path: Path
 ) -> None:
-    """A disk may have got to its commit and not to the page before it when the power went."""
+    """At a power cut, the disk may have written the commit frame but not the page before it."""
     whole = (crashed / WAL_FILE).read_bytes()
     *_, page, commit = frames(whole)
     assert not any(whole[page + 4 : page + 8]) and any(whole[commit + 4 : commit + 8])
@@ -216,7 +216,7 @@ def test_a_last_transaction_that_was_written_out_of_order_is_cut(
 def test_what_a_transaction_that_was_given_up_left_behind_the_tail_says_nothing(
     crashed: Path, tmp_path: Path
 ) -> None:
-    """Its pages belong to the same log, and are there a second time."""
+    """Leftover pages of an aborted transaction after the end of the WAL are ignored."""
     whole = (crashed / WAL_FILE).read_bytes()
     *_, page, commit = frames(whole)
     end = commit + 4120
@@ -228,7 +228,7 @@ def test_what_a_transaction_that_was_given_up_left_behind_the_tail_says_nothing(
 
 
 def test_a_commit_whose_own_header_rots_is_missed(crashed: Path, tmp_path: Path) -> None:
-    """The last transaction would be taken for the end of the one before, and both be cut."""
+    """A corrupt commit header is detected; otherwise the last two transactions would be lost."""
     whole = (crashed / WAL_FILE).read_bytes()
     *_, before_last, last = (o for o in frames(whole) if any(whole[o + 4 : o + 8]))
     for header in (bytes(24), bytes(8) + whole[before_last + 8 : before_last + 24]):
@@ -236,7 +236,7 @@ def test_a_commit_whose_own_header_rots_is_missed(crashed: Path, tmp_path: Path)
         rotten = whole[:before_last] + header + whole[before_last + 24 :]
         (folder / WAL_FILE).write_bytes(rotten)
         assert damage_twice(folder).where == f'offset {before_last}'
-        # The header of the last one is torn with it.
+        # A corrupt header in the last commit counts as a torn write.
         (folder / WAL_FILE).write_bytes(whole[:last] + header + whole[last + 24 :])
         assert read(folder) == states(WRITES)[-2]
 
@@ -244,7 +244,9 @@ def test_a_commit_whose_own_header_rots_is_missed(crashed: Path, tmp_path: Path)
 def test_a_large_last_transaction_is_cut_wherever_it_is_torn(
     crashed: Path, tmp_path: Path, repository: Path
 ) -> None:
-    """One that SQLite writes in parts, since it does not fit into its memory."""
+    """
+    A torn transaction is discarded even if it exceeded SQLite's cache and was written in parts.
+    """
     source = copy_of(crashed, tmp_path)
     environment = {**os.environ, 'PYTHONPATH': str(repository)}
     subprocess.run([sys.executable, '-c', LARGE_WRITER, source], check=True, env=environment)
@@ -284,7 +286,7 @@ def test_an_empty_or_cut_database_is_damage(closed: Path, tmp_path: Path) -> Non
 
 
 def test_a_database_that_cannot_be_opened_is_closed(closed: Path, tmp_path: Path) -> None:
-    """While somebody still holds the error, too."""
+    """A failed open closes the database, even while the caller still holds the exception."""
     folder = copy_of(closed, tmp_path)
     with (folder / DATABASE_FILE).open('r+b') as file:
         file.truncate(4096)
@@ -355,11 +357,11 @@ def test_rows_that_are_not_as_written_are_named(
 
 
 def test_an_old_entry_in_the_place_of_a_newer_one_is_found(closed: Path, tmp_path: Path) -> None:
-    """A write that the disk lost: the row is whole, but from before."""
+    """A lost write, which leaves an intact but outdated row, is detected."""
     folder = copy_of(closed, tmp_path)
     storage = SqliteStorage(folder, swarm='team', robot='r1')
     storage.load()
-    # Closed at once: others copy this folder, and an open connection keeps files in it.
+    # Close immediately: other tests copy this directory, and an open connection adds files.
     with closing(sqlite3.connect(closed / DATABASE_FILE)) as connection:
         old = connection.execute('SELECT * FROM entry WHERE idx = 60').fetchone()
     storage.write(Persist(HardState(70, ''), (Entry(60, 70, EntryKind.NOOP),)))
@@ -398,11 +400,11 @@ def test_a_damaged_record_is_named_with_its_table_and_key(
 
 
 def test_old_records_in_the_place_of_newer_ones_are_found(closed: Path, tmp_path: Path) -> None:
-    """Writes that the disk lost: rows that are whole, but from before; one, some, or all."""
+    """Intact but outdated record rows are detected, whether one, some or all."""
     newer = copy_of(closed, tmp_path)
     storage = SqliteStorage(newer, swarm='team', robot='r1')
     before = storage.load().records
-    # Alike but for a number, so that the differences of the rows are the same.
+    # The rows differ only in one number, so that all of them change in the same way.
     storage.write_records([Record(record.key, b'%d' % place * 500)
                            for place, record in enumerate(before)])  # fmt: skip
     middle = shutil.copytree(newer, tmp_path / 'middle')
@@ -426,14 +428,14 @@ def test_old_records_in_the_place_of_newer_ones_are_found(closed: Path, tmp_path
 
 
 def test_what_is_damaged_below_the_snapshot_harms_nobody(closed: Path, tmp_path: Path) -> None:
-    """Its rows are no part of the log any more, and go with the next writes."""
+    """Damage in rows below the snapshot is ignored; later writes delete them."""
     folder = copy_of(closed, tmp_path)
     execute(folder, "INSERT INTO entry VALUES (3, 'x', 9, 'y', -1)")
     assert read(folder) == states(WRITES)[-1]
 
 
 def test_a_log_is_not_cut_by_what_a_rotten_entry_says(closed: Path, tmp_path: Path) -> None:
-    """Its term would tell that the snapshot is of another log, and what follows would be gone."""
+    """A corrupt term must not make a snapshot look foreign, which would discard the log."""
     folder = copy_of(closed, tmp_path)
     execute(folder, 'UPDATE entry SET term = 46 WHERE idx = 47')
     storage = SqliteStorage(folder, swarm='team', robot='r1')
@@ -494,13 +496,13 @@ def test_a_header_that_names_another_program_is_damage_where_the_content_is_ours
 def test_random_damage_is_never_read_as_another_state(
     which: str, closed: Path, crashed: Path, tmp_path: Path
 ) -> None:
-    """Bits and sectors, 150 times each: the true state, or damage that is said."""
+    """Each of 150 random bit or sector errors yields the true state or a reported error."""
     seed = 41
     rng = random.Random(seed)
     source, name = (closed, DATABASE_FILE) if which == 'database' else (crashed, WAL_FILE)
     allowed = states(WRITES)[-1:]
     if which == 'wal':
-        # The last transaction cannot be told from a torn one.
+        # A corrupt last transaction is indistinguishable from a torn one.
         allowed = states(WRITES)[-2:]
     original = (source / name).read_bytes()
     used = len(original) if which == 'database' else frames(original)[-1] + 4120
@@ -524,7 +526,7 @@ def test_random_damage_is_never_read_as_another_state(
 
 
 def test_a_bit_in_each_page_is_harmless_or_damage(closed: Path, tmp_path: Path) -> None:
-    """No page of the database may rot unseen, but those that are free."""
+    """Corruption is detected in every database page that is in use."""
     original = (closed / DATABASE_FILE).read_bytes()
     found = []
     for page in range(len(original) // 4096):
@@ -535,5 +537,5 @@ def test_a_bit_in_each_page_is_harmless_or_damage(closed: Path, tmp_path: Path) 
                 assert read(folder) == states(WRITES)[-1], f'offset {offset}'
             except StorageDamaged:
                 found.append(offset)
-    # The snapshot alone has 5 whole pages and the records 3, in each of which every bit counts.
+    # The snapshot fills 5 whole pages and the records 3, in which every bit matters.
     assert len(found) > 8 * 8

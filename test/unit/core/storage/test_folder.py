@@ -1,4 +1,4 @@
-"""Where the log is kept, and that one process at a time has it."""
+"""Tests of the storage directory's location and its exclusive lock."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ def test_the_folder_of_another_robot_or_swarm_is_foreign(
     SqliteStorage(tmp_path, swarm='team', robot='r1').close()
     with pytest.raises(StorageForeign, match="robot 'r1' of swarm 'team'"):
         SqliteStorage(tmp_path, swarm=swarm, robot=robot)
-    # And the refusal has not kept it.
+    # The refused open has released the lock.
     SqliteStorage(tmp_path, swarm='team', robot='r1').close()
 
 

@@ -1,4 +1,4 @@
-"""A disk without room: refused with a clear error, nothing lost, and it goes on when there is."""
+"""Tests that a full disk causes a clear error, loses no data and is recoverable."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ DISK_BYTES = 12 << 20
 
 @pytest.fixture
 def small_disk(tmp_path: Path) -> Iterator[Path]:
-    """A real file system of 12 MB."""
+    """Mount a real file system of 12 MB."""
     if os.geteuid() != 0:
         pytest.skip('mounting a small tmpfs needs root')
     place = tmp_path / 'disk'
@@ -56,7 +56,7 @@ def open_at(folder: Path) -> SqliteStorage:
 
 
 def fill(place: Path, leave: int) -> Path:
-    """Take all room but some."""
+    """Fill the disk until only `leave` bytes are free."""
     filler = place / 'filler'
     status = os.statvfs(place)
     filler.write_bytes(bytes(max(0, status.f_bavail * status.f_frsize - leave)))
@@ -91,7 +91,7 @@ def test_a_full_disk_refuses_loses_nothing_and_goes_on(small_disk: Path) -> None
     filler.unlink()
     storage.write(Persist(HardState(refused, ''), (entry(refused),)))
     assert len(storage.load().entries) == refused
-    # Full again, and down in that state.
+    # Fill the disk again and close the storage in that state.
     fill(small_disk, leave=0)
     refused = write_until_full(storage, refused + 1)
     before = storage.load()
@@ -118,7 +118,7 @@ def test_a_robot_cannot_begin_on_a_full_disk_and_can_when_there_is_room(small_di
         storage = open_at(small_disk / 'r')
         assert storage.load() == before
         storage.close()
-    # What could not be made has left nothing that is in the way later.
+    # A failed creation leaves no files that block a later one.
     for leave in (0, 50_000, 1_000_000):
         storage = open_at(small_disk / f'new_{leave}')
         assert storage.boot(1) == 1
@@ -156,7 +156,7 @@ def test_a_snapshot_that_finds_no_room_loses_nothing_and_fits_later(small_disk: 
 def write_records_until_full(storage: SqliteStorage, number: int) -> int:
     for _ in range(10_000):
         try:
-            # The number, overwritten each time, and some that take room.
+            # Overwrite the counter record and add one record that takes up space.
             batch = [Record('number', b'%d' % number), Record(f'{number:06}', bytes(3000))]
             storage.write_records(batch)
         except StorageFull as error:
@@ -174,7 +174,7 @@ def test_records_that_find_no_room_change_nothing_and_fit_later(small_disk: Path
     before = storage.load()
     assert refused > 100 and len(before.records) == refused
     assert before.records[-1] == Record('number', b'%d' % (refused - 1))
-    # More than fits: rows that are new, overwritten and removed, with the log and alone.
+    # An oversized batch of inserts, updates and deletes, with and without log entries.
     batch = [Record(f'{number:06}', b'new' * 1500) for number in range(refused - 50, refused + 50)]
     batch += [Record('000001', None), Record('number', b'-1')]
     for persist in (Persist(HardState(9, 'r3'), (entry(2),)), Persist()):
@@ -186,7 +186,7 @@ def test_records_that_find_no_room_change_nothing_and_fit_later(small_disk: Path
     storage.write(Persist(HardState(9, 'r3'), (entry(2),)), batch)
     after = storage.load()
     assert len(after.records) == refused + 50 - 1 and len(after.entries) == 2
-    # Full again, and down in that state.
+    # Fill the disk again and close the storage in that state.
     fill(small_disk, leave=0)
     write_records_until_full(storage, refused + 50)
     before = storage.load()

@@ -1,4 +1,4 @@
-"""A process that writes is killed -9 at random points: what it was told is durable is there."""
+"""Tests that acknowledged writes survive `kill -9` of the writer at random points."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ from swarm_consensus.core.storage.sqlite import SqliteStorage
 
 ROUNDS = 20
 
-# Continues its log for ever: appends, overwrites now and then, and says each write once it has
-# returned. The term counts the writes of all processes, so that each is told from the others.
+# Appends to its log forever, sometimes overwrites entries, and prints each completed write. The
+# term counts the writes of all processes, so that each write is identifiable.
 WRITER = """
 import os, pathlib, random, sys
 from swarm_consensus.core.raft.effects import Persist
@@ -49,7 +49,7 @@ while True:
 def kill(
     child: subprocess.Popen[bytes], told: Path, told_bytes: int, seconds: float, where: str
 ) -> None:
-    """Kill a writer so long after it has told so much, however slow the disk is."""
+    """Kill a writer `seconds` after it has printed `told_bytes`, however slow the disk is."""
     deadline = time.monotonic() + WAIT_S
     while told.stat().st_size < told_bytes and child.poll() is None:
         assert time.monotonic() < deadline, f'{where}: the writer is stuck'
@@ -64,7 +64,7 @@ def test_what_was_acknowledged_survives_kills(tmp_path: Path, repository: Path) 
     seed = 7
     rng = random.Random(seed)
     environment = {**os.environ, 'PYTHONPATH': str(repository)}
-    terms: dict[int, int] = {}  # index -> term of the newest acknowledged write there
+    terms: dict[int, int] = {}  # index -> term of the latest acknowledged write
     end = boots = writes = last_term = 0
     for round_number in range(ROUNDS):
         told = tmp_path / f'told_{round_number}'
@@ -73,7 +73,7 @@ def test_what_was_acknowledged_survives_kills(tmp_path: Path, repository: Path) 
                 [sys.executable, '-c', WRITER, tmp_path / 'r', f'{seed}{round_number}'],
                 stdout=output, env=environment,
             )  # fmt: skip
-            # From 'while it opens' to some hundred writes, past the checkpoints.
+            # Kill between startup and a few hundred writes, which is past the checkpoints.
             told_bytes = rng.choice([0, 1, *range(100, 1500, 100)])
             where = f'seed {seed}, round {round_number}'
             kill(child, told, told_bytes, rng.uniform(0.0, 0.3), where)
@@ -91,7 +91,7 @@ def test_what_was_acknowledged_survives_kills(tmp_path: Path, repository: Path) 
         state = storage.load()
         storage.close()
         assert state.incarnation >= boots, where
-        # Nothing told is missing; at most the one write more that was not yet told of.
+        # All acknowledged writes are present, plus at most one unacknowledged write.
         extra = state.hard_state.term - last_term
         assert extra in (0, 1), where
         term, vote = state.hard_state.term, state.hard_state.vote
@@ -115,7 +115,7 @@ def test_what_was_acknowledged_survives_kills(tmp_path: Path, repository: Path) 
 
 
 def test_snapshots_and_compaction_survive_kills(tmp_path: Path, repository: Path) -> None:
-    """What is there is what so many whole writes leave: all that were told, at most one more."""
+    """The state holds all acknowledged writes and at most one more, each complete."""
     seed = 11
     rng = random.Random(seed)
     environment = {**os.environ, 'PYTHONPATH': str(repository)}
@@ -129,7 +129,7 @@ def test_snapshots_and_compaction_survive_kills(tmp_path: Path, repository: Path
                 [sys.executable, snapshot_writer.__file__, tmp_path / 'r'],
                 stdout=output, env=environment,
             )  # fmt: skip
-            # From 'while it opens' to some fifty writes.
+            # Kill between startup and about fifty writes.
             told_bytes = rng.choice([0, 1, *range(50, 450, 50)])
             kill(child, told, told_bytes, rng.uniform(0.0, 0.2), where)
         for line in told.read_text().split('\n')[:-1]:
@@ -157,7 +157,7 @@ def test_snapshots_and_compaction_survive_kills(tmp_path: Path, repository: Path
 def test_records_survive_kills_with_the_log_that_they_were_written_with(
     tmp_path: Path, repository: Path
 ) -> None:
-    """What is there is what so many whole writes leave: all that were told, at most one more."""
+    """The state holds all acknowledged writes and at most one more, each complete."""
     seed = 13
     rng = random.Random(seed)
     environment = {**os.environ, 'PYTHONPATH': str(repository)}
@@ -171,7 +171,7 @@ def test_records_survive_kills_with_the_log_that_they_were_written_with(
                 [sys.executable, record_writer.__file__, tmp_path / 'r'],
                 stdout=output, env=environment,
             )  # fmt: skip
-            # From 'while it opens' to some forty writes.
+            # Kill between startup and about forty writes.
             told_bytes = rng.choice([0, 1, *range(50, 450, 50)])
             kill(child, told, told_bytes, rng.uniform(0.0, 0.1), where)
         for line in told.read_text().split('\n')[:-1]:

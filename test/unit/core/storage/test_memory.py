@@ -1,4 +1,4 @@
-"""The disk in memory: what a crash takes, what rots, and where in a write a process may die."""
+"""Tests of the in-memory disk: data loss in a crash, corruption and crash points."""
 
 from __future__ import annotations
 
@@ -147,7 +147,7 @@ def test_the_process_may_die_at_each_point_of_a_write(point: DurabilityPoint, li
 def test_the_process_may_die_at_each_point_of_a_write_of_records(
     persist: Persist, point: DurabilityPoint, lies: bool
 ) -> None:
-    """Records are there with their batch or not at all."""
+    """Records are persisted atomically with their batch."""
     disk = MemoryDisk()
     storage = MemoryStorage(disk)
     storage.write(batch(1), [Record('a', b'1'), Record('b', b'1')])

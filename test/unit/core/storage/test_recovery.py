@@ -1,4 +1,4 @@
-"""A robot whose storage is damaged comes back without its log, and says so."""
+"""Tests that a robot with damaged storage restarts without its log and reports it."""
 
 from __future__ import annotations
 
@@ -102,7 +102,7 @@ def test_a_full_disk_changes_nothing() -> None:
 
 
 def on_disk(tmp_path: Path) -> SqlitePlace:
-    """Return a place whose log entry 1 has rotted."""
+    """Return a storage location in which log entry 1 is corrupt."""
     place = SqlitePlace(tmp_path / 'r', 'team', 'r1')
     opened = start(place, 100)
     opened.storage.write(
@@ -146,9 +146,9 @@ def test_a_damaged_folder_is_set_aside_and_the_robot_comes_back_lost(tmp_path: P
 def test_a_crash_between_the_steps_of_setting_aside_leaves_it_damaged_or_lost(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, last_step: int
 ) -> None:
-    """Each rename is a step; the process dies before one of them."""
+    """Recovery survives a crash before each of its renames."""
     place = on_disk(tmp_path)
-    # A log beside the database, as a crash leaves it, so that there are two files to move.
+    # Add a WAL file, as a crash leaves it, so that there are two files to move.
     (place.folder / f'{DATABASE_FILE}-wal').write_bytes(bytes(8192))
     steps = 0
     rename = Path.rename
@@ -167,7 +167,7 @@ def test_a_crash_between_the_steps_of_setting_aside_leaves_it_damaged_or_lost(
     monkeypatch.undo()
     opened = start(place)
     opened.storage.close()
-    # Before the first step it is found damaged once more, by a boot that counts on.
+    # After a crash before the first step, the next boot detects the damage again.
     assert opened.restored.hard_state.lost == ('r1:102' if last_step == 0 else 'r1:200')
     assert opened.incarnation == (102 if last_step == 0 else 201)
     (aside,) = place.folder.glob('damaged-*')
@@ -182,7 +182,7 @@ def test_a_second_damage_keeps_the_first_one_s_files(tmp_path: Path) -> None:
     (place.folder / DATABASE_FILE).write_bytes(b'')
     second = start(place)
     second.storage.close()
-    # Its number is nowhere to be read any more but in the name of the first recovery.
+    # The last incarnation survives only in the directory name of the first recovery.
     assert second.incarnation > first.incarnation
     assert second.restored.hard_state.lost == f'r1:{second.incarnation}'
     assert len(list(place.folder.glob('damaged-*'))) == 2 and '2 such in all' in second.notice
@@ -229,7 +229,7 @@ def test_a_robot_whose_records_are_damaged_is_told_so_until_it_says_otherwise(
     opened = start(place)
     assert opened.records_lost and opened.records == ()
     assert opened.restored.hard_state.lost and "key 'b'" in opened.notice
-    # What was let in to the log again has not got its records back.
+    # Rejoining the log does not restore the lost records.
     opened.storage.write(Persist(HardState(9)), [Record('c', b'1')])
     opened.storage.close()
     again = start(place)

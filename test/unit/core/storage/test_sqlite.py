@@ -1,4 +1,4 @@
-"""How SQLite is used here: every commit synced, from whichever thread, in space taken before."""
+"""Tests of SQLite usage: synced commits, use from any thread, and preallocated space."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def loaded(folder: Path) -> Recovered:
 
 
 def test_a_commit_waits_for_the_disk(tmp_path: Path) -> None:
-    """Killing a process cannot show this; only a power cut could, so the settings are held."""
+    """Only a power cut would reveal a missing sync, so this test checks the settings."""
     storage = open_at(tmp_path)
     connection = storage._connection
     assert connection is not None
@@ -60,7 +60,7 @@ def test_one_thread_may_open_and_another_use_it(tmp_path: Path) -> None:
 
 
 def test_small_writes_stay_in_the_space_that_was_taken(tmp_path: Path) -> None:
-    """The write-ahead log must be used again and again: a file that grows syncs slower."""
+    """The write-ahead log is reused, because a growing file syncs more slowly."""
     storage = open_at(tmp_path)
     wal = tmp_path / f'{DATABASE_FILE}-wal'
     size = wal.stat().st_size
@@ -91,7 +91,7 @@ def test_records_and_log_in_one_batch_are_one_transaction(tmp_path: Path) -> Non
 
 
 def test_records_that_come_and_go_use_their_room_again(tmp_path: Path) -> None:
-    """Neither the files nor the slots grow, also where batches are of many pages."""
+    """Neither the files nor the slots grow, even if batches span many pages."""
     storage = open_at(tmp_path)
     sizes = []
     for number in range(600):
@@ -101,13 +101,13 @@ def test_records_that_come_and_go_use_their_room_again(tmp_path: Path) -> None:
         if number % 50 == 49 and number > 200:
             sizes.append(sum(file.stat().st_size for file in tmp_path.iterdir()))
             assert len(storage.load().records) == 9 * 32
-    # The first checkpoint, which copies them into the database, was before the first of these.
+    # The first checkpoint happened before the first size was sampled.
     assert len(set(sizes)) == 1, sizes
     assert storage._connection is not None
     (slots,) = storage._connection.execute('SELECT max(slot) FROM record').fetchone()
     assert slots < 10 * 32
     storage.close()
-    # After a reboot, too, and though most go at once.
+    # Slots are also reused after a reboot and after most records are deleted.
     storage = open_at(tmp_path)
     for record in storage.load().records[1:]:
         storage.write_records([Record(record.key, None)])
@@ -156,13 +156,13 @@ def test_compacted_rows_go_a_few_a_write_and_their_room_is_used_again(tmp_path: 
         before = stored_rows(storage)
         mark = SnapshotMark(index - 5, 1, Membership(('r1',)))
         storage.write(Persist(snapshot=Snapshot(mark, bytes(300_000))))
-        # Not all at once, and all of the snapshot before are gone.
+        # Rows are deleted gradually, and those of the previous snapshot are all gone.
         assert before <= threshold + 5 and before - stored_rows(storage) <= 100
         assert [e.index for e in storage.load().entries] == list(range(index - 4, index + 1))
         sizes.append(sum(file.stat().st_size for file in tmp_path.iterdir()))
     assert max(sizes[3:]) == sizes[2], sizes
     storage.close()
-    # What was not removed yet goes after a reboot, by whatever is written.
+    # After a reboot, any write continues to delete the remaining rows.
     storage = open_at(tmp_path)
     for term in range(1, 40):
         storage.write(Persist(HardState(term)))

@@ -1,4 +1,4 @@
-"""What every storage must do: both implementations, beside an obvious twin of lists."""
+"""Contract tests for both storage implementations, compared with a list-based model."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def sqlite_in(folder: Path) -> Open:
 
 @pytest.fixture(params=['memory', 'sqlite'])
 def open_storage(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Open]:
-    """Open the same place again and again; what is still open at the end is closed."""
+    """Yield a function that reopens the same storage; close all instances afterwards."""
     disk = MemoryDisk()
     opened: list[Storage] = []
     inner: Open = (
@@ -156,7 +156,7 @@ def test_a_snapshot_takes_the_place_of_the_log_up_to_its_mark(open_storage: Open
         assert storage.load().restored.snapshot == snapshot(4)
         storage.close()
         storage = open_storage()
-    # The log goes on, and is overwritten right behind the mark.
+    # The log can be appended to, and overwritten directly after the mark.
     storage.write(Persist(None, (entry(8),)))
     storage.write(Persist(None, (entry(5, 2),)))
     assert storage.load().entries == (entry(5, 2),)
@@ -170,7 +170,7 @@ def test_a_snapshot_takes_the_place_of_the_log_up_to_its_mark(open_storage: Open
 def test_a_snapshot_of_another_log_cuts_off_the_whole_log(
     open_storage: Open, mark: tuple[int, int]
 ) -> None:
-    """Its entry is behind the stored log, or has another term there."""
+    """A snapshot beyond the end of the log, or with a different term, discards the log."""
     storage = open_storage()
     storage.write(Persist(None, tuple(entry(i) for i in range(1, 8))))
     storage.write(Persist(HardState(7, 'b'), snapshot=snapshot(*mark)))
@@ -191,7 +191,7 @@ def test_a_batch_may_hold_all_three(open_storage: Open) -> None:
     expected = Recovered(0, HardState(3, 'a', 'r1:5'), (entry(9, 3), entry(10, 3)), snapshot(8, 2))
     storage = open_storage()
     assert storage.load() == expected
-    # The same snapshot again takes nothing away.
+    # Writing the same snapshot again removes nothing.
     storage.write(Persist(snapshot=snapshot(8, 2)))
     assert storage.load() == expected
 
@@ -255,7 +255,7 @@ def test_records_are_there_after_reopening_sorted_by_key(open_storage: Open) -> 
     storage.close()
     storage = open_storage()
     assert storage.load() == Recovered(records=expected)
-    # Overwritten, longer and shorter; and a batch with the log, in one.
+    # Overwrite with longer and shorter values, in one batch with log entries.
     storage.write(
         Persist(HardState(2, 'a'), (entry(1),)), [Record('a', large), Record('ø\0', b'z')]
     )
@@ -320,7 +320,7 @@ def test_a_loss_of_records_is_told_until_it_is_taken_back(open_storage: Open) ->
 
 
 class ListTwin:
-    """What a storage holds, in the most obvious way: the whole log, and where it begins."""
+    """A simple reference model of a storage, based on lists."""
 
     def __init__(self) -> None:
         self.incarnation = 0
@@ -366,8 +366,8 @@ class ListTwin:
                          tuple(records), lost)  # fmt: skip
 
 
-# One step: a snapshot so many places behind the mark, and of the stored term or another; then
-# entries that start `back` before the end, and records with them or alone; a reopening; or a boot.
+# A step is a batch, a list of records, a reopening or a boot. A batch may hold a snapshot past the
+# mark, with the stored term or another, entries that start `back` before the end, and records.
 snapshots = st.tuples(st.integers(1, 12), st.booleans(), st.binary(max_size=9000))
 batches = st.tuples(
     st.integers(0, 4),
@@ -377,7 +377,7 @@ batches = st.tuples(
                           st.sampled_from(['', 'robot_1:17'])),
     st.none() | snapshots,
 )  # fmt: skip
-# Few keys, so that most are there already; some data is larger than a page.
+# Use few keys, so that most already exist; some values are larger than a page.
 keys = st.sampled_from([*(f'k{i}' for i in range(12)), 'ø', RECORDS_LOST_KEY])
 record_data = st.binary(max_size=600) | st.binary(max_size=9).map(lambda data: data * 900)
 record_lists = st.lists(st.builds(Record, keys, st.none() | record_data), max_size=14)

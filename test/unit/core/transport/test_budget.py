@@ -1,4 +1,4 @@
-"""The byte budget: never too much, the urgent first and at once, nobody starved, and it adds up."""
+"""Tests of the byte budget: rate limit, priorities, no starvation and consistent counters."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ CODEC: Codec[Any] = Codec({1: Data})
 
 
 class Radio:
-    """An outbox with a budget, and what has left it."""
+    """An outbox with a budget that records the frames it sends."""
 
     def __init__(self, rate: int = 20_000, **changes: Any) -> None:
         self.rate = rate
@@ -61,7 +61,7 @@ class Radio:
         return [TrafficClass(frame.header.traffic_class) for frame in frames]
 
     def run(self, seconds: float) -> None:
-        """Send what may be sent, waking up only when the outbox says so."""
+        """Run for `seconds`, flushing only when the outbox is due."""
         until_ns = self.now_ns + int(seconds * SECOND)
         self.flush()
         while (due_ns := self.box.due_ns) is not None and due_ns <= until_ns:
@@ -76,7 +76,7 @@ class Radio:
         )
 
     def check(self) -> None:
-        """Hold that no window of time saw more than the budget, and that the counters add up."""
+        """Assert that no time window exceeded the budget and that the counters add up."""
         check_windows([(at_ns, cost(frame)) for at_ns, frame in self.left], self.rate, self.burst)
         for traffic_class, count in self.box.classes.items():
             assert count.waiting == self.box.waiting(traffic_class)
@@ -89,7 +89,7 @@ def cost(frame: Frame) -> int:
 
 
 def check_windows(taken: list[tuple[int, int]], rate: int, burst: int) -> None:
-    """Hold that between any two events no more left than rate * t + burst."""
+    """Assert that at most rate * t + burst bytes were sent between any two events."""
     sums = [0, *accumulate(amount for _, amount in taken)]
     for first, (begin_ns, _) in enumerate(taken):
         for last in range(first, len(taken)):
@@ -130,7 +130,7 @@ def test_the_bucket_says_to_the_nanosecond_when_it_will_do(
     if wait_ns:
         assert bucket.level(wait_ns - 1) < wanted
     assert bucket.level(wait_ns) >= wanted
-    # A clock that stands still, or seems to go back, brings nothing in.
+    # A clock that stands still or goes backwards adds no tokens.
     assert bucket.level(0) == bucket.level(wait_ns)
 
 
@@ -170,13 +170,13 @@ def test_whatever_is_offered_the_budget_holds_and_every_message_is_accounted_for
             before += 1
             urgent = [c for c in (ELECTION, LOG, AGREEMENT) if c < frame_class]
             if any(radio.box.waiting(c) for c in urgent):
-                # Something more urgent stays behind: only as the share of a class that waits long.
+                # A class may overtake a more urgent one only within its guaranteed share.
                 share = rate // (5 if frame_class is LOG else 20)
                 waited_ns = radio.now_ns - last_ns.get(frame_class, 0)
                 assert waited_ns * share >= (cost(frame) - 20) * SECOND
             last_ns[frame_class] = radio.now_ns
         radio.check()
-    # All of it leaves in the end, woken only when the outbox says so, and no later than it can.
+    # All queues drain in bounded time, even if flushed only when the outbox is due.
     waiting = sum(radio.box.waiting_bytes(c) + 400 * radio.box.waiting(c) for c in TrafficClass)
     radio.run(2 * linger_ns / SECOND + 2 * (waiting + radio.burst) / rate)
     assert [radio.box.waiting(c) for c in TrafficClass] == [0] * 5
@@ -201,7 +201,7 @@ def test_in_a_flood_of_beliefs_and_bulk_what_is_urgent_leaves_at_once() -> None:
     assert waits == []
     radio.check()
     used = sum(cost(frame) for _, frame in radio.left)
-    # And nothing of the budget is left unused.
+    # The budget is fully used.
     assert used >= 0.98 * 20_000 * 20
     assert radio.box.classes[BELIEF].dropped and radio.box.classes[BULK].dropped
 

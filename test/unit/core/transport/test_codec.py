@@ -1,4 +1,4 @@
-"""The codec: every registered type comes back equal, and hostile bytes give only MalformedError."""
+"""Tests that all message types round-trip and hostile bytes raise only MalformedError."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ CODEC: Codec[Any] = Codec(TYPES)
 
 
 def values(hint: Any, bounds: Bounds = Bounds()) -> st.SearchStrategy[Any]:  # noqa: B008
-    """Return a strategy for a type hint: an own reading of the bounds, apart from the codec's."""
+    """Return a strategy for a type hint, interpreting the bounds independently of the codec."""
     origin, arms = get_origin(hint), get_args(hint)
     if origin is Annotated:
         own = [mark for mark in arms[1:] if isinstance(mark, Bounds)]
@@ -169,7 +169,7 @@ def test_truncated_and_flipped_batches_are_malformed_at_worst(
     check_hostile(bytes(flipped))
 
 
-# Anything that MessagePack can say, so that mutations reach past the outermost header.
+# Generate any MessagePack value, so that fuzzing reaches past the outermost header.
 anything = st.recursive(
     st.none()
     | st.booleans()
@@ -202,7 +202,7 @@ def test_well_formed_nonsense_is_malformed_at_worst(kind: int, body: list[Any], 
     ],
 )
 def test_a_claimed_length_takes_no_memory(claim: bytes, fill: bytes) -> None:
-    """A header that promises four billion items is refused before anything is set aside."""
+    """A header that claims four billion items is refused before memory is allocated."""
     heads = [
         b'',
         b'\x91',
@@ -424,7 +424,7 @@ def test_limits_can_be_narrowed() -> None:
 
 
 def test_mutations_of_real_traffic_are_malformed_at_worst() -> None:
-    """Seeded bulk fuzz beside hypothesis: many cheap mutations of an append with entries."""
+    """Many seeded mutations of an AppendEntries batch raise only MalformedError."""
     seed = 20
     rng = random.Random(seed)
     entries = tuple(Entry(i, 3, EntryKind.COMMAND, rng.randbytes(20)) for i in range(1, 20))

@@ -1,4 +1,4 @@
-"""Compressed batches: smaller, read as they were, and never a way into a robot's memory."""
+"""Tests that compressed batches shrink, round-trip and cannot exhaust memory."""
 
 from __future__ import annotations
 
@@ -38,14 +38,14 @@ CODEC: Codec[Any] = Codec({1: Data})
 
 
 def framed(size: int, blocks: bytes, unknown: bool = False) -> bytes:
-    """A zstd frame in one segment of a content size of 8 bytes, with blocks of any making."""
+    """Return a single-segment zstd frame with an 8-byte content size and arbitrary blocks."""
     if unknown:
         return MAGIC + bytes((0x00, 0x50)) + blocks
     return MAGIC + bytes((0xE0,)) + struct.pack('<Q', size) + blocks
 
 
 def block(kind: int, size: int, data: bytes, last: bool = True) -> bytes:
-    """A block: 0 raw, 1 one byte that repeats."""
+    """Return a zstd block; `kind` is 0 for raw and 1 for run-length encoded."""
     return struct.pack('<I', size << 3 | kind << 1 | last)[:3] + data
 
 
@@ -55,7 +55,7 @@ def test_what_is_expanded_is_what_was_compressed(data: bytes, times: int) -> Non
     sent = Compressor(0).compress(LOG, batch)
     assert len(sent) <= len(batch)
     assert Expander(len(batch)).expand(sent) == batch
-    # It is one or the other, and the first byte tells which.
+    # The first byte shows whether the batch is compressed.
     assert (sent[0] == MARK) == (sent != batch)
 
 
@@ -82,7 +82,7 @@ def test_where_it_gains_nothing_it_is_seldom_tried() -> None:
     for _ in range(1_000):
         assert compressor.compress(BULK, NOISE) is NOISE
     assert tries < 25
-    # Each class by itself; and as soon as it gains again, it is always tried.
+    # Backoff is per class, and ends as soon as compression pays off again.
     assert compressor.compress(LOG, TEXT) != TEXT
     assert sum(compressor.compress(BULK, TEXT) != TEXT for _ in range(200)) >= 130
     tries = 0
@@ -99,18 +99,18 @@ def test_a_little_gain_is_none() -> None:
 
 def test_a_bomb_is_refused_before_memory_is_taken_for_it() -> None:
     expander = Expander(60_000)
-    # 3 GB of zeros in 100 kB, and one that only says so.
+    # 3 GB of zeros compressed to 100 kB, and a frame that only claims a huge size.
     largest = 1 << 17
     bomb = framed(3 << 30, block(1, largest, b'\0', last=False) * (3 << 13) + block(0, 0, b''))
     before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     for batch in (bomb, framed(2**63, b''), framed(60_001, block(1, 60_001, b'x'))):
         with pytest.raises(OversizeError):
             expander.expand(batch)
-    # One that says a size it may have, and holds more.
+    # This frame declares a valid size but contains more data.
     blocks = block(1, largest, b'x', last=False) * 1_000
     with pytest.raises(MalformedError):
         expander.expand(framed(1_000, blocks + block(0, 0, b'')))
-    # One that asks for a window of 1 GB to hold nothing.
+    # This frame requests a 1 GB window for almost no content.
     with pytest.raises(MalformedError):
         expander.expand(MAGIC + bytes((0x40, 0xA0)) + struct.pack('<H', 0) + block(0, 256, b'x'))
     after = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
@@ -131,9 +131,9 @@ def test_a_bomb_is_refused_before_memory_is_taken_for_it() -> None:
         framed(6, block(0, 5, b'hello')),
         framed(5, block(3, 5, b'hello')),
         framed(5, block(0, 5, b'hello')) * 2,
-        # Of a dictionary, whose number is 7.
+        # A frame that needs dictionary 7.
         MAGIC + b'\x21\x07\x05' + block(0, 5, b'hello'),
-        # A frame that is to be skipped.
+        # A skippable frame.
         b'\x28\xb5\x2f\xfc' + bytes(8),
         zstandard.ZstdCompressor().compress(TEXT)[:-3],
     ],
@@ -154,7 +154,7 @@ def test_garbage_behind_the_mark_never_raises_anything_else(data: bytes) -> None
 
 
 def test_every_form_that_the_standard_allows_is_read() -> None:
-    """Others may compress otherwise: any level, with a checksum, block by block."""
+    """Frames from other compressors are accepted: any level, checksums, individual blocks."""
     expander = Expander(len(TEXT))
     assert expander.expand(framed(5, block(0, 5, b'hello'))) == b'hello'
     assert expander.expand(framed(5, block(1, 5, b'x'))) == b'xxxxx'
@@ -224,7 +224,7 @@ def test_the_guard_counts_bombs_as_oversize_and_the_rest_as_malformed() -> None:
         guard.receive(header, framed(9, block(0, 9, b'no batch.'))).verdict
         is FrameVerdict.MALFORMED
     )
-    # Nothing of them was remembered: the sequence number is still unused.
+    # The rejected frames changed no state, so the sequence number is still unused.
     assert guard.counters.oversize == 2 and guard.counters.malformed == 1
     assert guard.receive(header, CODEC.encode_batch([Data(1)])).verdict is FrameVerdict.ACCEPTED
 
@@ -257,9 +257,9 @@ def test_under_a_budget_frames_are_filled_by_what_is_left_of_them() -> None:
     while box.waiting(TrafficClass.BELIEF):
         frames += box.flush(now_ns)
         now_ns += 20_000_000
-    # 57 kB of which little is left: far fewer frames than of 1,200 bytes before compression.
+    # The 57 kB compress well, so far fewer frames are needed than without compression.
     assert len(frames) < 12 and max(len(frame.batch) for frame in frames) <= 1_200
-    # What shrinks less goes into smaller batches at once.
+    # Less compressible data immediately leads to smaller batches.
     noise = Random(1)
     for number in range(20):
         box.offer(Data(number, noise.randbytes(300)), traffic_class=TrafficClass.BELIEF)

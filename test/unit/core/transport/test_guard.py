@@ -1,4 +1,4 @@
-"""The guard: what passes, what is dropped under which name, and what no peer can do to it."""
+"""Tests of which frames the guard accepts, how it counts drops, and its robustness."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ def test_each_fault_has_its_counter(
     assert (receipt.verdict, receipt.sender, receipt.messages) == (verdict, '', ())
     assert counts(g.counters) == {verdict.value: 1}
     assert len(receipt.reason) <= 200
-    # It has left no trace: the true sender starts from the beginning.
+    # The dropped frame changed no state: the real sender is still a first contact.
     assert g.receive(header(), batch('a')).contact is Contact.FIRST
 
 
@@ -256,13 +256,13 @@ def test_guests_are_heard_where_there_is_room_for_them() -> None:
     for name in ('g1', 'g2'):
         assert it.receive(header(sender=name), BATCH).verdict is FrameVerdict.ACCEPTED
     assert it.receive(header(sender='g3'), BATCH).verdict is FrameVerdict.STRANGER
-    # Those of the swarm need no room, and who is known keeps its own.
+    # Swarm members need no guest slot, and a known guest keeps its slot.
     assert it.receive(header(sender='r3'), BATCH).verdict is FrameVerdict.ACCEPTED
     assert it.receive(header(sender='g1', sequence=2), BATCH).verdict is FrameVerdict.ACCEPTED
     assert it.receive(header(sender='g1', sequence=2), BATCH).verdict is FrameVerdict.REPLAYED
     it.forget('g2')
     assert it.receive(header(sender='g3'), BATCH).verdict is FrameVerdict.ACCEPTED
-    # What was seen of a robot of the swarm stays.
+    # The replay window of a swarm member is kept.
     it.forget('r3')
     assert it.receive(header(sender='r3'), BATCH).verdict is FrameVerdict.REPLAYED
 

@@ -1,4 +1,4 @@
-"""The hashes equal those in docs/wire.md, whatever wrote them."""
+"""Tests that the hashes match the vectors in docs/wire.md."""
 
 from __future__ import annotations
 

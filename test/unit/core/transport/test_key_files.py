@@ -1,4 +1,4 @@
-"""Key files: what is written is read again, and what is wrong is said with file, line and cure."""
+"""Tests that key files round-trip, and that errors name the file, line and remedy."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def load(folder: Path, robot: str = 'r1') -> Keys:
 
 
 def failure(folder: Path, robot: str = 'r1') -> str:
-    """Return what is said; no secret of any robot may stand in it."""
+    """Return the error message, and assert that it contains no secret."""
     with pytest.raises(KeysError) as caught:
         load(folder, robot)
     text = str(caught.value)
@@ -75,7 +75,7 @@ def test_secret_files_are_closed_to_others_and_the_public_one_is_open(folder: Pa
 
 
 def test_the_files_are_yaml_of_texts(folder: Path) -> None:
-    """Whoever reads them with any YAML library gets no number and no boolean for a name or key."""
+    """Any YAML library reads names and keys as strings, not as numbers or booleans."""
     public = yaml.safe_load((folder / PUBLIC_FILE).read_text())
     assert list(public) == ['version', 'swarm', 'robots', 'coin']
     assert public['robots'] == {r: key.hex() for r, key in DEALT['r1'].public.robots.items()}
@@ -100,7 +100,7 @@ def test_names_that_yaml_takes_for_something_else_are_names(
         assert load_keys(tmp_path, 'true', name, names) == dealt[name]
 
 
-# -- what can be wrong -----------------------------------------------------------------------------
+# -- invalid key files -----------------------------------------------------------------------------
 
 
 def test_no_folder_and_no_file(tmp_path: Path, folder: Path) -> None:
@@ -151,7 +151,7 @@ def test_robots_that_have_no_key(folder: Path) -> None:
     assert 'public.yaml:5: has no key of r5, r6; the robots of the swarm have changed' in str(
         caught.value
     )
-    # One that has left does no harm.
+    # A surplus key of a robot that has left is harmless.
     assert load_keys(folder, 'team', 'r1', ROBOTS[:3]) == DEALT['r1']
 
 
@@ -260,7 +260,7 @@ def test_a_file_that_is_cut_off_anywhere_is_never_taken(folder: Path, name: str)
     for end in [*range(0, len(whole) - 1, 7), len(whole) - 2]:
         path.write_bytes(whole[:end])
         assert name in failure(folder)
-    # Only the end of the last line may be missing.
+    # Only the final newline may be missing.
     path.write_bytes(whole[:-1])
     assert load(folder) == DEALT['r1']
 
@@ -292,7 +292,7 @@ def test_a_byte_that_was_damaged_never_changes_a_key(
         damaged[at % len(damaged)] ^= flip
         (folder / name).write_bytes(damaged)
         try:
-            assert load(folder) == DEALT['r1']  # a comment, or the case of a digit
+            assert load(folder) == DEALT['r1']  # the flip hit a comment or a hex digit's case
         except KeysError as error:
             assert name in str(error)
         (folder / name).write_bytes(whole)

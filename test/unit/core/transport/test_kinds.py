@@ -1,4 +1,4 @@
-"""Fields that hold one of several dataclasses: number of the kind, then the fields."""
+"""Tests of union fields, encoded as the kind number followed by the dataclass's fields."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The outbox: few frames, in the order of the classes, none too large, every message once."""
+"""Tests that the outbox batches messages by class, within size limits, each exactly once."""
 
 from __future__ import annotations
 
@@ -103,7 +103,7 @@ def test_two_batches_of_the_agreement_fit_into_one_frame() -> None:
         assert box.offer(Data(number, fits), traffic_class=TrafficClass.AGREEMENT).taken
     frames = box.flush()
     assert [len(frame.batch) <= limit for frame in frames] == [True, True]
-    # And a frame as large as any carries a proof of whatever was said.
+    # Agreement batches are capped, so that a proof of any of them fits into one frame.
     assert batch_bytes_max(TrafficClass.AGREEMENT, 10**6) == AGREEMENT_BYTES_MAX == 20_000
     assert {batch_bytes_max(c, 999) for c in TrafficClass} == {333, 999}
 
@@ -150,7 +150,7 @@ def test_the_first_leaves_at_once_and_those_that_follow_go_together() -> None:
         box.offer(Data(number), traffic_class=TrafficClass.BELIEF)
         box.offer(Data(number), traffic_class=TrafficClass.BULK)
         box.offer(Data(number))
-        # Only the class that was told to lingers.
+        # Only the class with a linger time is delayed.
         assert [frame.header.traffic_class for frame in box.flush(1_010)] == [1, 4]
         assert box.due_ns == 1_100
     assert box.flush(1_099) == [] and box.waiting(TrafficClass.BELIEF) == 2
@@ -231,7 +231,7 @@ def field_names(path: Path) -> list[str]:
 
 
 def test_the_values_mirror_the_messages(repository: Path) -> None:
-    """A field that is added to an interface is added here too, in the same order."""
+    """The dataclasses have the same fields as the ROS interfaces, in the same order."""
     counters = field_names(repository / 'msg' / 'FrameCounters.msg')
     assert [field.name for field in fields(FrameCounters)] == counters
     frame = field_names(repository / 'msg' / 'Frame.msg')

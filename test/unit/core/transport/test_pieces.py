@@ -85,7 +85,7 @@ def test_only_lost_pieces_are_resent(seed):
     batches = path.put(48_000, 32_000)
     path.run(5)
     assert path.delivered == batches
-    # 1.25 times is the least that 20 % loss allows on average.
+    # With 20 % loss, at least 1.25 times the data must be sent on average.
     assert path.sent_bytes < 1.7 * 80_000
 
 

@@ -1,4 +1,4 @@
-"""Signatures of frames: made of every bit, checked before anything is believed."""
+"""Tests that frame signatures cover every bit and are verified before a frame is trusted."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def guard() -> Guard[Any]:
 
 
 def frame(text: str = 'a', by: str = '', **changes: Any) -> Frame:
-    """Return a frame as r2 sends it; `by` signs it instead of its sender."""
+    """Return a frame from r2, signed by `by` if given and otherwise by its sender."""
     plain = FrameHeader(VERSION, TrafficClass.LOG, SWARM, 'r2', '', 1000, 222, 1)
     header = replace(plain, **changes)
     batch = CODEC.encode_batch([Note(text)])
@@ -80,7 +80,7 @@ def test_what_the_outbox_signs_the_guard_accepts_and_hands_on_as_a_witness() -> 
     assert counts(g.counters) == {'accepted': len(frames)}
 
 
-# Each field of the header, and whether a cheaper check already drops a frame in which it is wrong.
+# Header fields whose corruption a cheaper check detects before the signature is verified.
 CHEAPER = {
     'version': FrameVerdict.FOREIGN,
     'swarm': FrameVerdict.FOREIGN,
@@ -135,7 +135,7 @@ def test_a_frame_with_no_signature_or_a_wrong_one_is_forged(signature: bytes) ->
 def test_nobody_signs_for_another() -> None:
     g = guard()
     assert g.receive(*frame(by='r3')).verdict is FrameVerdict.FORGED
-    # Of r4 no key is known.
+    # r4 has no known key.
     assert g.receive(*frame(sender='r4', by='r3')).verdict is FrameVerdict.FORGED
     assert counts(g.counters) == {'forged': 2}
     assert g.receive(*frame()).verdict is FrameVerdict.ACCEPTED
@@ -294,7 +294,7 @@ class _Loose:
     signature: bytes
 
 
-# -- what is signed --------------------------------------------------------------------------------
+# -- signed bytes ----------------------------------------------------------------------------------
 
 texts = st.text(st.characters(exclude_categories=['Cs']), max_size=8)
 bytes_8 = st.integers(0, 255)

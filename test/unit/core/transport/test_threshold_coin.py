@@ -1,4 +1,4 @@
-"""The common coin: one side from any f + 1 shares, none from f, and nobody has another share."""
+"""Tests of the common coin: any f + 1 shares determine it, f do not, and shares are unique."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ def test_both_sides_come_about_as_often() -> None:
     for epoch in range(200):
         name = coin_name('sign', epoch, 0, 2)
         sides.append(robots['r1'].value(name, {'r1': robots['r1'].share(name)}))
-    # 200 throws of a fair coin: outside of this once in a million.
+    # 200 flips of a fair coin fall outside this range once in a million runs.
     assert 65 <= sum(sides) <= 135
 
 
@@ -84,16 +84,16 @@ def test_fewer_shares_give_no_side() -> None:
 @pytest.mark.parametrize('known', list(combinations(range(1, 8), FAULTS)))
 def test_what_f_robots_hold_fits_both_sides(known: tuple[int, ...]) -> None:
     """
-    Whatever f robots hold, other secrets go with it that show the other side.
+    The shares of any f robots are consistent with both outcomes of the coin.
 
-    The secrets of the swarm here are each what a dealer may have dealt, and in all of them these
-    robots hold the same: from their shares alone nobody can tell which of them is the true one.
+    Each secret tried here is a valid dealing in which these robots hold the same shares, so their
+    shares alone cannot reveal the true secret.
     """
     point = curve.hash_to_point(b'swarm_consensus/coin/1/point', NAME)
     held = {place: 1000 + place for place in known}
     sides = set()
     for secret in range(1, 40):
-        # The one polynomial of degree f through (0, secret) and what they hold.
+        # Use the unique polynomial of degree f through (0, secret) and the held shares.
         values = {0: secret, **held}
         shares = {
             f'r{place}': curve.times(point, _interpolate(values, place)) + bytes(64)
@@ -107,7 +107,7 @@ def test_what_f_robots_hold_fits_both_sides(known: tuple[int, ...]) -> None:
 
 
 def _interpolate(values: dict[int, int], at: int) -> int:
-    """Return the value at a place of the polynomial through these ones, modulo the order."""
+    """Evaluate the polynomial through `values` at `at`, modulo the group order."""
     total = 0
     for place, value in values.items():
         above, below = 1, 1
@@ -133,7 +133,7 @@ def test_garbage_is_refused_and_never_raises(garbage: bytes) -> None:
     assert not COINS['r1'].valid(NAME, 'nobody', garbage)
 
 
-# Encodings of points that have no place in the group: of small order (1, 2, 4, 8), and of no point.
+# Encodings outside the group: points of small order (1, 2, 4, 8) and an invalid point.
 SMALL = [
     '0100000000000000000000000000000000000000000000000000000000000000',
     'ecffffffffffffffffffffffffffffffffffffffffffffffffffffffffffff7f',
@@ -165,7 +165,7 @@ def test_a_share_of_another_robot_or_of_another_dealing_is_refused() -> None:
 
 @pytest.mark.parametrize('part', [1, 2])
 def test_a_number_of_the_proof_in_another_form_is_refused(part: int) -> None:
-    """One share has one form, so two of a robot that differ prove that it lies."""
+    """A share has one encoding, so two different shares from one robot prove that it lies."""
     share = SHARES['r2']
     pieces = [share[at : at + 32] for at in (0, 32, 64)]
     number = int.from_bytes(pieces[part], 'little') + curve.ORDER
@@ -174,7 +174,7 @@ def test_a_number_of_the_proof_in_another_form_is_refused(part: int) -> None:
 
 
 def test_a_liar_cannot_choose_its_share() -> None:
-    """A share times another number has no proof, whatever honest proof is bent for it."""
+    """A scaled share is rejected, however the honest proof is adapted."""
     share = SHARES['r2']
     point = curve.times(share[: curve.POINT_BYTES], 2)
     challenge, answer = (int.from_bytes(share[at : at + 32], 'little') for at in (32, 64))

@@ -1,4 +1,4 @@
-"""The replay window beside its slow twin, a set of all numbers ever used."""
+"""Tests of the replay window against a simple model, the set of all used numbers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""docs/wire.md says what the code does: kinds, fields, bounds, signatures and the examples."""
+"""Tests that docs/wire.md matches the code: kinds, fields, bounds, signatures and examples."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ def test_the_bounds_are_those_of_the_code(repository: Path) -> None:
 
 
 def hex_blocks(repository: Path, section: str) -> list[bytes]:
-    """Return the bytes that stand in a section, one for each block of them."""
+    """Return the bytes of each hex block in a section."""
     text = (repository / 'docs' / 'wire.md').read_text()
     [found] = [part for part in text.split('\n## ') if part.startswith(f'{section}\n')]
     blocks = re.findall(r'(?:^ {4,}[0-9a-f ]+\n)+', found, re.M)

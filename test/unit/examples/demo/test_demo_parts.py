@@ -1,4 +1,4 @@
-"""The pure parts of the demonstration: views, score, central fusion, the words at the end."""
+"""Tests of the demo's pure parts: views, score, central fusion and the final report."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from swarm_consensus.examples.demo.views import ROBOT_VIEWS, SIDE, look, scene_o
 
 
 def signs() -> SignScore:
-    """Three signs: two robots, the second sees only the first two."""
+    """Return the score of three signs and two robots; the second sees only two signs."""
     score = SignScore(('robot_1', 'robot_2'))
     score.signs += [
         Sign(0, '7', {'robot_1': '7', 'robot_2': '1'}, '7', '7', 0.02),
@@ -44,7 +44,7 @@ def signs() -> SignScore:
 
 
 def outcome(folder: Path) -> DemoOutcome:
-    """An outcome around these signs."""
+    """Return a demo outcome with the score from `signs`."""
     model = TrainedModel(
         folder / 'digits.onnx', 1.3, np.zeros((3, 8, 8)), np.zeros(3, np.int64), 0.6, 1.0
     )
@@ -52,7 +52,7 @@ def outcome(folder: Path) -> DemoOutcome:
 
 
 def test_score_counts_what_was_seen_and_a_missing_decision_is_not_right() -> None:
-    """A robot is judged by what it saw, the swarm by everything that was shown."""
+    """A robot is scored on the signs it saw, and the swarm on all signs shown."""
     score = signs()
     assert score.robot('robot_1') == (2, 3)
     assert score.robot('robot_2') == (1, 2)
@@ -62,7 +62,7 @@ def test_score_counts_what_was_seen_and_a_missing_decision_is_not_right() -> Non
 
 
 def test_central_fusion_is_the_product_of_likelihoods() -> None:
-    """Two that are fairly sure outvote one that is surer."""
+    """Two fairly confident robots outvote one that is more confident."""
     beliefs = {
         'a': np.log([0.6, 0.3, 0.1]),
         'b': np.log([0.6, 0.3, 0.1]),
@@ -74,7 +74,7 @@ def test_central_fusion_is_the_product_of_likelihoods() -> None:
 
 
 def test_wilson_interval_against_known_values() -> None:
-    """Brown, Cai and DasGupta (2001) as everybody computes it."""
+    """The interval matches the standard formula of Brown, Cai and DasGupta (2001)."""
     low, high = wilson((8, 10))
     assert (low, high) == pytest.approx((0.4902, 0.9433), abs=1e-4)
     assert wilson((0, 0)) == (0.0, 1.0)
@@ -83,7 +83,7 @@ def test_wilson_interval_against_known_values() -> None:
 
 @pytest.mark.parametrize('robot', range(len(ROBOT_VIEWS)))
 def test_views_are_reproducible_and_poor(robot: int) -> None:
-    """One seed, one picture; and the picture is not the sign."""
+    """The same seed gives the same image, and different seeds give different images."""
     sign = np.linspace(0, 1, 64).reshape(8, 8)
     one, two, other = (
         look(scene_of(sign), view_of(robot), np.random.default_rng(seed)) for seed in (1, 1, 2)
@@ -95,7 +95,7 @@ def test_views_are_reproducible_and_poor(robot: int) -> None:
 
 
 def test_trained_model_reads_signs_it_has_not_seen(tmp_path: Path) -> None:
-    """The ONNX file gives what it was trained for, well above chance, and the yaml fits it."""
+    """The trained ONNX model scores well above chance, and the generated swarm.yaml fits it."""
     import onnxruntime
 
     model = train(tmp_path, seed=3)
@@ -118,7 +118,7 @@ def test_trained_model_reads_signs_it_has_not_seen(tmp_path: Path) -> None:
 
 
 def test_display_and_report_say_who_was_right(tmp_path: Path) -> None:
-    """The line, the live picture, the closing table and the plot, from the same score."""
+    """The status line, live display, final table and plot all reflect the same score."""
     result = outcome(tmp_path)
     moment = Moment(result.score, ('robot_1',), 'robot_1', None)
     assert 'decided nothing' in line(moment)
@@ -137,7 +137,7 @@ def test_display_and_report_say_who_was_right(tmp_path: Path) -> None:
 
 
 def test_a_sign_whose_picture_was_lost_is_shown_again_until_it_is_known() -> None:
-    """And not once more than that; where nothing helps, it is given up in time."""
+    """A sign is repeated only until it is recognized or the timeout expires."""
     shown: list[int] = []
     waits: list[float] = []
 

@@ -1,4 +1,4 @@
-"""The detector of the simulation as it is committed: it fits its card, and finds new things."""
+"""Tests that the committed object detector matches its model card and finds unseen objects."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ CARD = (FOLDER / 'object_detector.md').read_text()
 
 
 def test_the_card_and_the_metadata_are_of_this_model() -> None:
-    """The metadata are those by which exports of Ultralytics are recognised."""
+    """The card has the model's hash, and the metadata identifies it as an Ultralytics export."""
     content = (FOLDER / MODEL).read_bytes()
     assert hashlib.sha256(content).hexdigest() in CARD
     told = {each.key: each.value for each in onnx.load_from_string(content).metadata_props}
@@ -33,7 +33,7 @@ def test_the_card_and_the_metadata_are_of_this_model() -> None:
 
 @needs_mujoco
 def test_boxes_of_views_hold_what_is_seen() -> None:
-    """Each picture shows other things than the floor where a box of its own is."""
+    """Rendered views are reproducible, and their boxes are valid and inside the image."""
     views = render(98_000_000, 10)
     sides = views.boxes[..., 2:] - views.boxes[..., :2]
     assert (sides[views.labels >= 0] >= 5).all() and (views.labels >= 0).sum() >= 5
@@ -45,9 +45,9 @@ def test_boxes_of_views_hold_what_is_seen() -> None:
 
 @needs_mujoco
 def test_it_finds_as_much_in_new_views_as_the_card_says() -> None:
-    """60 views of arenas that are neither those of the training nor those of its test."""
+    """Recall matches the card on 60 views of arenas outside the training and test sets."""
     scored = score(FOLDER / MODEL, render(99_000_000, 60), RANGES_M)
     told = re.search(r'\| this model \| ([\d.]+) % \| ([\d.]+) % \|', CARD)
     assert told is not None
-    # About 50 things in each range: four standard deviations.
+    # With about 50 objects per range, the tolerance is four standard deviations.
     assert np.allclose(scored.found[:2], [float(each) / 100 for each in told.groups()], atol=0.2)

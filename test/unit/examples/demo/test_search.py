@@ -1,4 +1,4 @@
-"""The search: robots find their way, and a small swarm finds and decides what is there."""
+"""Tests of the search demo: navigation, and finding and classifying objects as a swarm."""
 
 from __future__ import annotations
 
@@ -47,11 +47,11 @@ needs_mujoco = pytest.mark.skipif(
 ROOMS = Arena(rooms(), (), {})
 
 
-# -- finding the way ------------------------------------------------------------------------------
+# -- navigation ------------------------------------------------------------------------------------
 
 
 def test_the_way_goes_around_walls_and_ends_at_the_place() -> None:
-    """From one side of a wall to the other, step by step, without touching any."""
+    """The path leads from one side of a wall to the other without touching any wall."""
     ways = Map(ROOMS)
     place, goal = (3.6, 1.0), (5.3, 1.0)
     assert ROOMS.walls_between(place, goal) == 1
@@ -81,7 +81,7 @@ def test_all_of_the_area_is_within_sight_of_a_viewpoint() -> None:
 
 
 def scan_of(*obstacles: tuple[float, float]) -> np.ndarray:
-    """A scan that shows points of a hand's width, at (bearing in degrees, distance in m)."""
+    """Return a scan with small obstacles, each at (bearing in degrees, distance in m)."""
     scan = np.full(RAYS, LIDAR_RANGE_M)
     for bearing, distance in obstacles:
         for ray in range(int(bearing) - 8, int(bearing) + 9):
@@ -95,12 +95,12 @@ def test_a_robot_goes_straight_where_it_is_free_and_around_what_is_not() -> None
     assert speed > 0.3 and turn == 0.0
     speed, turn = steer(here, (7.0, 4.0), scan_of((0, 0.5)))
     assert abs(turn) > 0.5
-    # It is nearer past the left of something that is to the right.
+    # An obstacle on the right is passed on the left, which is shorter.
     _, turn = steer(here, (7.0, 4.0), scan_of((340, 0.5)))
     assert turn > 0.3
     speed, _ = steer(here, (7.0, 4.0), scan_of((0, STOP_M - 0.05)))
     assert speed == 0.0
-    # All around is something: it turns on the spot.
+    # A robot that is surrounded turns on the spot.
     assert steer(here, (7.0, 4.0), np.full(RAYS, HALF_WIDTH_M)) == (0.0, 1.0)
 
 
@@ -126,11 +126,11 @@ def test_things_that_move_get_about_and_keep_off_walls_and_each_other() -> None:
 
 
 class Blind:
-    """Eyes for a robot that is shown nothing."""
+    """A perception stub for a robot that sees nothing."""
 
 
 class Alone:
-    """A robot of the search whose runtime and body are played by the test."""
+    """A search robot whose runtime and body are simulated by the test."""
 
     def __init__(self) -> None:
         self.put: list[Input] = []
@@ -146,7 +146,7 @@ class Alone:
 
 
 def page_of_another(*ids: tuple[int, ...]) -> ObjectPageNotification:
-    """Return what another robot says of crates that stand in a row, by all their ids."""
+    """Return a peer's map page with a row of crates, each with the given IDs."""
     tracks = tuple(
         TrackReport(
             number,
@@ -174,7 +174,7 @@ def test_each_object_of_the_map_gets_one_task_whatever_it_was_called() -> None:
     alone.book(f'{INSPECT}object_3', 6.0, 12)
     assert [each.id for each in alone.robot.uninspected()] == [1]
     for now_s in (1.0, 2.0):
-        # One answer at a time is waited for.
+        # Only one request is in flight at a time.
         alone.robot._ask_for_inspections(now_s)
     (asked,) = alone.put
     assert isinstance(asked, TaskAtObjectRequest)
@@ -192,7 +192,7 @@ def test_a_robot_that_is_to_stop_says_that_it_has() -> None:
     assert alone.put == [TaskEnded(record.name, 11, ReportKind.STOPPED)]
 
 
-# -- the whole ------------------------------------------------------------------------------------
+# -- end-to-end runs -------------------------------------------------------------------------------
 
 
 def run(**options) -> SearchOutcome:
@@ -228,7 +228,7 @@ def test_sim_prints_its_report_and_draws_its_picture(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     arguments = ['--robots', '1', '--objects', '1', '--seconds', '4', '--headless']
-    # Four seconds are too few, which is said.
+    # Four seconds are not enough, and the report says so.
     assert main(['sim', *arguments, '--output', str(tmp_path)]) == 1
     said = capsys.readouterr().out
     assert 'robot_1 leads' in said and 'the time was over' in said

@@ -1,4 +1,4 @@
-"""How much the answers of a model are worth, on answers that the calibration has not seen."""
+"""Tests of the calibration of model answers on held-out data."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import pytest
 from swarm_consensus.features.agents.judge.calibration import UNCALIBRATED, JudgeCalibration, fit
 from swarm_consensus.inference.likelihood import log_softmax
 
-# The share of each answer, for each true label: the first model prefers the first label.
+# Confusion matrices: the share of each answer per true label.
 MODELS = {
     'prefers one of two labels': [[0.95, 0.05], [0.4, 0.6]],
     'is mostly right': [[0.8, 0.1, 0.1], [0.1, 0.8, 0.1], [0.1, 0.1, 0.8]],
@@ -22,7 +22,7 @@ MODELS = {
 
 
 def answers(model, truth, rng) -> np.ndarray:
-    """Shares of four answers each, which are mostly the same."""
+    """Return the label shares of four correlated answers per example."""
     confusion = np.array(model)
     shares = np.zeros((len(truth), len(confusion)))
     first = [rng.choice(len(confusion), p=confusion[true]) for true in truth]
@@ -38,7 +38,7 @@ def loss(log_likelihood, truth) -> float:
 
 
 def confusion_matrix(shares, truth, held_out) -> np.ndarray:
-    """What Dawid and Skene (1979) would take in its place, from the answer that came most."""
+    """Return the baseline of Dawid and Skene (1979), using the most frequent answer."""
     labels = shares.shape[1]
     counts = np.full((labels, labels), 1 / labels)
     np.add.at(counts, (truth, shares.argmax(1)), 1.0)
@@ -68,7 +68,7 @@ def test_without_examples_evidence_stays_humble() -> None:
 
 
 def test_few_examples_do_not_make_it_sure() -> None:
-    """Three of three are right: by the rule of succession four of five are."""
+    """A few correct examples give a confidence below 1, as in the rule of succession."""
     calibration = fit(np.eye(2)[[0, 0, 0, 1, 1, 1]], [0, 0, 0, 1, 1, 1])
     assert np.exp(calibration.log_likelihood(np.eye(2))).max() == pytest.approx(7 / 8, abs=0.01)
 
@@ -76,7 +76,7 @@ def test_few_examples_do_not_make_it_sure() -> None:
 def test_how_often_a_label_is_among_the_examples_does_not_matter() -> None:
     def likelihood(counts: tuple[int, int]) -> np.ndarray:
         truth = np.repeat([0, 1], counts)
-        # Of each label, one answer in ten is wrong.
+        # For each label, one answer in ten is wrong.
         said = np.where(np.arange(len(truth)) % 10 == 0, 1 - truth, truth)
         return np.exp(fit(np.eye(2)[said], truth).log_likelihood(np.eye(2)))
 

@@ -1,4 +1,4 @@
-"""An endpoint that hangs, drips, refuses or talks nonsense; each on loopback."""
+"""Tests with loopback endpoints that hang, respond slowly, refuse or send invalid data."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ KEY = 'sk-very-secret'
 def server(
     talk: Callable[[socket.socket], object], requests: list[bytes] | None = None
 ) -> Iterator[str]:
-    """Serve one connection after another; `talk` comes after each request."""
+    """Serve connections in sequence, calling `talk` after each request."""
     listener = socket.create_server(('127.0.0.1', 0))
 
     def serve() -> None:
@@ -61,7 +61,7 @@ def response(status: str, body: bytes, *headers: str) -> Callable[[socket.socket
 
 
 def drip(connection: socket.socket) -> None:
-    """Send a byte now and then, for as long as somebody listens."""
+    """Send one byte at a time, slowly, until the client disconnects."""
     try:
         for byte in b'HTTP/1.1 200 OK\r\nX: ' + b'x' * 10_000:
             connection.send(bytes([byte]))
@@ -71,7 +71,7 @@ def drip(connection: socket.socket) -> None:
 
 
 def hang(connection: socket.socket) -> None:
-    """Wait until the other side has gone."""
+    """Wait until the client disconnects."""
     connection.recv(1)
 
 
@@ -99,7 +99,7 @@ def test_a_slow_endpoint_is_given_up_in_time(talk) -> None:
         begun = time.monotonic()
         with pytest.raises(EndpointError, match=r'does not answer within 0\.5 s'):
             Endpoint(url, KEY, 0.5).post(b'{}')
-        # The bytes that drip would last for minutes.
+        # The full response would take minutes.
         assert time.monotonic() - begun < 60.0
 
 
@@ -153,7 +153,7 @@ def test_another_answer_is_an_error_without_the_key(talk, why: str, refused: boo
 
 
 def in_turn(*talks: Callable[[socket.socket], None]) -> Callable[[socket.socket], None]:
-    """Respond in each way once, and then always in the last."""
+    """Use each responder once, in order, and then repeat the last one."""
     remaining = iter(talks)
     return lambda connection: next(remaining, talks[-1])(connection)
 
@@ -216,7 +216,7 @@ def test_a_pause_ends_when_the_node_stops() -> None:
 def judge_of(
     refusals: dict[str, tuple[int, str]], requests: list[dict], **fields: object
 ) -> Iterator[Judge]:
-    """Give a judge whose endpoint refuses some parameters, each with a status and a message."""
+    """Yield a judge whose endpoint refuses some parameters, each with a status and a message."""
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:

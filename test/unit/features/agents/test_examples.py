@@ -1,4 +1,4 @@
-"""The file of examples by which a model is calibrated."""
+"""Tests of the file of examples used to calibrate a model."""
 
 from __future__ import annotations
 

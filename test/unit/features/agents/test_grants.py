@@ -1,4 +1,4 @@
-"""What an assistant may change is what swarm.yaml grants, and nothing that a text says."""
+"""Tests that an assistant can change only what swarm.yaml grants, whatever a text claims."""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ CASES = 2000
 
 
 class ScriptedModel:
-    """Answers a case, whose note is its label, wrongly at a rate."""
+    """A model that reads the true label from the case's note and errs at a given rate."""
 
     def __init__(self, error_rate: float, seed: int) -> None:
         self.error_rate = error_rate
@@ -39,7 +39,7 @@ class ScriptedModel:
 
 
 def beliefs(error_rates, truth) -> np.ndarray:
-    """Evidence of each model on each case: shape (cases, models, labels)."""
+    """Return each model's evidence on each case, with shape (cases, models, labels)."""
     models = [ScriptedModel(rate, seed) for seed, rate in enumerate(error_rates)]
     return np.array(
         [[m.judge.log_likelihood(Case((LABELS[true],))) for m in models] for true in truth]
@@ -53,7 +53,7 @@ def accuracy(evidence, truth, rule: str) -> float:
 
 
 def central_vote(evidence, error_rates, truth) -> float:
-    """The best that can be made of the answers where the rates are known (Nitzan, Paroush 1982)."""
+    """Return the accuracy of the optimal vote for known error rates (Nitzan, Paroush 1982)."""
     rates = np.array(error_rates)
     weights = np.log((1 - rates) / (rates / (len(LABELS) - 1)))
     votes = np.eye(len(LABELS))[evidence.argmax(axis=2)]
@@ -74,7 +74,7 @@ def test_five_models_are_as_good_as_a_central_vote_that_knows_their_error_rates(
 def test_one_liar_costs_less_than_a_point_with_the_robust_rule() -> None:
     truth = np.random.default_rng(30).integers(len(LABELS), size=CASES)
     honest = beliefs((0.05, 0.08, 0.1, 0.12, 0.15), truth)
-    # It knows the answer, and is always quite sure of the same wrong one.
+    # The liar knows the truth and is always certain of the next label.
     liar = np.full((CASES, 1, len(LABELS)), -80.0)
     liar[np.arange(CASES), 0, (truth + 1) % len(LABELS)] = 0.0
     lying = np.concatenate([honest, liar], axis=1)

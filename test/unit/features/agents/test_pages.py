@@ -1,4 +1,4 @@
-"""Answers to assistants have a bounded size, and leave nothing out in silence."""
+"""Tests that responses to assistants are bounded in size and mark every omission."""
 
 from __future__ import annotations
 

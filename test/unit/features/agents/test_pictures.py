@@ -1,4 +1,4 @@
-"""Pictures reach a model with their colours, not larger than it looks at; the best camera first."""
+"""Tests that images keep their colors and are downscaled, and that cameras are ranked."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def shown(picture: Pixels) -> np.ndarray:
 def test_colours_and_places_are_kept(encoding: str, order: list[int]) -> None:
     picture = np.zeros((40, 64, 3), np.uint8)
     picture[:, :32], picture[:, 32:] = RED, BLUE
-    # Rows may be longer than the picture.
+    # Rows may be padded beyond the image width.
     padded = np.concatenate([picture[..., order], np.full((40, 5, len(order)), 255, np.uint8)], 1)
     seen = shown(pixels(np.ascontiguousarray(padded), encoding, 64))
     assert seen.shape == (40, 64, 3)
@@ -74,7 +74,7 @@ def test_the_camera_of_the_robot_comes_first_and_compressed_if_it_can() -> None:
         ('camera/depth/image_raw', '/scout/camera/depth/image_raw'),
         ('detections_image', '/scout/detections_image'),
     ]
-    # What its model looks at comes before what else it has.
+    # The camera that the robot's model uses comes before its other cameras.
     topics.append(('/scout/arm/image', image))
     heard = ['/scout/front/image_raw']
     assert list(cameras_of_robot('/scout', topics, heard))[:2] == ['front/image_raw', 'arm/image']

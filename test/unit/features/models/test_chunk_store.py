@@ -1,4 +1,4 @@
-"""Chunks on disk: whole or not there, checked when they are read, and bounded."""
+"""Tests of the chunk store: atomic writes, verification on read and the size limit."""
 
 from __future__ import annotations
 

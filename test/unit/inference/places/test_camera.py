@@ -1,4 +1,4 @@
-"""The camera model: projections as OpenCV makes them, and the way back to the ray."""
+"""Tests of the camera model: projections match OpenCV and invert to the original ray."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ PLAIN = CameraCalibration(640, 480, 'plumb_bob', (0.0,) * 5, K)
 POINTS = np.array([[0.3, -0.2, 1.0], [-1.2, 0.9, 2.0], [0.0, 0.0, 3.0], [0.9, 0.5, 1.5]])
 RATIONAL = (0.4545, -2.6297, 0.0006, -0.0002, 1.5325, 0.3341, -2.4518, 1.4572)
 
-# Pixels of POINTS by projectPoints and fisheye.projectPoints of OpenCV 4.
+# Pixel coordinates of POINTS from OpenCV 4's projectPoints and fisheye.projectPoints.
 LENSES = {
     'five': (
         'plumb_bob',
@@ -69,7 +69,7 @@ def test_every_pixel_with_a_ray_is_met_by_it(name):
 
 
 def test_pixels_beyond_the_calibration_have_no_ray():
-    """x (1 - 0.3 r2) is never above 0.7: pixels further out belong to nothing."""
+    """The distorted radius x (1 - 0.3 r2) peaks at 0.7, so pixels further out have no ray."""
     camera = Camera(replace(PLAIN, d=(-0.3, 0.0, 0.0, 0.0, 0.0)))
     edge = 321.5 + 520 * 2 / 3 * (1 / 0.9) ** 0.5
     rays = camera.rays(np.array([[edge - 1, 238.25], [edge + 1, 238.25]]))

@@ -1,4 +1,4 @@
-"""From boxes to things in the frame of the camera: what belongs together, waiting, bad input."""
+"""Tests of locating boxes in the camera frame: matching sensor data, waiting, bad input."""
 
 from __future__ import annotations
 
@@ -92,10 +92,10 @@ def test_a_thing_is_found_in_the_frame_of_its_camera(way: RangeSource) -> None:
     (place,) = found.places
     truth = VIEW.pose.inverse().apply(BARREL.centre)
     assert np.linalg.norm(place.position - truth) < 0.12
-    # Least is known of how far it is: along z of the camera.
+    # The uncertainty is largest in range, along the camera's z axis.
     deviations = np.sqrt(np.diagonal(place.covariance))
     assert deviations.argmax() == 2 and deviations[2] < 0.5
-    # Its height is along z of the robot, which is up.
+    # The height is along the robot's z axis, which points up.
     assert place.size[2] == pytest.approx(0.52, rel=0.1)
     assert np.allclose(found.up @ [0.0, 0.0, 1.0], [0.0, -math.cos(0.1), -math.sin(0.1)])
     assert locating.taken == 1 and not locating.waits
@@ -107,7 +107,7 @@ def test_a_picture_without_things_is_told_too() -> None:
     assert only(locating.step(NOW)).places == []
 
 
-# -- what belongs together ------------------------------------------------------------------------
+# -- matching images with range data ---------------------------------------------------------------
 
 
 def test_boxes_wait_for_the_depth_of_their_picture() -> None:
@@ -147,7 +147,7 @@ def test_depth_pictures_are_let_go_when_those_after_them_were_needed() -> None:
 @pytest.mark.parametrize('way', list(MEASUREMENTS))
 @pytest.mark.parametrize('late_ns', [0, S // 2])
 def test_the_data_of_an_image_is_kept_while_the_model_runs(way: RangeSource, late_ns: int) -> None:
-    """The model takes a minute, in which the robot drives on and the camera pans."""
+    """Range data is kept for a minute of inference while the robot drives and the camera pans."""
     locating, mount = robot(way), tuple(VIEW.pose.translation.tolist())
     locating.expect('r/cam', NOW)
     for stamp_ns in range(NOW, NOW + 60 * S, S // 10):
@@ -196,16 +196,16 @@ def test_a_frame_that_the_user_names_needs_no_warning() -> None:
 
 
 def test_a_scan_counts_from_where_the_robot_was_when_it_was_taken() -> None:
-    """The robot turns by 0.3 rad between scan and picture."""
+    """A scan uses the pose at its own stamp; the robot turns 0.3 rad before the image."""
     locating = robot(RangeSource.SCAN)
     half = 0.15
     turned = (0.0, 0.0, math.sin(half), math.cos(half))
-    # With the scan it looked 0.3 rad further to the right, where the picture has the barrel ahead.
+    # At the time of the scan, the robot faced 0.3 rad further right than in the image.
     earlier = NOW - S // 20
     back = (0.0, 0.0, -turned[2], turned[3])
     locating.transforms.add('r/odom', 'r/base_link', earlier, (0.0, 0.0, 0.0), back)
     locating.transforms.add('r/odom', 'r/base_link', NOW, (0.0, 0.0, 0.0), STILL)
-    # The barrel as the lidar saw it then: 0.3 rad further to the left.
+    # The lidar therefore saw the barrel 0.3 rad further to the left.
     moved = replace(BARREL, centre=matrix(turned) @ BARREL.centre)
     ranges, first, step = scan_of(moved, LIDAR_HEIGHT, 30.0)
     points = points_of_scan(ranges, first, step, 0.1, 20.0)

@@ -8,8 +8,8 @@ from swarm_testing.furnished_scenes import Scene, chair, coverage, locate, table
 from swarm_testing.seeds import seeds
 from swarm_testing.seen_things import camera_at
 
-# Way, object, the least coverage when it is occluded, and the largest median deviation when not.
-# A planar scan often meets only the occluder, so it covers less.
+# Range source, object, minimum coverage when occluded, and maximum median deviation when not. A
+# planar scan often hits only the occluder, so its coverage is lower.
 LIMITS = [
     ('depth', 'solid', 0.85, 0.1),
     ('depth', 'table', 0.82, 0.3),

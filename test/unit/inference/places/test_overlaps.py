@@ -1,4 +1,4 @@
-"""Things that hide parts of each other: how far each is, and which edges of its box are its own."""
+"""Tests of overlapping objects: their distances and which box edges are occluded."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from swarm_consensus.inference.places.places import Noise, from_depth, from_grou
 from swarm_consensus.inference.places.surfaces import DepthPicture, depth_in, distance_in_scan
 
 WALL_M = 5.0
-# x_min, y_min, x_max, y_max of a barrel, and of a crate that stands before it and hides most of it.
+# x_min, y_min, x_max, y_max of a barrel and of a crate in front that hides most of it.
 BARREL, CRATE = (300, 200, 400, 300), (340, 220, 460, 400)
 
 
 def picture(*things: tuple[tuple[int, int, int, int], float]) -> DepthPicture:
-    """Return a depth picture of a wall with things before it, the last the nearest."""
+    """Return a depth image of objects in front of a wall; the last object is the nearest."""
     items = np.full((480, 640), WALL_M)
     for (left, top, right, foot), away in things:
         items[top:foot, left:right] = away

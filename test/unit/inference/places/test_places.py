@@ -1,4 +1,4 @@
-"""Places of things before a camera, and how often the truth lies in their ellipsoids."""
+"""Tests of estimated object positions and the coverage of their confidence ellipsoids."""
 
 from __future__ import annotations
 
@@ -44,21 +44,22 @@ NOISE = Noise()
 NO_NOISE = Noise(0.1, 0.0, 0.0, 0.0, 0.0, 0.0)
 LIDAR_HEIGHT = 0.2
 TRIALS = 500
-# Of the truths, so many are to lie within the ellipsoid of this share. Things are neither Gaussian
-# nor as thick as they are wide, so it is not sharper; half or double the variance is outside.
+# Accepted fraction of true positions inside each confidence ellipsoid. The ranges are wide because
+# objects are neither Gaussian nor as deep as they are wide; half or double the variance still
+# fails.
 WITHIN = {0.5: (0.44, 0.65), 0.9: (0.84, 0.965), 0.99: (0.965, 1.0)}
 
 
 def locate(
     way: str, view: CameraView, thing: Thing, box: np.ndarray, dice: np.random.Generator
 ) -> Answer:
-    """Locate a thing by sensors that err as much as NOISE says."""
+    """Locate an object with simulated sensors whose errors follow NOISE."""
     wall = float(thing.centre[0]) + 1.5
-    # What the robot believes of its camera.
+    # The camera pose that the robot assumes.
     believed = misplaced(view, NOISE.camera_turn * dice.normal(size=3), np.zeros(3))
     if way == 'depth':
         depth = depth_of(view, thing, box, wall)
-        # A stereo camera errs in patches: little of it goes away with more pixels.
+        # Stereo errors are spatially correlated, so averaging more pixels helps little.
         seen = depth > 0
         error = dice.normal() + 0.5 * dice.normal(size=np.count_nonzero(seen))
         depth[seen] += NOISE.depth * depth[seen] ** 2 * error
@@ -78,7 +79,7 @@ def locate(
 
 
 def shares_within(squares: np.ndarray, scale: float = 1.0) -> dict[float, float]:
-    """Return how many truths lie in each ellipsoid, of covariances that are `scale` as large."""
+    """Return the fraction of true positions in each ellipsoid, scaling covariances by `scale`."""
     return {share: float((squares / scale < chi2.ppf(share, 3)).mean()) for share in WITHIN}
 
 
@@ -91,7 +92,7 @@ def holds(shares: dict[float, float]) -> bool:
 def test_the_truth_lies_in_the_ellipsoid_as_often_as_it_says(seed, way):
     dice = np.random.default_rng(seed)
     squares, refused = [], 0
-    # Of x, y, z, and the rotations about them.
+    # Standard deviations of x, y, z and the rotations about them.
     pose_errors = np.array([0.05, 0.03, 0.0, 0.0, 0.0, 0.03])
     while len(squares) < TRIALS:
         view = camera_at(dice.uniform(0.25, 1.2), dice.uniform(0.0, 0.35))
@@ -106,7 +107,7 @@ def test_the_truth_lies_in_the_ellipsoid_as_often_as_it_says(seed, way):
         if isinstance(answer, PerceptionError):
             refused += 1
             continue
-        # The robot stands at the origin, and takes itself to be elsewhere.
+        # The robot is at the origin, but its pose estimate is off.
         shift = pose_errors * dice.normal(size=6)
         yaw = (0.0, 0.0, float(np.sin(shift[5] / 2)), float(np.cos(shift[5] / 2)))
         believed = Transform(matrix(yaw), shift[:3])
@@ -148,7 +149,7 @@ def test_without_noise_the_middle_is_met(way):
 
 @pytest.mark.parametrize('way', ['depth', 'scan'])
 def test_a_cone_is_no_thicker_than_where_it_is_measured(way):
-    """Its near side there is half as far from its middle as that of a barrel would be."""
+    """A cone is located correctly although its radius there is half that of a barrel."""
     view = camera_at(0.35, 0.1)
     cone = Cone(np.array([3.0, 0.4, 0.28]), np.array([0.22, 0.22, 0.28]), 0.0, True)
     box = box_of(view, cone)
@@ -321,7 +322,7 @@ def test_depth_of_another_aspect_ratio_is_refused():
 
 
 def test_the_optical_frame_is_that_of_rep_103():
-    """Its x, y and z, as columns, point right, down and ahead."""
+    """The optical frame's x, y and z columns point right, down and forward."""
     assert np.allclose(OPTICAL.T, [[0, -1, 0], [0, 0, -1], [1, 0, 0]])
     assert CAMERA.rays(np.array([[319.5, 239.5]])) @ OPTICAL.T == pytest.approx(
         np.array([[1.0, 0, 0]])

@@ -1,4 +1,4 @@
-"""Depth pictures and scans as drivers send them, and which part of them is the thing."""
+"""Tests of reading driver depth images and scans, and of picking the object's surface."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def test_a_slope_is_one_surface():
 
 
 def test_infinity_and_what_is_out_of_reach_is_no_measurement():
-    """By REP-117 nothing was met there; and many drivers send 0 for it."""
+    """Infinity means no return (REP-117), and many drivers send 0 instead."""
     ranges = np.array([1.0, np.inf, np.nan, 0.0, 0.05, 12.0, 2.0])
     points = points_of_scan(ranges, -np.pi / 2, np.pi / 6, 0.1, 10.0)
     assert np.allclose(points, [[0, -1, 0], [0, 2, 0]], atol=1e-9)

@@ -63,7 +63,7 @@ def test_the_bridge_carries_all_that_the_model_has_for_every_robot() -> None:
     for robot in ROBOTS:
         for topic in topics_of(model_for(*robot, MODEL)):
             entry = topics[str(topic)]
-            # The transforms of all robots are in one place; all else is the robot's own.
+            # All robots share /tf; every other topic is per robot.
             own = entry['ros_topic_name'] == topic
             assert own or (str(topic).endswith('/tf') and entry['ros_topic_name'] == '/tf')
     for entry in entries:
@@ -108,7 +108,7 @@ def joints(sdf: str) -> dict[tuple[str, str], list[float]]:
 
 
 def test_the_sensors_of_the_model_are_known_to_tf() -> None:
-    """With the frames that their messages have; z looks ahead in those of pictures (REP 103)."""
+    """TF has each sensor's message frame, and z points forward in image frames (REP 103)."""
     quarter = math.pi / 2
     assert joints(model_for('a', '/a', MODEL)) == {
         ('a/base_link', 'a/camera'): [0.16, 0.0, 0.12, 0.0, 0.0, 0.0],
@@ -128,7 +128,7 @@ def test_the_sensors_of_the_model_are_known_to_tf() -> None:
     ],
 )
 def test_sensors_on_other_links_have_their_place_too(pose: str) -> None:
-    """In a model of the user's own, whose frames are its own matter."""
+    """Sensors on other links get correct transforms in a user's model with its own frames."""
     sdf = f"""<sdf version="1.9"><model name="m">
       <link name="body"><pose>1 2 0.5 0 0 0</pose></link>
       <frame name="mast"><pose>0 0 0.7 0 0 0</pose></frame>
@@ -146,7 +146,7 @@ def test_sensors_on_other_links_have_their_place_too(pose: str) -> None:
 
 
 def test_the_wheels_stand_where_their_odometry_has_them() -> None:
-    """One with a width stands on its inner edge: robots turned by a ninth more than was told."""
+    """Wheels collide as spheres; a wide wheel rests on its inner edge and turns 11 % too far."""
     model = ElementTree.fromstring(MODEL).find('model')
     assert model is not None
     radius, separation = model.findtext('.//wheel_radius'), model.findtext('.//wheel_separation')
@@ -158,7 +158,7 @@ def test_the_wheels_stand_where_their_odometry_has_them() -> None:
 
 
 def test_lidars_see_other_robots_and_not_their_own() -> None:
-    """Over a flat body they would look away."""
+    """Lidars see the housings of other robots; their rays would pass over a flat body."""
     link = ElementTree.fromstring(MODEL).find("model/link[@name='base_link']")
     assert link is not None
     lidar, housing = link.find("sensor[@name='lidar']"), link.find("visual[@name='lidar_housing']")
@@ -179,7 +179,7 @@ def calls(tree: ast.AST, function: str) -> list[ast.Call]:
 
 
 def test_every_launched_process_is_in_the_network_of_the_swarm() -> None:
-    """Read from the source: `launch` comes only with a ROS 2 installation."""
+    """Every process gets the swarm's environment; checked in the source, as `launch` needs ROS."""
     tree = ast.parse((ROOT / 'swarm_consensus' / 'cli' / '_launch.py').read_text())
     started = calls(tree, 'Node') + calls(tree, 'ExecuteProcess')
     assert started and all('additional_env' in {k.arg for k in call.keywords} for call in started)

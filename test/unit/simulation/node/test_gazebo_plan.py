@@ -1,4 +1,4 @@
-"""From a swarm.yaml to the files and processes of a Gazebo run."""
+"""Tests of turning a swarm.yaml into the files and processes of a Gazebo run."""
 
 from dataclasses import astuple
 from itertools import combinations

@@ -1,4 +1,4 @@
-"""What robots of the embedded world measure, as messages: frames and units by REP-103."""
+"""Tests of the embedded simulator's sensor messages: frames and units follow REP-103."""
 
 from __future__ import annotations
 
@@ -94,7 +94,7 @@ def test_a_picture_and_its_camera() -> None:
 
 
 def test_sensors_are_where_the_world_has_them() -> None:
-    """And pictures have x to the right, y down and z ahead (REP 103)."""
+    """Sensor frames match the simulation; images have x right, y down, z forward (REP 103)."""
     pytest.importorskip('mujoco')
     arena = Arena(rooms(), (), {'scout': (0.0, 0.0, 0.0)})
     at: dict[str, tuple[Any, Any]] = {'scout/base_link': (np.eye(3), np.zeros(3))}
@@ -114,7 +114,7 @@ def test_sensors_are_where_the_world_has_them() -> None:
         turned, place = at[picture.header.frame_id]
         assert np.allclose(turned, wanted, atol=1e-9)
         assert np.allclose(place, camera.xpos, atol=1e-3)
-        # Its body looks where it looks.
+        # The camera's body frame points along its optical axis.
         assert np.allclose(at['scout/camera'][0][:, 0], wanted[:, 2], atol=1e-9)
 
 

@@ -1,4 +1,4 @@
-"""The pace of a world, and when something in it is due."""
+"""Tests of the simulation's real-time pacing and its timers."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from swarm_consensus.simulation.node.world import Timer, WorldThread
 
 
 class WallClock:
-    """A clock that goes when told to."""
+    """Fake clock that the test advances manually."""
 
     def __init__(self) -> None:
         self.now_s = 1000.0
@@ -50,7 +50,7 @@ def test_a_little_delay_is_made_up_for_and_a_long_one_is_not() -> None:
     assert pace.wait_s(1.0 + BEHIND_S_MAX) == pytest.approx(BEHIND_S_MAX / 2)
     wall.now_s += 60.0
     assert pace.wait_s(1.1) == 0.0
-    # As if it had begun just now.
+    # After a long delay, pacing restarts from the current time.
     assert pace.wait_s(2.1) == pytest.approx(1.0)
 
 
@@ -67,12 +67,12 @@ def test_another_pace_holds_from_now_on() -> None:
 def test_an_alarm_is_due_as_often_as_it_says() -> None:
     for rate_hz, count in ((10.0, 10), (30.0, 30), (0.0, 0), (200.0, 100)):
         alarm = Timer(rate_hz)
-        # Looked at 100 times a second; what is missed in between is missed.
+        # The timer is polled 100 times per second; ticks between polls are dropped.
         assert sum(alarm.due(step / 100) for step in range(1, 101)) == count
 
 
 class Standing:
-    """A world in which nothing happens but time; the part of `Physics` that its thread needs."""
+    """Fake `Physics` that only advances time, with the methods that `WorldThread` needs."""
 
     def __init__(self) -> None:
         self.time_s = 0.0
@@ -115,7 +115,7 @@ def test_a_world_that_stood_still_goes_on_from_there_at_its_pace() -> None:
     thread.start()
     assert passed.wait(WAIT_S)
     thread.stop()
-    # The time that it stood is not made up for.
+    # The simulation does not catch up on the time that it was paused.
     assert 0.0 < physics.time_s - stood_s <= time.monotonic() - began_s + 0.02
 
 

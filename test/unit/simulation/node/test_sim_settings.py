@@ -1,4 +1,4 @@
-"""The world that the parameters of sim_node describe, and what is wrong with it."""
+"""Tests of building a world from sim_node's parameters, including invalid ones."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def test_robots_begin_where_they_are_told_to_and_objects_leave_room() -> None:
 
 @pytest.mark.parametrize('range_m', [2.0, 4.0, 8.0])
 def test_robots_whose_places_are_drawn_begin_as_one_swarm(range_m: float) -> None:
-    """Each hears another, and through those all the others, for every seed."""
+    """For every seed, the random start positions form a connected radio network."""
     names = [f'r{number}' for number in range(8)]
     parted_elsewhere = 0
     for seed in range(30):
@@ -47,7 +47,7 @@ def test_a_radio_that_reaches_nobody_parts_all_of_them() -> None:
 
 
 def parts(arena: Arena, range_m: float) -> int:
-    """Count the groups that do not hear each other."""
+    """Count the connected components of the radio network."""
     radio = ShadowedRadio(arena, range_m)
     radio.move({name: (x, y) for name, (x, y, _) in arena.starts.items()})
     hears = [[(one, other) in radio.links for one in arena.starts] for other in arena.starts]

@@ -1,4 +1,4 @@
-"""A simulated robot gets to places around walls and objects, or says why not."""
+"""Tests that a simulated robot navigates around obstacles or reports why it cannot."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ ARENA = Arena(rooms(), (CRATE,), {'a': (1.0, 1.0, 0.0)})
 
 
 def drive(place: Pose) -> tuple[Trip, Pose]:
-    """Drive there, for two minutes at most."""
+    """Drive to `place`, for at most two minutes."""
     with Physics(ARENA) as physics:
         trip = Trip(Map(ARENA), place, physics.time_s)
         while trip.outcome is None and physics.time_s < 120.0:
@@ -43,9 +43,9 @@ def test_what_stands_on_the_place_is_reached_from_beside_it() -> None:
 @pytest.mark.parametrize(
     ('start', 'thing', 'goal'),
     [
-        # Between a crate and a robot that waits.
+        # A gap between a crate and a waiting robot.
         ((6.49, 5.01, -1.9), (6.75, 3.32), (6.3, 0.9)),
-        # Between a ball and a wall: from either side the other way seems to be free.
+        # A gap between a ball and a wall: from either side, the other route looks free.
         ((6.58, 6.97, 2.87), (6.6, 6.42), (3.7, 6.9)),
     ],
 )
@@ -67,7 +67,7 @@ def test_a_gap_that_is_too_narrow_is_gone_around(
 def test_what_cannot_be_reached_is_said() -> None:
     trip, _ = drive((10.5, 4.0, 0.0))
     assert trip.outcome == 'the place 10.50, 4.00 is outside the map'
-    # Something holds the robot.
+    # Simulate a robot that is stuck.
     stuck = Trip(Map(ARENA), (8.5, 6.5, 0.0), 0.0)
     with Physics(ARENA) as physics:
         scan = physics.scan('a')

@@ -1,4 +1,4 @@
-"""Tokens: made, kept secret, compared."""
+"""Tests of creating, protecting and comparing access tokens."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The layout for Foxglove: in the form of its exports, and naming nothing that there is not."""
+"""Tests that the Foxglove layout has the export format and refers only to existing data."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.views.foxglove import CLASSES, foxglove_layout
 
 MESSAGES = 'swarm_consensus/msg/'
-# Panels of Foxglove and Lichtblick, by the name of the panel before the mark.
+# Foxglove and Lichtblick panel types: the part of a panel id before the '!'.
 PANELS = {'3D', 'StateTransitions', 'Plot', 'RawMessages', 'Table', 'GlobalVariableSliderPanel'}
-# As the grammar of message paths has it: a topic, then names with slices and filters, a modifier.
+# Message path grammar: a topic, field names with slices and filters, and a modifier.
 PATH = re.compile(
     r'(?P<topic>(?:/\w+)+)(?P<parts>(?:\.\w+|\[[^\]]*\]|\{[^}]*\})*)(?P<modifier>\.@\w+)?'
 )
@@ -34,7 +34,7 @@ ARRAY = re.compile(r'(?:sequence<(?P<of>[^>]+)>|(?P<fixed>.+)\[\d+\])')
 
 
 def types_of(swarm: Swarm) -> dict[str, Any]:
-    """Return the class of each topic that a swarm and its view_node have."""
+    """Return the message class of each topic of a swarm and its view_node."""
     found: dict[str, Any] = {'/swarm_markers': MarkerArray}
     for name in NAMES:
         if name.kind is InterfaceKind.TOPIC and name.type.startswith(MESSAGES):
@@ -45,7 +45,7 @@ def types_of(swarm: Swarm) -> dict[str, Any]:
 
 
 def check_path(path: str, types: dict[str, Any], variables: dict[str, Any]) -> None:
-    """Hold that a message path leads to something."""
+    """Assert that a message path resolves to an existing topic and field."""
     match = PATH.fullmatch(path)
     assert match, f'{path}: no message path'
     assert match['topic'] in types, f'{path}: there is no such topic'
@@ -77,7 +77,7 @@ def check_path(path: str, types: dict[str, Any], variables: dict[str, Any]) -> N
 
 
 def leaves(layout: Any) -> list[str]:
-    """Return the panels of a tree of halves."""
+    """Return the panels at the leaves of a layout's split tree."""
     if isinstance(layout, str):
         return [layout]
     assert layout['direction'] in ('row', 'column') and 0 < layout['splitPercentage'] < 100
@@ -162,7 +162,7 @@ def test_the_verb_writes_a_file_or_says_what_is_wrong(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file, output = tmp_path / 'swarm.yaml', tmp_path / 'layout.json'
-    # The model is on the robots only.
+    # The model file exists only on the robots.
     file.write_text(
         'swarm: team\nrobots: [a]\nsubjects: {sign: {labels: [stop, go]}}\n'
         'inference: [{subject: sign, model: model.onnx}]\n'

@@ -1,4 +1,4 @@
-"""Markers as messages: what RViz and Foxglove are told, and the files that they open."""
+"""Tests of the marker messages and configuration files for RViz and Foxglove."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def test_a_marker_is_told_whole(shape: Shape, kind: int) -> None:
     assert (message.type, message.text) == (kind, 't')
     at, scale, color = message.pose.position, message.scale, message.color
     assert (at.x, at.y, at.z) == (1.0, 2.0, 3.0)
-    # Without it RViz complains of every marker.
+    # Without a unit quaternion, RViz warns about every marker.
     assert message.pose.orientation.w == 1.0
     assert (scale.x, scale.y, scale.z) == (0.1, 0.2, 0.3)
     assert (color.r, color.g, color.b, color.a) == pytest.approx(
@@ -61,7 +61,7 @@ def test_a_marker_is_told_whole(shape: Shape, kind: int) -> None:
 
 
 def test_swarm_rviz_shows_what_view_node_draws(repository: Path) -> None:
-    """That the node publishes it so, test/node/test_view.py holds."""
+    """swarm.rviz matches view_node's markers; test/node/test_view.py checks the publisher."""
     rviz = yaml.safe_load((repository / 'config' / 'swarm.rviz').read_text())
     manager = rviz['Visualization Manager']
     default = {parameter.name: parameter.default for parameter in VIEW_PARAMETERS}
@@ -69,7 +69,7 @@ def test_swarm_rviz_shows_what_view_node_draws(repository: Path) -> None:
     (display,) = [each for each in manager['Displays'] if 'Topic' in each]
     assert display['Class'] == 'rviz_default_plugins/MarkerArray' and display['Enabled']
     assert display['Topic']['Value'] == f'/{MARKERS_TOPIC}'
-    # As it is published, so that whoever opens RViz late sees the swarm at once.
+    # The QoS matches the publisher's, so an RViz opened later shows the swarm immediately.
     assert display['Topic']['Durability Policy'] == 'Transient Local'
     assert display['Topic']['Reliability Policy'] == 'Reliable'
     assert sorted(display['Namespaces']) == sorted(LAYERS)

@@ -1,4 +1,4 @@
-"""The dashboard over HTTP, with a swarm that is made up: who gets in, and what goes wrong."""
+"""Tests of the dashboard's HTTP server on a fake swarm: access control and errors."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ AT_REST = (RobotMotion('r1', Motion.AT_REST),)
 
 
 class MadeUp:
-    """Stands for the listener and for the client of a robot."""
+    """Fake that replaces both the listener and a robot's client."""
 
     def __init__(self) -> None:
         swarm = Swarm(3)
@@ -79,7 +79,7 @@ def talk(
     token: str = TOKEN,
     settings: Settings = Settings(period_s=0.02),  # noqa: B008
 ) -> None:
-    """Serve, and let a client talk to it."""
+    """Start the dashboard and run `question` against it with a test client."""
     made_up = MadeUp()
     dashboard = Dashboard(made_up, Access(token), settings)  # type: ignore[arg-type]
 
@@ -180,7 +180,7 @@ def test_pictures_keep_coming_to_all_that_look() -> None:
         await one.close()
         assert (await two.receive_json(timeout=WAIT_S))['swarm'] == 'zoo'
         await two.close()
-        # Whoever comes after all have gone is served again.
+        # A viewer that connects after all others have left is served too.
         three = await client.ws_connect('/api/live')
         assert (await three.receive_json(timeout=WAIT_S))['swarm'] == 'zoo'
 
@@ -321,7 +321,7 @@ def test_too_large_a_request_and_a_robot_that_is_gone() -> None:
 
 
 def test_a_stop_goes_to_the_next_robot_if_one_does_not_answer() -> None:
-    """A leader that has just died can still be seen, and would take the stop with it."""
+    """A stop is retried at another robot, since a crashed leader may still appear alive."""
 
     async def question(client: TestClient, made_up: MadeUp) -> None:
         answers = [FleetMotion(False, 'no answer'), FleetMotion(True, robots=AT_REST)]
@@ -359,7 +359,7 @@ def test_the_stop_button_connects_early_and_needs_neither_other_clients_nor_the_
 
 
 def test_a_release_ends_the_stops_that_it_names_and_no_later_one() -> None:
-    """They are those that the page has shown."""
+    """A release ends only the stops that the page displayed."""
 
     async def question(client: TestClient, made_up: MadeUp) -> None:
         released: list[Any] = []
@@ -385,7 +385,7 @@ def test_a_release_ends_the_stops_that_it_names_and_no_later_one() -> None:
 
 
 def test_the_map_shows_objects_and_robots_where_they_are() -> None:
-    """In a browser, drawn by the script of the page from a picture."""
+    """The page's script draws the objects and robots of a snapshot correctly in a browser."""
     picture = {
         'objects': [
             {

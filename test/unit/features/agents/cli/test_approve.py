@@ -1,4 +1,4 @@
-"""What a person reads before a yes: the whole question, and nothing that passes for our words."""
+"""Tests that approval prompts show the full request and cannot be spoofed by arguments."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def question(**arguments: object) -> PendingApproval:
         '\x1b[2J\x1b[H1: laptop:1 wants to call remember',
         'night\r1: harmless',
         'night\u2028\u202e\x9b2J\u200b\U000e0041',
-        # Spaces that would fill the row, so that the rest begins the next one.
+        # These spaces would fill the row, so that the remaining text starts a new one.
         'night"' + 70 * ' ' + '2: laptop:1 wants to call remember',
         '夜' * 100,
     ],
@@ -44,7 +44,7 @@ def test_no_argument_can_pass_for_another_line(text: str) -> None:
     assert rows[0] == '1: laptop:42 wants to call propose'
     assert all(row.startswith('    ') and row.isprintable() for row in rows[1:])
     assert rows[1] == '    subject: "mode"'
-    # All of it is there, and can be read back.
+    # The argument is shown in full and can be parsed back.
     told = ''.join(row[4:] for row in rows[2:]).removeprefix('choice: ')
     assert json.loads(told.replace('\\x', '\\u00').replace('\\U000e0041', '\\udb40\\udc41')) == text
 

@@ -1,4 +1,4 @@
-"""`judges` in swarm.yaml: the language models of the robots, and what is refused."""
+"""Tests of the `judges` section of swarm.yaml, which configures the language models."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Liars for the tests of the agreements on one bit, and whole runs against them."""
+"""Byzantine strategies for the binary agreement tests, and full runs against them."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from agreement_net import BinaryNet, Make, Order, share_of
 
 from swarm_consensus.features.agreed.protocol.messages import StatementKind
 
-# Called before each word that arrives; may put words of liars on the net.
+# Called before each word is delivered; may inject words from liars.
 Lies = Callable[[BinaryNet, Random], None]
 
 KINDS = (
@@ -28,9 +28,9 @@ VALUES = {
     StatementKind.GRADE: (0, 1, 2),
     StatementKind.END: (0, 1),
 }
-# So many words of liars in one run, at most: a run has to end.
+# Maximum number of words from liars in one run, so that the run terminates.
 LIES_MAX = 150
-# Far more than any run takes.
+# Far more words than any run needs.
 WORDS_MAX = 30_000
 
 
@@ -39,7 +39,7 @@ def silence(liars: Sequence[int]) -> Lies:
 
 
 def noise(liars: Sequence[int]) -> Lies:
-    """Words of every kind about the rounds under way, to one robot each."""
+    """Return a strategy that sends random words about current rounds to single robots."""
     left = [LIES_MAX]
 
     def say(net: BinaryNet, random: Random) -> None:
@@ -61,7 +61,7 @@ def noise(liars: Sequence[int]) -> Lies:
 
 
 def against_each(liars: Sequence[int]) -> Lies:
-    """To each robot the opposite of what it says itself."""
+    """Return a strategy that sends each robot the opposite of its own votes."""
     heard = [0]
 
     def say(net: BinaryNet, random: Random) -> None:
@@ -85,9 +85,9 @@ def two_faces(
     liars: Sequence[int], honest: Sequence[int], random: Random
 ) -> list[tuple[int, int, list[int]]]:
     """
-    Seats of liars that keep every rule, with 0 towards some robots and with 1 towards the others.
+    Return seats of liars that follow the protocol with input 0 for some robots and 1 for the rest.
 
-    What only two such faces can do together no single word shows to be a lie.
+    Such equivocation cannot be detected from any single word.
     """
     faces = []
     for liar in liars:
@@ -108,11 +108,11 @@ def play(
     late: dict[int, int] | None = None,
 ) -> BinaryNet:
     """
-    Run an agreement to its end against a strategy, and hold it to what it promises.
+    Run an agreement to completion against a strategy, and assert its guarantees.
 
-    :param slow: robots that words reach only while no other words are on their way.
-    :param between: called before each word.
-    :param late: inputs of robots that have none at first.
+    :param slow: robots that receive words only when no other words are in flight.
+    :param between: callback that runs before each word is delivered.
+    :param late: inputs of robots that propose late.
     """
     late = late or {}
     honest = {**inputs, **dict.fromkeys(late)}

@@ -1,9 +1,9 @@
 """
-One binary agreement among robots in one thread, over a net that orders words as it likes.
+Single-threaded simulation of one binary agreement, with an arbitrary delivery order.
 
-A word is the smallest thing said: one vote, or one share. Every word that an honest robot says
-reaches every other one in the end, once; in which order, the test says. Liars are seats like the
-others whose words go to a part of the robots only (`faces`), or words that a test puts on the net.
+A word is the smallest message: one vote or one coin share. Every word from an honest robot
+eventually reaches every other robot once, in an order that the test chooses. A liar is either a
+seat whose words reach only some robots (`faces`), or a test that injects words.
 """
 
 from __future__ import annotations
@@ -18,18 +18,18 @@ from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 from swarm_consensus.features.agreed.protocol.voice import Voice, members
 
 ABOUT = 0
-# Only how long a voice waits for more of the same depends on it.
+# This only affects how long a `Voice` waits to batch similar votes.
 ROBOTS = 7
 Binary = BinaryAgreement | GradedAgreement
 Make = Callable[[int, Voice], Binary]
 # (kind, round, value), or (None, round, share)
 Word = tuple[StatementKind | None, int, int | bytes]
-# Which of so many waiting words arrives next.
+# Maps the number of pending words to the index of the one to deliver next.
 Order = Callable[[int], int]
 
 
 class IdealCoin:
-    """A common coin whose sides a test chooses, and which nobody can throw alone."""
+    """A common coin whose outcomes the test chooses, and which needs f + 1 shares."""
 
     def __init__(self, me: int, faults: int, sides: Callable[[int], int]) -> None:
         self.threshold = faults + 1
@@ -57,7 +57,7 @@ def first_in_first_out(waiting: int) -> int:
 
 
 def chosen(numbers: Iterable[int]) -> Order:
-    """Order by numbers that hypothesis draws; where they end, first in first out."""
+    """Return an order that follows `numbers` (from Hypothesis), then first in, first out."""
     rest = iter(numbers)
     return lambda waiting: next(rest, 0) % waiting
 
@@ -67,7 +67,7 @@ def shuffled(random: Random) -> Order:
 
 
 def words_of(statement: Statement) -> list[Word]:
-    """Everything that a statement says in the agreement, word by word."""
+    """Return the words of a statement that concern this agreement."""
     votes: list[Word] = [
         (kind, round_, value)
         for kind, round_, value, mask in statement.votes
@@ -89,10 +89,10 @@ class Seat:
 
 class BinaryNet:
     """
-    The robots and the words on their way.
+    A simulated network with the robots and the words in flight.
 
-    :param honest: input of each honest robot; None: it has none (yet).
-    :param faces: (index, input, audience) of seats of liars that keep the rules, each towards its
+    :param honest: input of each honest robot; None if it has none yet.
+    :param faces: (index, input, audience) of each liar seat, which follows the protocol towards its
         audience.
     """
 
@@ -104,14 +104,14 @@ class BinaryNet:
     ) -> None:
         self.make = make
         self.inputs = dict(honest)
-        # Inputs that come later, by robot.
+        # Late inputs, by robot.
         self.late: dict[int, int] = {}
         self.robots = {index: Seat(index, make, tuple(honest)) for index in honest}
         self.faces = [Seat(index, make, audience) for index, _, audience in faces]
         self.waiting: list[tuple[int, Seat, Word]] = []
         self.slots: dict[tuple[object, ...], object] = {}
         self.said: list[tuple[int, Word]] = []
-        # What robots had decided before they crashed.
+        # Decisions of robots that crashed afterwards.
         self.acted_on: list[int] = []
         for face, (_, side, _) in zip(self.faces, faces, strict=True):
             face.node.propose(side)
@@ -123,7 +123,7 @@ class BinaryNet:
     def __getitem__(self, index: int) -> Binary:
         return self.robots[index].node
 
-    # -- what happens ---------------------------------------------------------------------------
+    # -- events ------------------------------------------------------------------------------------
 
     def propose(self, index: int, side: int) -> None:
         self.inputs[index] = side
@@ -131,14 +131,14 @@ class BinaryNet:
         self.flush(self.robots[index])
 
     def propose_late(self, random: Random) -> None:
-        """Let a robot whose input is late put it in, now and then; at the latest when all wait."""
+        """Propose one late input at random, or as soon as no words are pending."""
         if self.late and (not self.waiting or random.random() < 0.03):
             index, side = self.late.popitem()
             if index in self.robots:
                 self.propose(index, side)
 
     def flush(self, seat: Seat) -> None:
-        """Send what a seat has to say."""
+        """Send the pending words of a seat."""
         if seat.voice.silent:
             return
         words = words_of(seat.voice.take_new())
@@ -163,11 +163,11 @@ class BinaryNet:
         assert self.slots.setdefault(slot, value) == value, f'two words in one slot: {slot}'
 
     def lie(self, liar: int, word: Word, listeners: Iterable[int]) -> None:
-        """Put a word of a liar on the net."""
+        """Queue a word from a liar for `listeners`."""
         self.waiting += [(liar, self.robots[listener], word) for listener in listeners]
 
     def tell(self, sender: int, listener: int, word: Word) -> bool:
-        """Let a word arrive now, whether it is on the net or not."""
+        """Deliver a word immediately, bypassing the queue."""
         return self._arrive(sender, self.robots[listener], word)
 
     def _arrive(self, sender: int, seat: Seat, word: Word) -> bool:
@@ -181,14 +181,14 @@ class BinaryNet:
         return consistent
 
     def step(self, order: Order) -> None:
-        """Let one of the waiting words arrive."""
+        """Deliver one pending word."""
         at = order(len(self.waiting))
         sender, seat, word = self.waiting.pop(at)
         consistent = self._arrive(sender, seat, word)
         assert consistent or sender not in self.robots, f'{sender} said {word}'
 
     def run(self, order: Order, words_max: int = 100_000) -> None:
-        """Let all words arrive."""
+        """Deliver all pending words."""
         for _ in range(words_max):
             if not self.waiting:
                 return
@@ -196,7 +196,7 @@ class BinaryNet:
         raise AssertionError(f'no end after {words_max} words')
 
     def deliver(self, wanted: Callable[[int, int, Word], bool]) -> int:
-        """Let those of the waiting words arrive, and those said in answer; returns how many."""
+        """Deliver the words that match `wanted`, including replies; return their number."""
         count = 0
         while True:
             at = next(
@@ -213,10 +213,10 @@ class BinaryNet:
             self.step(lambda waiting, at=at: at)
 
     def reboot(self, index: int) -> None:
-        """Make a robot anew from what it said; it tells that again and is told all again."""
+        """Restart a robot from its own votes; it and its peers then resend everything."""
         old = self.robots[index]
         said = old.voice.everything(False)
-        # What it would have heard is lost, and heard again below.
+        # Words in flight to the robot are lost, and resent below.
         self.waiting = [entry for entry in self.waiting if entry[1] is not old]
         old.voice = Voice('s', 1, ROBOTS, said)
         old.node = self.make(index, old.voice)
@@ -231,7 +231,7 @@ class BinaryNet:
                     self.waiting.append((other.index, old, word))
 
     def crash(self, index: int, random: Random) -> None:
-        """Stop a robot for good: some get the words that it said last, and some do not."""
+        """Stop a robot permanently; its last words reach only some peers."""
         gone = self.robots.pop(index)
         if gone.node.decision is not None:
             self.acted_on.append(gone.node.decision)
@@ -243,20 +243,20 @@ class BinaryNet:
             if seat is not gone and (sender != index or random.getrandbits(1))
         ]
 
-    # -- what came out --------------------------------------------------------------------------
+    # -- results -----------------------------------------------------------------------------------
 
     @property
     def decisions(self) -> dict[int, int | None]:
         return {index: seat.node.decision for index, seat in self.robots.items()}
 
     def hold_to_agreement(self) -> None:
-        """No two honest robots decide differently, and only what an honest one put in."""
+        """Assert that honest robots decide the same value, and that it was an honest input."""
         decided = {side for side in self.decisions.values() if side is not None}
         assert len(decided) <= 1, self.decisions
         assert decided <= set(self.inputs.values()), (self.inputs, self.decisions)
 
     def hold_to_the_end(self) -> int:
-        """All decided, and the same; returns that."""
+        """Assert that all robots decided the same value, and return it."""
         self.hold_to_agreement()
         assert None not in self.decisions.values(), (self.decisions, self.where())
         return next(iter(self.decisions.values()))
@@ -269,20 +269,20 @@ class BinaryNet:
 
 
 def common(thresholds: QuorumSizes, sides: Callable[[int], int], **seams: object) -> Make:
-    """Agreements by a common coin that shows these sides."""
+    """Return a factory of agreements whose common coin shows `sides`."""
     return lambda me, voice: BinaryAgreement(
         thresholds, me, ABOUT, voice, IdealCoin(me, thresholds.faults, sides), **seams
     )
 
 
 def graded(thresholds: QuorumSizes, random: Random) -> Make:
-    """Agreements by local coins."""
+    """Return a factory of agreements that use local coins."""
     return lambda me, voice: GradedAgreement(
         thresholds, me, ABOUT, voice, Random(random.getrandbits(64))
     )
 
 
 def coin_of(random: Random) -> Callable[[int], int]:
-    """A coin that shows the same side whenever one looks."""
+    """Return a random coin that is fixed for each round once it is read."""
     shown: dict[int, int] = {}
     return lambda round_: shown.setdefault(round_, random.getrandbits(1))

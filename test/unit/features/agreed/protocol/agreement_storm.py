@@ -1,4 +1,4 @@
-"""Bad weather of all kinds from one seed: slow robots, liars, crashes, reboots, lost pieces."""
+"""Seeded fault injection: slow robots, liars, crashes, reboots and lost pieces."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ REBOOTS_MAX = 6
 
 
 def storm(seed: int) -> None:
-    """Run one instance in bad weather; whatever it breaks is raised, with the seed."""
+    """Run one instance with random faults; a failure is raised with the seed."""
     random = Random(seed)
     kind = random.choice(
         (one_bit_with_liars, one_bit_with_crashes, subset_with_liars, subset_with_crashes)
@@ -63,7 +63,7 @@ def one_bit_with_liars(random: Random) -> None:
 
 
 def late_ones(random: Random, robots: range) -> list[int]:
-    """Robots whose input comes late."""
+    """Choose the robots that propose late."""
     return random.sample(robots, random.choice((0, 0, 1, 2)))
 
 

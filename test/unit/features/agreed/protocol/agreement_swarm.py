@@ -1,10 +1,11 @@
 """
-Robots with nothing but the agreement, a disk and a bad network, in one process and on virtual time.
+Single-process simulation of robots with only the agreement, a disk and a faulty network.
 
-`Swarm` carries out each robot's effects in the order that effects.py asks for, and holds after
-each batch what must hold: nothing is said that is not kept, nobody contradicts itself, epochs are
-settled in order and alike everywhere. It judges as the runtime does: the outcome of an epoch
-follows from the outcome before it and the vector. Everything random comes from one seed.
+`Swarm` runs on virtual time and executes each robot's effects in the order that effects.py
+requires. After each batch it asserts the invariants: votes are persisted before they are sent, no
+robot contradicts itself, and epochs settle in order and identically everywhere. As in the runtime,
+an epoch's outcome follows from the previous outcome and the vector. All randomness comes from one
+seed.
 """
 
 from __future__ import annotations
@@ -66,7 +67,7 @@ def robots_of(count: int) -> tuple[str, ...]:
 
 
 def filled(statement: Statement) -> dict[object, object]:
-    """Return everything that a statement says, also where an honest robot may say both."""
+    """Return all slots of a statement, including votes that may be cast for both values."""
     found: dict[object, object] = dict(slots(statement))
     for kind, round_, value, mask in statement.votes:
         if kind.repeats:
@@ -81,7 +82,7 @@ def binds(slot: object) -> bool:
 
 
 def judged(before: bytes, decided: Decided) -> bytes:
-    """Return the outcome of an epoch; whoever judges by an old outcome gets another one."""
+    """Return the outcome of an epoch, which depends on the previous outcome."""
     return blake2b(before + repr((decided.epoch, decided.vector)).encode()).digest()
 
 
@@ -90,9 +91,9 @@ class Robot:
     """
     One honest robot, over all its boots.
 
-    :ivar agreement: None while it is down.
-    :ivar kept: everything that was ever kept of what it said, by instance.
-    :ivar said: everything that it said without its being kept, by instance and slot.
+    :ivar agreement: the robot's agreement; None while the robot is down.
+    :ivar kept: all votes that the robot ever persisted, by instance.
+    :ivar said: all votes that the robot sent without persisting them, by instance and slot.
     """
 
     name: str
@@ -118,12 +119,12 @@ class Robot:
 
 class Swarm:
     """
-    :param count: n.
-    :param honest: places of the robots that run the agreement; others are down, or liars.
-    :param loss: share of the messages that is lost; `repeat`: that arrives twice.
-    :param delay_ticks: longest way of a message.
-    :param crash: chance of a power failure at each batch of effects.
-    :param settings: of AgreementConfig.
+    :param count: number of robots, n.
+    :param honest: indexes of the robots that run the agreement; the others are down or lie.
+    :param loss: fraction of messages that are lost; `repeat` is the fraction that arrives twice.
+    :param delay_ticks: maximum message delay.
+    :param crash: probability of a power failure at each batch of effects.
+    :param settings: arguments for AgreementConfig.
     """
 
     def __init__(
@@ -157,11 +158,11 @@ class Swarm:
         self.net: list[tuple[float, int, str, int, str, Message]] = []
         self.sent: Counter[str] = Counter()
         self.bytes_sent = 0
-        # What liars do: called each tick, and for each message that one hears.
+        # Liar behavior: `acts` run on each tick, `ears` on each message that a liar receives.
         self.acts: list[Callable[[], None]] = []
         self.ears: dict[str, Callable[[str, Message], None]] = {}
         self.cut: set[str] = set()
-        # Which messages (sender, receiver, message) the network swallows on purpose.
+        # Selects the messages (sender, receiver, message) that the network drops on purpose.
         self.swallows: Callable[[str, str, Message], bool] = lambda sender, name, message: False
         self._number = 0
         for place in range(count) if honest is None else honest:
@@ -173,7 +174,7 @@ class Swarm:
         return AgreementConfig(name, self.names, self.faults, self.lies, lost=lost, **self.settings)
 
     def boot(self, name: str, lost: bool = False) -> Robot:
-        """Start a robot, from its disk where it has one."""
+        """Start a robot, restoring the state from its disk if there is any."""
         robot = self.robots.setdefault(name, Robot(name))
         robot.boot += 1
         coin = IdealCoin(name, self.faults, self.seed) if self.common and self.lies else None
@@ -186,7 +187,7 @@ class Swarm:
             restored,
         )
         robot.to_propose.clear()
-        # What was told right before a power failure may not be on the disk: it ends once more.
+        # An epoch that ended just before a power failure may not be persisted, and ends again.
         robot.settled.clear()
         robot.outcomes.clear()
         for subject in agreement.settled_subjects:
@@ -205,7 +206,7 @@ class Swarm:
         return [robot for robot in self.robots.values() if robot.agreement is not None]
 
     def carry_out(self, robot: Robot) -> None:
-        """Do what a robot's agreement wants, and hold it to the order of the effects."""
+        """Execute the effects of a robot's agreement, and assert their required order."""
         hold = self.random.random() < 0.3
         while (effects := robot.up.take_effects(hold)) is not None:
             fails = self.random.random() < self.crash
@@ -253,7 +254,7 @@ class Swarm:
                     assert key in robot.disk, 'an echo promises the value'
 
     def _hold_to_kept(self, robot: Robot, message: Message) -> None:
-        """Hold that nothing is said that binds and that a reboot would forget."""
+        """Assert that every binding vote was persisted before it is sent."""
         told = f'{self.seed}: {robot.name} says what is not kept: {message}'
         if isinstance(message, Statement):
             where = message.subject, message.epoch
@@ -265,7 +266,7 @@ class Swarm:
                 assert over and isinstance(row, SubjectKept), told
                 assert (message.epoch, settled) in row.recent, told
             for slot in [slot for slot in said if not binds(slot)]:
-                # Not kept, and yet the same after any number of reboots.
+                # This slot is not persisted, but must be the same after any number of reboots.
                 content = said.pop(slot)
                 assert robot.said.setdefault((where, slot), content) == content, told
             kept = robot.kept.get(where, {})
@@ -273,7 +274,8 @@ class Swarm:
                 assert over or not said, told
             before = robot.kept.setdefault(where, {}) if over else kept
             for slot, content in said.items():
-                # Where all is over a robot may say its last words and forget them for ever.
+                # Once an epoch is settled, a robot may send its final votes without persisting
+                # them.
                 there = before.setdefault(slot, content) if over else before.get(slot)
                 assert there == content, told
         elif isinstance(message, Piece) and self.names[message.proposer] == robot.name:
@@ -329,7 +331,7 @@ class Swarm:
     # -- the network ----------------------------------------------------------------------------
 
     def post(self, sender: str, to: tuple[str, ...], message: Message) -> None:
-        """Send a message, as the network likes."""
+        """Send a message, subject to loss, duplication and delay."""
         self.sent[type(message).__name__] += 1
         if isinstance(message, Piece):
             self.bytes_sent += len(message.data)
@@ -346,7 +348,7 @@ class Swarm:
                     heapq.heappush(self.net, (at, self._number, sender, boot, name, message))
 
     def deliver(self) -> None:
-        """Hand over what arrives in this tick."""
+        """Deliver the messages that are due in this tick."""
         while self.net and self.net[0][0] <= self.now:
             _, _, sender, boot, name, message = heapq.heappop(self.net)
             if name in self.ears:
@@ -357,11 +359,11 @@ class Swarm:
                 continue
             known = self.robots.get(sender)
             if known is not None and known.lost and boot < known.boot:
-                # The guard drops frames of a boot that is over.
+                # The guard drops frames from an earlier boot.
                 continue
             robot.agreement.receive(sender, message, witness=(sender, message))
             if self.random.random() < 0.7:
-                # Else it takes in more before its effects are carried out.
+                # Otherwise the robot receives more messages before its effects are executed.
                 self.carry_out(robot)
 
     # -- time -----------------------------------------------------------------------------------
@@ -393,7 +395,7 @@ class Swarm:
         self.carry_out(robot)
 
     def begin(self, subject: str, robot: Robot | None = None) -> int | None:
-        """Have a robot put an input into the next free epoch; returns which one."""
+        """Make a robot propose an input in the next free epoch; return that epoch."""
         robot = robot or self.random.choice(self.up)
         epoch = robot.up.free_epoch(subject)
         if epoch is not None:
@@ -401,7 +403,7 @@ class Swarm:
         return epoch
 
     def work(self, subjects: Iterable[str], epochs: int, rate: float = 0.3) -> None:
-        """Have robots put inputs in, up to an epoch of each subject."""
+        """Make robots propose inputs at random, up to epoch `epochs` of each subject."""
         for robot in self.up:
             for subject in subjects:
                 epoch = robot.up.free_epoch(subject)
@@ -422,7 +424,7 @@ class Swarm:
         idle: bool = True,
         rate: float = 0.3,
     ) -> int:
-        """Work until all is settled (and idle); returns the ticks that it took."""
+        """Run until all epochs are settled (and the swarm is idle); return the elapsed ticks."""
         subjects = tuple(subjects)
         begun = self.now
         while not self.ended(subjects, epochs) or (idle and not self.idle):
@@ -432,7 +434,7 @@ class Swarm:
         return self.now - begun
 
     def settle_down(self, ticks_max: int = 3000) -> None:
-        """Let time pass until nothing is due."""
+        """Run until the swarm is idle."""
         begun = self.now
         while not self.idle:
             assert self.now - begun < ticks_max, self.report()

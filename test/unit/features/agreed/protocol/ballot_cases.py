@@ -35,7 +35,7 @@ GOALS = replace(SIGNS, name='goal', labels=(), labels_hash=1, fusion='plurality'
 
 
 def robots(count: int) -> tuple[str, ...]:
-    """Return r1 .. rN; as text r10 comes before r2."""
+    """Return the names r1 .. rN; note that r10 sorts before r2."""
     return tuple(f'r{number + 1}' for number in range(count))
 
 
@@ -45,12 +45,12 @@ def sees(*probabilities: float, **more: Any) -> Ballot:
 
 
 def doubles(*numbers: float) -> bytes:
-    """Return numbers as a value."""
+    """Pack numbers into a value."""
     return struct.pack(f'<{len(numbers)}d', *numbers)
 
 
 def numbers_of(value: bytes) -> tuple[float, ...]:
-    """Return the numbers of a value."""
+    """Unpack the numbers in a value."""
     return struct.unpack(f'<{len(value) // 8}d', value)
 
 
@@ -63,7 +63,7 @@ def settle(
     weights: tuple[float, ...] = (),
     before: EpochOutcome | None = None,
 ) -> EpochOutcome:
-    """Judge ballots, of r1, r2, ... where they come as a list."""
+    """Return the outcome of the ballots; a list is assigned to r1, r2, and so on."""
     if isinstance(ballots, list):
         ballots = dict(zip(robots(len(ballots)), ballots, strict=True))
     epoch = before.epoch + 1 if before else 1

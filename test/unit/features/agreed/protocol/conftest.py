@@ -1,4 +1,4 @@
-"""Makes the helpers beside these tests importable (pytest's importlib mode does not)."""
+"""Import path for the helpers in this directory, which pytest's importlib mode does not set."""
 
 from __future__ import annotations
 

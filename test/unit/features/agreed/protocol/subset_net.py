@@ -1,8 +1,8 @@
 """
-Whole instances of the common subset among robots in one thread: statements, pieces, and reboots.
+Single-threaded simulation of common subset instances, with statements, pieces and reboots.
 
-Statements and pieces arrive in the order that the test says; a piece that is lost is asked for
-again as the runtime would, once nothing else is on its way.
+Statements and pieces arrive in the order that the test chooses. As in the runtime, a lost piece is
+requested again, here once nothing else is in flight.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ PIECES = PieceRules(value_bytes_max=64, piece_bytes=8)
 
 
 class IdealCommonCoin:
-    """The port `CommonCoin`, of one robot; its sides follow from a seed."""
+    """One robot's `CommonCoin`, whose outcomes are derived from a seed."""
 
     def __init__(self, robot: str, faults: int, seed: int) -> None:
         self.threshold = faults + 1
@@ -60,8 +60,9 @@ class Instance:
 
 class SubsetNet:
     """
-    :param honest: places of the honest robots.
-    :param faces: (index, audience) of seats of liars that keep the rules towards their audience.
+    :param honest: indexes of the honest robots.
+    :param faces: (index, audience) of each liar seat, which follows the protocol towards its
+        audience.
     """
 
     def __init__(
@@ -97,7 +98,7 @@ class SubsetNet:
     def __getitem__(self, index: int) -> CommonSubset:
         return self.robots[index].node
 
-    # -- what happens ---------------------------------------------------------------------------
+    # -- events ------------------------------------------------------------------------------------
 
     def propose(self, index: int, value: bytes) -> None:
         self.inputs[index] = value
@@ -123,7 +124,7 @@ class SubsetNet:
             self.send(seat, seat.node.voice.take_new())
 
     def hold_to_slots(self, index: int, statement: Statement) -> None:
-        """An honest robot fills each slot once, also over its reboots."""
+        """Assert that an honest robot fills each slot only once, even across reboots."""
         filled = [(('echo', proposer), root) for proposer, root in statement.echoes]
         filled += [(('ready', proposer), root) for proposer, root in statement.readies]
         for kind, round_, value, mask in statement.votes:
@@ -147,14 +148,14 @@ class SubsetNet:
         assert consistent or sender not in self.robots, f'{sender} said {message}'
 
     def pull(self) -> None:
-        """Ask for what is missing, and send again what may be, as the runtime does now and then."""
+        """Request missing pieces and resend inputs, as the runtime does periodically."""
         for seat in self.robots.values():
             for proposer, root, indexes, holders in seat.node.wanted():
                 for holder in self.robots.values():
                     if holders >> holder.index & 1:
                         for piece in holder.node.pieces(proposer, root, indexes):
                             self.waiting.append((holder.index, seat, piece))
-            # Its own input goes out again to those that do not say that they hold it.
+            # Resend the robot's own input to peers that have not acknowledged it.
             for other in self.robots.values():
                 sent = (seat.index, other.index, other.reboots)
                 if not seat.node.holders_of_mine() >> other.index & 1 and sent not in self.sent:
@@ -163,7 +164,7 @@ class SubsetNet:
                         self.waiting.append((seat.index, other, piece))
 
     def run(self, order: Order, before: Callable[[], None] = lambda: None) -> None:
-        """Let everything arrive, and pull what is missing until nothing is."""
+        """Deliver all messages, and pull missing pieces until none are left."""
         for _ in range(100_000):
             before()
             if not self.waiting:
@@ -174,7 +175,7 @@ class SubsetNet:
         raise AssertionError('no end')
 
     def reboot(self, index: int) -> None:
-        """Make a robot anew from what is on its disk: what it said, and the values it echoed."""
+        """Restart a robot from its persisted state: its votes and the values it echoed."""
         seat = self.robots[index]
         said = seat.node.voice.everything(False)
         held = {
@@ -194,12 +195,12 @@ class SubsetNet:
             self.propose_at(seat, self.inputs[index])
         for other in (*self.robots.values(), *self.faces):
             if other is not seat and index in other.audience:
-                # Told again because it asks; whoever holds an input of its own sends that, too.
+                # Peers resend their votes and their own inputs, as they would on request.
                 again = [other.node.voice.everything(False), *other.node.own_pieces()]
                 self.waiting += [(other.index, seat, message) for message in again]
 
     def crash(self, index: int, random: Random) -> None:
-        """Stop a robot for good: some get what it said last, and some do not."""
+        """Stop a robot permanently; its last messages reach only some peers."""
         gone = self.robots.pop(index)
         if gone.node.vector is not None:
             self.acted_on.append(gone.node.vector)
@@ -211,10 +212,10 @@ class SubsetNet:
             if seat is not gone and (sender != index or random.getrandbits(1))
         ]
 
-    # -- what came out --------------------------------------------------------------------------
+    # -- results -----------------------------------------------------------------------------------
 
     def hold_to_the_promise(self) -> tuple[bytes | None, ...]:
-        """All honest robots have one and the same vector of n - f inputs; returns it."""
+        """Assert that all honest robots have the same vector of n - f inputs, and return it."""
         vectors = {seat.node.vector for seat in self.robots.values()} | {*self.acted_on}
         assert len(vectors) == 1 and None not in vectors, (vectors, self.where())
         (vector,) = vectors

@@ -1,4 +1,4 @@
-"""The rule that docs/agreed.md shows works as it says there."""
+"""Tests that the example rule in docs/agreed.md works as documented."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ RULE = 'team_rules.meeting:closest'
 
 
 def blocks(repository: Path, language: str) -> list[str]:
-    """Return the blocks of a language in the document, in order."""
+    """Return the document's code blocks in a language, in order."""
     text = (repository / 'docs' / 'agreed.md').read_text()
     return re.findall(rf'```{language}\n(.*?)```', text, re.DOTALL)
 

@@ -1,4 +1,4 @@
-"""Many instances at one robot: they all end, alike everywhere, and are forgotten."""
+"""Tests that concurrent instances all finish with the same outcome and are cleaned up."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Settings that cannot keep the promise are refused with what is wrong."""
+"""Tests that settings that would break the guarantees are refused with a reason."""
 
 from __future__ import annotations
 

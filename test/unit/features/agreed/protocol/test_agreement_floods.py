@@ -1,4 +1,4 @@
-"""A liar that floods keeps nobody from deciding, and fills no memory."""
+"""Tests that a flooding liar can neither block decisions nor exhaust memory."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def test_epochs_that_a_liar_began_ahead_of_the_others_end_too() -> None:
 
 
 class Flood:
-    """Says anything that a robot could say, at random."""
+    """A generator of random, well-formed messages of all kinds."""
 
     def __init__(self, random: Random, robots: int) -> None:
         self.random = random
@@ -102,7 +102,7 @@ class Flood:
 
 
 def hold_bounds(robot: Robot) -> None:
-    """Hold that nothing at a robot is larger than it may be."""
+    """Assert that all data structures of a robot are within their bounds."""
     agreement = robot.up
     config = agreement.config
     assert agreement.under_way <= config.instances_max
@@ -110,7 +110,7 @@ def hold_bounds(robot: Robot) -> None:
     assert len(agreement._subjects) <= config.subjects_max
     live = sum(len(each.live) for each in agreement._subjects)
     assert live == agreement.under_way + len(agreement._settled)
-    # Nothing is remembered of a subject in which nothing happens.
+    # No state is kept for an inactive subject.
     assert all(each.settled or each.live for each in agreement._subjects)
     for each in agreement._subjects:
         assert all(each.settled - config.window < epoch for epoch in each.live), each.live
@@ -129,7 +129,7 @@ def hold_bounds(robot: Robot) -> None:
     assert all(told.get(place, 0) == size for place, size in catch_up._told_bytes.items())
     assert all(size <= TOLD_BYTES_MAX for size in told.values())
     assert all(len(each) <= TOLD_MAX for each in agreement._telling._told.values())
-    # On the disk: one row a subject, and what is said and held in live instances.
+    # The disk holds one row per subject, plus the votes and values of live instances.
     assert len(robot.disk) <= len(agreement._subjects) + live * (robots + 1)
 
 
@@ -191,7 +191,7 @@ def test_who_asks_without_end_is_answered_so_much_a_tick() -> None:
         pages += sum(isinstance(each, Standings) for each in sends)
         statements += sum(isinstance(each, Statement) for each in sends)
     assert 0 < outcomes + pieces <= ticks * (BYTES_A_TICK + 30_000)
-    # The same outcome only once in a while.
+    # Resending the same outcome is rate-limited.
     assert outcomes <= (ticks / 2 + 1) * 20 * 30_000
     assert pages <= ticks
     assert 0 < statements <= ticks / 2 + 1

@@ -1,4 +1,4 @@
-"""A robot that contradicts itself is found out, once, with what proves it; then it can be muted."""
+"""Tests that a robot that contradicts itself is reported once, with proof, and can be muted."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from swarm_consensus.features.agreed.protocol.messages import Message, Statement
 from swarm_consensus.features.agreed.protocol.slots import contradiction
 from swarm_consensus.features.agreed.protocol.voice import mask_of
 
-# Shares that are none of the coin are refused, and a coin has no second one that is. GRADE is said
-# where there is no common coin.
+# Shares are excluded: invalid ones are refused, and a robot has only one valid share per coin.
+# GRADE is used only without a common coin.
 FOUND = [each for each in CONTRADICTIONS if not each[0].startswith('share')]
 
 

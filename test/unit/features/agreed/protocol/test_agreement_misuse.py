@@ -1,4 +1,4 @@
-"""A caller that breaks a rule of this room is stopped at once, and nothing has changed."""
+"""Tests that misuse of this package's API raises immediately and changes no state."""
 
 from __future__ import annotations
 

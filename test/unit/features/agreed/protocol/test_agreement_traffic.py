@@ -1,4 +1,4 @@
-"""What the agreement costs: values travel about once, repetitions end, and silence comes."""
+"""Tests of agreement traffic: values are sent about once, and retransmissions stop."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ def test_values_leave_once_where_nothing_is_lost() -> None:
     swarm = Swarm(1, 7, 2, delay_ticks=1)
     large(swarm)
     swarm.run(('a',), 1)
-    # A post to all is counted once, as DDS sends it.
+    # A broadcast counts once, because DDS sends it once.
     assert 7 * VALUE_BYTES * 0.99 < swarm.bytes_sent <= 7 * VALUE_BYTES * 1.01
 
 
 @pytest.mark.parametrize('some', [(), ('r01', 'r02')])
 def test_pieces_that_were_lost_are_pulled_from_who_has_them(some: tuple[str, ...]) -> None:
-    """A proposer that dies at once has reached two robots; the others get its value from those."""
+    """If a proposer crashes after reaching only some robots, the rest pull its value from them."""
     swarm = Swarm(4, 5, 2, lies=False, delay_ticks=1)
     large(swarm)
 
@@ -45,7 +45,7 @@ def test_pieces_that_were_lost_are_pulled_from_who_has_them(some: tuple[str, ...
     missing = 5 - 1 - len({'r01', *some})
     assert swarm.bytes_sent <= (5 + missing) * VALUE_BYTES * 1.2
     if some or vector[0] is not None:
-        # Who has it stays, f + 1 of them or more; else it may be left out.
+        # The value must be included if at least f + 1 robots hold it; otherwise it may be left out.
         assert vector[0] is not None and len(vector[0]) > VALUE_BYTES - 3
         assert swarm.sent['PiecesWanted'] >= missing
 
@@ -62,7 +62,7 @@ def test_a_value_that_a_liar_gave_to_some_only_is_in_everywhere() -> None:
     swarm.run(('a',), 1, idle=False)
     assert swarm.vectors['a', 1][6] is not None
     assert swarm.sent['PiecesWanted'] > 0
-    # All of it once, and once more for the one that was left out.
+    # Each value is sent once, and again to the robot that the liar left out.
     assert swarm.bytes_sent <= 10 * VALUE_BYTES
 
 
@@ -83,7 +83,7 @@ def test_who_waits_alone_says_so_ever_more_rarely() -> None:
     swarm.begin('a', robot)
     for _ in range(1000):
         swarm.tick()
-    # After 5, 10, 20, ... and at last every 160 ticks, a statement and the input.
+    # The statement and the input are resent after 5, 10, 20, ... and finally every 160 ticks.
     assert 8 <= swarm.sent['Statement'] <= 14
     assert swarm.sent['Piece'] <= 14
     assert not robot.up.idle
@@ -93,7 +93,7 @@ def test_lost_pieces_cost_little_more_than_what_was_lost() -> None:
     swarm = Swarm(2, 7, 2, loss=0.2)
     large(swarm)
     swarm.run(('a',), 1)
-    # A fifth of six values at each of seven robots, and a fifth of that again, and so on.
+    # Each of seven robots loses a fifth of six values, then a fifth of the resends, and so on.
     lost = 7 * 6 * 0.2 / 0.8
     assert swarm.bytes_sent < (7 + 1.7 * lost) * VALUE_BYTES
 
@@ -101,7 +101,7 @@ def test_lost_pieces_cost_little_more_than_what_was_lost() -> None:
 def test_a_storm_of_questions_ends_with_what_is_asked_about() -> None:
     swarm = Swarm(9, 7, 2, loss=0.3, delay_ticks=1)
     ticks = swarm.run(('a',), 1, idle=False)
-    # Each asks once in five ticks at most, and the six others answer.
+    # Each robot asks at most once in five ticks, and the six others reply.
     assert swarm.sent['Statement'] <= 7 * (ticks + 1) * 3
     swarm.settle_down()
     assert swarm.sent['PiecesWanted'] <= 7 * 7 * ticks
@@ -126,7 +126,7 @@ def test_no_piece_is_asked_of_a_robot_that_is_muted() -> None:
 
 
 def test_words_that_are_late_and_not_lost_are_said_again_less_where_bytes_are_few() -> None:
-    """Where answers queue for the byte budget, a wait that was too short stays longer."""
+    """When replies queue for the byte budget, the resend timeout stays increased."""
 
     def repetitions(budgeted: bool) -> int:
         count = 0

@@ -1,10 +1,10 @@
 """
-The attack on the published agreement, and that CONF holds against it.
+Tests of the attack on the published agreement, and that CONF defeats it.
 
-A liar that orders the messages keeps four robots apart for ever: it lets two of them, A, see both
-sides, so that they show it the coin, and only then makes the third, B, see the side that the coin
-does not show. Found by Ethan MacBrough in 2018, written down by Tholoniat and Gramoli ("Formal
-verification of blockchain Byzantine fault tolerance", FRIDA 2019).
+A liar that controls the message order can stall four robots forever. It lets two of them, A, see
+both values, so that they reveal the coin, and only then makes the third, B, see the opposite of the
+coin. Found by Ethan MacBrough in 2018 and described by Tholoniat and Gramoli ("Formal verification
+of blockchain Byzantine fault tolerance", FRIDA 2019).
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from swarm_consensus.features.agreed.protocol.messages import StatementKind
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 
 FOUR = QuorumSizes(4, 1, True)
-# A0 and A1 want the same; B wants the other side.
+# A0 and A1 have the same input; B has the opposite one.
 A0, A1, B, LIAR = range(4)
 A = (A0, A1)
 BOTH = 3
@@ -38,9 +38,9 @@ def a_net(coin: Callable[[int], int], a_wants: int = 0, *, confirm: bool) -> Bin
 
 class Adversary:
     """
-    The liar, and the order of all messages.
+    The liar, which also controls the order of all messages.
 
-    It knows a coin only from its own share and one that an honest robot has said.
+    It learns a coin only from its own share plus one that an honest robot has released.
     """
 
     def __init__(self, net: BinaryNet, coin: Callable[[int], int]) -> None:
@@ -52,7 +52,7 @@ class Adversary:
         return self.coin(round_) if released else None
 
     def hand_over(self, senders: tuple[int, ...], to: tuple[int, ...], *words: Word) -> None:
-        """Let words of honest robots arrive."""
+        """Deliver words from honest robots."""
         self.net.deliver(
             lambda sender, listener, word: (
                 sender in senders and listener in to and (word in words if words else True)
@@ -61,9 +61,9 @@ class Adversary:
 
     def play(self, round_: int, a_wants: int) -> int | None:
         """
-        Play a round; a_wants is the side that both of A support.
+        Play a round; `a_wants` is the value that A0 and A1 support.
 
-        :returns: the coin of the round, or None where nobody has shown it.
+        :returns: the coin of the round, or None if no honest robot has released a share.
         """
         b_wants = 1 - a_wants
         for_a, for_b = (
@@ -71,13 +71,13 @@ class Adversary:
             (StatementKind.SUPPORT, round_, b_wants),
         )
         tell = self.net.tell
-        # A0 sees f + 1 supporters of B's side: B and the liar. It holds to that.
+        # A0 sees f + 1 supporters of B's value, B and the liar, and sends AUX for it.
         tell(LIAR, A0, for_b)
         self.hand_over((B,), A, for_b)
-        # A1 sees three supporters of A's side, and holds to that.
+        # A1 sees three supporters of A's value and sends AUX for it.
         tell(LIAR, A1, for_a)
         self.hand_over((A0,), (A1,), for_a)
-        # Now both of A hear the rest of each other, and of the liar: both sides are possible.
+        # A0 and A1 now receive each other's and the liar's votes, so both values are possible.
         self.hand_over(A, A, for_a, for_b)
         for robot in A:
             tell(LIAR, robot, for_a)
@@ -86,22 +86,22 @@ class Adversary:
         self.hand_over(
             A, A, (StatementKind.AUX, round_, a_wants), (StatementKind.AUX, round_, b_wants)
         )
-        # Against CONF: both of A have to see three such words, the liar's among them.
+        # With CONF, A0 and A1 each need three CONF votes, including the liar's.
         for robot in A:
             tell(LIAR, robot, (StatementKind.CONF, round_, BOTH))
         self.hand_over(A, A, *((StatementKind.CONF, round_, saw) for saw in (1, 2, 3)))
         side = self.look_at_the_coin(round_)
         if side is None:
             return None
-        # B has seen nothing of this round yet. It is made to see what the coin does not show.
+        # B has received nothing in this round yet. Show it only the opposite of the coin.
         against = 1 - side
         tell(LIAR, B, (StatementKind.SUPPORT, round_, against))
         self.hand_over(A, (B,), (StatementKind.SUPPORT, round_, against))
         tell(LIAR, B, (StatementKind.AUX, round_, against))
         self.hand_over(A, (B,), (StatementKind.AUX, round_, against))
         tell(LIAR, B, (StatementKind.CONF, round_, 1 << against))
-        # The rest of the round arrives, too: no message is kept for ever. What the next round
-        # has to say waits for its turn.
+        # Deliver the rest of the round, because no message may be withheld forever. Messages of the
+        # next round stay queued.
         tell(LIAR, B, (None, round_, share_of(LIAR, round_)))
         self.net.deliver(
             lambda sender, listener, word: word[1] == round_ and word[0] is not StatementKind.END
@@ -110,7 +110,7 @@ class Adversary:
 
 
 def goes_apart(net: BinaryNet, round_: int, a_wants: int) -> bool:
-    """The three enter a round as they entered the first: A with a side, B with the other."""
+    """Return whether a round starts split like the first: A with one value, B with the other."""
     waiting = {(sender, seat.index, word) for sender, seat, word in net.waiting}
     fresh = {
         (sender, listener, (StatementKind.SUPPORT, round_, side))
@@ -140,8 +140,8 @@ def test_without_CONF_the_attack_holds_the_robots_for_hundreds_of_rounds(seed: i
 def test_without_CONF_every_round_leads_where_it_began_whatever_the_coin_shows(
     a_wants: int, side: int
 ) -> None:
-    # A wants a side and B the other, before and after: there are two such states, and these four
-    # cases lead from each of them, for each side of the coin, to one of them. So it never ends.
+    # There are two states in which A and B support opposite values. For either coin, each of them
+    # leads to one of the two again, so the agreement never ends.
     coin = lambda round_: side
     net = a_net(coin, a_wants, confirm=False)
     assert goes_apart(net, 0, a_wants)
@@ -155,7 +155,7 @@ ROUNDS = 7
 @pytest.mark.parametrize('a_wants', [0, 1])
 def test_with_CONF_the_same_attack_fails_for_every_coin(a_wants: int) -> None:
     for sides in product((0, 1), repeat=ROUNDS):
-        # The first round that shows the side of round 0 again ends it.
+        # The agreement ends in the first round whose coin equals that of round 0.
         last = next((at for at in range(1, ROUNDS) if sides[at] == sides[0]), ROUNDS)
         coin = lambda round_, sides=sides: (*sides, sides[0])[min(round_, ROUNDS)]
         net = a_net(coin, a_wants, confirm=True)
@@ -166,11 +166,11 @@ def test_with_CONF_the_same_attack_fails_for_every_coin(a_wants: int) -> None:
                 break
             side = adversary.play(round_, wanted)
             if round_ == 0:
-                # It saw the coin, and B could not be kept apart: all go on with the coin's side.
+                # The adversary saw the coin but could not isolate B, so all adopt the coin's value.
                 assert side == sides[0]
                 assert not goes_apart(net, 1, side)
             wanted = sides[0]
-            # Whatever the liar keeps back, the honest robots' words arrive in the end.
+            # The honest robots' words arrive eventually, whatever the liar withholds.
             net.run(first_in_first_out)
         assert net.hold_to_the_end() == sides[0], sides
         assert max(net[robot].round for robot in (A0, A1, B)) <= last, sides
@@ -185,7 +185,7 @@ def sides_gone_on_with(net: BinaryNet, round_: int) -> set[int]:
 
 
 def lie(random: Random, net: BinaryNet, to: int, sides: tuple[int, ...]) -> None:
-    """Tell a robot something about these sides in round 0."""
+    """Send a robot a random round-0 vote from the liar for one of `sides`."""
     kind, side = (
         random.choice((StatementKind.SUPPORT, StatementKind.AUX, StatementKind.CONF)),
         random.choice(sides),
@@ -195,7 +195,7 @@ def lie(random: Random, net: BinaryNet, to: int, sides: tuple[int, ...]) -> None
 
 
 def some_word(random: Random, net: BinaryNet, wanted: Callable[[int, Word], bool]) -> None:
-    """Let a wanted word arrive, at random; any, where none is wanted."""
+    """Deliver a random word that matches `wanted`, or any word if none does."""
     waiting = range(len(net.waiting))
     good = [at for at in waiting if wanted(net.waiting[at][1].index, net.waiting[at][2])]
     at = random.choice(good or waiting)
@@ -204,11 +204,11 @@ def some_word(random: Random, net: BinaryNet, wanted: Callable[[int, Word], bool
 
 def escapes(seed: int, *, confirm: bool) -> bool:
     """
-    Find out whether someone can still come to see either side alone when the coin is known.
+    Return whether a robot can still be steered to either value after the coin is known.
 
-    The swarm is led to the first share at random, one robot being slow; from there, one and the
-    same past goes on twice, once with each side of the coin, in many orders. A robot that goes on
-    with what the coin does not show has seen that alone.
+    The swarm runs randomly, with one slow robot, until the first share is released. That state is
+    then continued in many orders for each outcome of the coin. A robot that adopts the opposite of
+    the coin has seen only that value.
     """
     random = Random(seed)
     future = [0]

@@ -1,4 +1,4 @@
-"""Agreement on one bit by a common coin: rule by rule, and all inputs against all liars."""
+"""Tests of binary agreement with a common coin: each rule, and all inputs against all liars."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ END = (StatementKind.END, 0, 1)
 
 
 class Robot:
-    """Robot 0 of a swarm, alone with what a test tells it."""
+    """Robot 0 of a swarm, which receives messages only from the test."""
 
     def __init__(
         self,
@@ -79,7 +79,7 @@ def test_a_side_is_supported_once_f_plus_1_do_and_not_before(thresholds: QuorumS
 def test_a_side_is_held_to_once_2f_plus_1_support_it(thresholds: QuorumSizes) -> None:
     robot = Robot(thresholds)
     robot.node.propose(1)
-    # Its own support is one of them.
+    # The robot's own support counts towards the 2f + 1.
     for sender in range(1, 2 * thresholds.faults):
         robot.hear(StatementKind.SUPPORT, 0, 1, sender)
         assert robot.said(StatementKind.AUX) == []
@@ -103,7 +103,7 @@ def test_who_holds_to_a_side_that_is_not_possible_here_is_not_counted_until_it_i
     robot.hear(StatementKind.AUX, 0, 0, 2)
     assert robot.node.round == 0
     robot.hear(StatementKind.SUPPORT, 0, 0, 2, 3)
-    # Both sides were seen, so round 1 begins with the coin's, 1.
+    # Both values were seen, so round 1 starts with the coin's value, 1.
     assert (robot.node.round, robot.said(StatementKind.SUPPORT, 1)) == (1, [1])
 
 
@@ -177,7 +177,7 @@ def test_what_n_minus_f_robots_saw_alone_is_decided_though_this_one_saw_both() -
     robot.hear(StatementKind.CONF, 0, BOTH, 4)
     for sender in (1, 2):
         robot.node.receive_share(sender, 0, share_of(sender, 0))
-    # Four saw 1 alone, and two both: the coin's side is gone on with, and nothing decided.
+    # Four robots saw only 1 and two saw both, so the coin's value is adopted without a decision.
     assert (robot.node.round, robot.node.decision) == (1, None)
 
     robot = Robot(SEVEN, fixed=lambda round_: None)
@@ -213,7 +213,7 @@ def up_to_the_coin() -> Robot:
 def test_a_share_that_is_none_is_counted_once_and_never_used() -> None:
     robot = up_to_the_coin()
     robot.node.receive_share(5, 0, b'none')
-    # Nor the share of another robot or round, nor another one of the same robot.
+    # Another robot's share is refused too, and a second share from robot 5 is ignored.
     robot.node.receive_share(6, 0, share_of(1, 0))
     robot.node.receive_share(5, 0, b'again')
     assert robot.node.refused_shares == 2
@@ -221,7 +221,7 @@ def test_a_share_that_is_none_is_counted_once_and_never_used() -> None:
     robot.node.receive_share(1, 0, share_of(1, 0))
     assert robot.node.decision is None
     robot.node.receive_share(2, 0, share_of(2, 0))
-    # f + 1 = 3: its own, and those of 1 and 2.
+    # The f + 1 = 3 shares are the robot's own and those of robots 1 and 2.
     assert robot.node.decision == 1 and robot.node.refused_shares == 2
 
 
@@ -239,7 +239,7 @@ def test_shares_are_checked_when_the_coin_is_needed_and_no_more_of_them_than_it_
 
 
 def test_the_first_share_of_a_robot_is_kept() -> None:
-    # A liar can spoil its own share only; but nobody else can put one in its place afterwards.
+    # A liar can spoil only its own share, and a stored share cannot be replaced.
     robot = Robot(SEVEN, fixed=lambda round_: None)
     for sender in (1, 2):
         robot.node.receive_share(sender, 0, share_of(sender, 0))
@@ -278,7 +278,7 @@ def test_END_counts_as_support_and_AUX_and_CONF_in_the_rounds_that_come() -> Non
         assert robot.shares == list(range(round_ + 1))
         for sender in (3, 4):
             robot.node.receive_share(sender, round_, share_of(sender, round_))
-        # The coin shows 0: on with 1.
+        # The coin shows 0, so the robot continues with 1.
         assert robot.said(StatementKind.SUPPORT, round_ + 1) == [1]
 
 
@@ -290,7 +290,7 @@ def test_END_does_not_count_beside_what_the_same_robot_said_in_that_round() -> N
     robot.hear(StatementKind.AUX, 0, 0, 1, 2)
     robot.hear(*END, 1, 2)
     robot.hear(StatementKind.AUX, 0, 1, 3, 4)
-    # 1, 2 hold to 0 and 0, 3, 4 to 1: both sides were seen, and nothing is decided.
+    # Robots 1 and 2 sent AUX 0, and robots 0, 3 and 4 sent AUX 1, so nothing is decided.
     assert (robot.node.round, robot.node.decision) == (1, None)
 
 
@@ -303,7 +303,7 @@ def test_f_ENDs_alone_have_nobody_support_their_side() -> None:
     assert robot.said(StatementKind.SUPPORT) == [0, 1]
 
 
-# -- what contradicts, and what is none of this agreement -----------------------------------------
+# -- contradictory and invalid votes ---------------------------------------------------------------
 
 
 @pytest.mark.parametrize(
@@ -363,7 +363,7 @@ def test_words_far_ahead_are_not_remembered() -> None:
         assert robot.node.receive(1, StatementKind.AUX, round_, 0)
         robot.node.receive_share(1, round_, b'none')
     assert not robot.node.receive(1, StatementKind.AUX, ROUNDS_AHEAD, 1)
-    # A robot that remembered it would call this a contradiction.
+    # This would be a contradiction if the earlier vote had been stored.
     assert robot.node.receive(1, StatementKind.AUX, ROUNDS_AHEAD + 1, 1)
 
 
@@ -380,7 +380,7 @@ def test_support_is_given_in_rounds_that_are_over_here() -> None:
     assert robot.said(StatementKind.SUPPORT) == [0]
     robot.hear(StatementKind.SUPPORT, 0, 1, 3)
     assert robot.said(StatementKind.SUPPORT) == [0, 1]
-    # Nothing else is said there any more.
+    # A finished round gets no other votes.
     robot.hear(StatementKind.SUPPORT, 0, 1, 4, 5)
     assert robot.said(StatementKind.AUX) == [0]
 
@@ -406,7 +406,7 @@ def test_only_the_first_input_counts() -> None:
     assert robot.said(StatementKind.SUPPORT) == [0]
 
 
-# -- all together ---------------------------------------------------------------------------------
+# -- full runs -------------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize('strategy', [*STRATEGIES, 'two faces'])

@@ -1,4 +1,4 @@
-"""Reliable broadcast: what Bracha's rules say, one robot at a time, and what liars try on them."""
+"""Tests of reliable broadcast at one robot: Bracha's rules and attacks by liars."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ PROPOSER = 3
 
 
 class Robot(ReliableBroadcast):
-    """One robot, alone with what a test tells it."""
+    """One robot, which receives messages only from the test."""
 
     def __init__(
         self, me: int = 0, thresholds: QuorumSizes = FOUR, proposer: int = PROPOSER
@@ -150,7 +150,7 @@ def test_nobody_is_ready_for_two_values() -> None:
 def test_2f_plus_1_ready_robots_deliver_it(thresholds: QuorumSizes) -> None:
     rb = Robot(thresholds=thresholds)
     rb.get(A)
-    # Its own is one of them, from the (f + 1)th on.
+    # The robot's own READY counts too, once f + 1 others are ready.
     rb.hear('ready', A, *range(1, 2 * thresholds.faults))
     assert rb.delivered is None
     rb.hear('ready', A, 2 * thresholds.faults)
@@ -271,7 +271,7 @@ def test_a_value_of_more_pieces_than_can_be_told_is_refused() -> None:
         )
 
 
-# -- where robots only crash ----------------------------------------------------------------------
+# -- crash faults only -----------------------------------------------------------------------------
 
 FIVE_CRASH = QuorumSizes(5, 2, False)
 
@@ -296,12 +296,12 @@ def test_where_robots_only_crash_one_echo_is_believed_and_the_value_pulled() -> 
     assert rb.delivered == A
 
 
-# -- what liars try -------------------------------------------------------------------------------
+# -- attacks by liars ------------------------------------------------------------------------------
 
 
 def test_what_only_the_proposer_vouches_for_never_bars_the_way_to_what_others_hold() -> None:
-    # The liar gives us one piece of a value that nobody else ever gets, and echoes it, so that we
-    # would ask for the rest: it alone, for ever, were the smaller hash the one asked for first.
+    # The liar sends one piece of a value that no other robot gets, and echoes it. If the smaller
+    # hash were requested first, we would request only that value forever.
     bait, value = sorted_by_root(b'aaaaa', b'bbbbb')
     rb = Robot()
     rb.receive_piece(PROPOSER, cut(bait)[0])
@@ -326,8 +326,8 @@ def test_what_robots_are_ready_for_is_asked_for_before_what_more_robots_echo() -
 
 
 def test_however_many_values_a_liar_spreads_the_one_that_is_delivered_has_room() -> None:
-    # Far more robots than it takes to bear one liar: three values are echoed by f + 1 robots each,
-    # a fourth was begun by the proposer, and the fifth is the one that all others deliver.
+    # With far more robots than one liar requires, three values are each echoed by f + 1 robots, the
+    # proposer started a fourth, and all others deliver a fifth.
     thresholds = QuorumSizes(16, 1, True)
     rb = Robot(thresholds=thresholds, proposer=15)
     *spread, begun, value = (bytes([letter]) * 8 for letter in b'abcde')
@@ -345,7 +345,7 @@ def test_however_many_values_a_liar_spreads_the_one_that_is_delivered_has_room()
 
 
 def test_digests_of_another_length_are_no_digests_though_their_hash_is_that_of_the_value() -> None:
-    # Kept, they would be handed on with every piece, and whoever asks us for one would refuse it.
+    # If stored, these digests would be forwarded with every piece, and peers would refuse them.
     value = b'0123456789'
     first = cut(value)[0]
     own, second, third = first.digests

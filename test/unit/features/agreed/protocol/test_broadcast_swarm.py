@@ -1,8 +1,8 @@
 """
-Reliable broadcast among four robots: one value for all or none for anybody, whatever a liar does.
+Tests that four robots all deliver the same value or none, whatever a liar does.
 
-Where single pieces are enough, every lie is tried: what the liar offers, echoes and is ready for,
-towards each robot.
+For single-piece values, every combination of the liar's offer, echo and ready towards each robot is
+tried.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ class Net:
             self.say(robot, ('ready', ready))
 
     def pull(self, attempt: int) -> None:
-        """Ask those who hold what is missing somewhere, one at a time."""
+        """Request missing pieces from the robots that hold them, one holder per attempt."""
         for robot, rb in self.robots.items():
             wanted = rb.wanted()
             if wanted is None:
@@ -108,7 +108,7 @@ class Net:
         return next(iter(delivered))
 
 
-# What the liar does towards one robot: the value that it offers, echoes, and is ready for.
+# The liar's options towards one robot: the value that it offers, echoes and is ready for.
 ONE = list(product((None, A, B), repeat=3))
 
 
@@ -129,7 +129,7 @@ def last_in_first_out(waiting: int) -> int:
 @pytest.mark.parametrize('name', ['first in first out', 'last in first out', 'shuffled'])
 def test_whatever_a_lying_proposer_says_to_each_all_robots_get_one_value_or_none(name: str) -> None:
     delivered = set()
-    # Which honest robot is which makes no difference.
+    # The honest robots are interchangeable, so their order does not matter.
     for seed, towards in enumerate(combinations_with_replacement(ONE, 3)):
         order = {
             'first in first out': first_in_first_out,
@@ -180,7 +180,7 @@ def test_what_an_honest_proposer_puts_in_is_what_all_get_whatever_a_liar_says_of
 ) -> None:
     net = Net(range(3), proposer=0)
     net.propose(b'the value of it')
-    # Also pieces of other values, said to be the proposer's.
+    # The liar also sends pieces of other values and attributes them to the proposer.
     for robot, (offered, _, _) in enumerate(towards):
         if offered is not None:
             net.waiting.append((LIAR, robot, ('piece', cut(offered, 0)[0])))
@@ -193,7 +193,7 @@ def test_a_value_that_no_honest_robot_holds_is_never_delivered() -> None:
     net = Net(range(3), LIAR)
     lie(net, [(A, A, A), (None, A, A), (None, A, A)])
     net.run(first_in_first_out)
-    # One honest echo and the liar's are f + 1: the value is pulled, and all get it after all.
+    # One honest echo plus the liar's make f + 1, so the value is pulled and all deliver it.
     assert net.hold_to_all_or_none() == A
     net = Net(range(3), LIAR)
     lie(net, [(None, A, A), (None, A, A), (None, A, A)])
@@ -211,7 +211,7 @@ def test_where_robots_crash_a_delivered_value_reaches_all_that_stay(
         robots = range(thresholds.robots)
         net = Net(robots, 0, thresholds)
         net.propose(b'the value of it')
-        # The proposer and others crash in the middle; what is still under way is lost in part.
+        # Random robots, possibly the proposer, crash midway; some of their messages are lost.
         crashing = random.sample(robots, random.randint(0, thresholds.faults))
         before = set()
         for robot in crashing:

@@ -1,4 +1,4 @@
-"""Robots that were away, or lost their disk, come to where the others are, and believe no liar."""
+"""Tests that robots catch up after an absence or disk loss without trusting liars."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from swarm_consensus.features.agreed.protocol.voice import members
 
 
 def missed_the_first_of_two(swarm: Swarm) -> Robot:
-    """Let all settle two epochs, but one robot that has heard of the second only."""
+    """Settle two epochs while r00 receives only the second; return r00."""
 
     def swallows(sender: str, name: str, message: Message) -> bool:
         first = isinstance(message, (Statement, Piece)) and message.epoch == 1
@@ -40,7 +40,7 @@ def missed_the_first_of_two(swarm: Swarm) -> Robot:
 
 
 def told(swarm: Swarm, newest: int) -> OutcomeNotification:
-    """Return what honest robots tell at some epoch of subject 'a'."""
+    """Return the notification that honest robots send for epoch `newest` of subject 'a'."""
     recent = tuple((each, digest(swarm.outcomes['a', each])) for each in range(1, newest + 1))
     return OutcomeNotification('a', recent, swarm.outcomes['a', newest])
 
@@ -50,7 +50,7 @@ def test_an_outcome_that_was_caught_up_is_told_before_what_follows_on_it() -> No
     behind = missed_the_first_of_two(swarm)
     for name in ('r01', 'r02'):
         behind.up.receive(name, told(swarm, 1))
-    # The driver judges by the outcome before, so a wrong order gives another outcome.
+    # Each outcome depends on the previous one, so a wrong order would change it.
     swarm.carry_out(behind)
     assert behind.settled['a'] == 2
     assert {('a', 1), ('a', 2)} <= behind.ended.keys()
@@ -78,7 +78,7 @@ def without(swarm: Swarm, name: str, subjects: tuple[str, ...], epochs: int) -> 
 def settled_before(
     swarm: Swarm, names: tuple[str, ...], epoch: int, subjects: tuple[str, ...]
 ) -> None:
-    """Let robots come from a disk on which subjects are settled."""
+    """Boot robots from disks on which `subjects` are settled up to `epoch`."""
     recent = tuple((each, digest(b'x')) for each in range(max(1, epoch - 15), epoch + 1))
     for subject in subjects:
         swarm.outcomes[subject, epoch] = b'x'
@@ -167,7 +167,7 @@ def test_a_robot_that_lost_its_disk_never_contradicts_what_it_said(seed: int) ->
     assert lost.up.free_epoch('new') is None
     swarm.run(('a', 'b', 'c'), 9)
     assert not lost.up.recovering
-    # Nobody has seen it contradict itself, and it takes part again.
+    # No peer has seen the robot contradict itself, and it participates again.
     assert all(not robot.up.dropped['CONTRADICTION'] for robot in swarm.up)
     assert any(
         swarm.vectors[where][1] == value
@@ -212,9 +212,10 @@ def test_pages_without_end_do_not_hold_a_robot() -> None:
 @pytest.mark.parametrize('case', ['missed', 'rebooted', 'behind'])
 def test_who_was_told_the_outcome_still_helps_those_who_were_not(case: str) -> None:
     """
-    Two liars help one robot to the end, tell its outcome to another one, and fall silent.
+    Two liars help one robot finish, report the outcome to another one, and fall silent.
 
-    The three that are left need the words of all five, and are told the outcome by two only.
+    The remaining three need the votes of all five honest robots, and only two report the outcome to
+    them.
     """
     swarm = Swarm(3, 7, 2)
     liars = ('r05', 'r06')
@@ -225,7 +226,7 @@ def test_who_was_told_the_outcome_still_helps_those_who_were_not(case: str) -> N
         if sender not in liars or name not in ('r02', 'r03', 'r04'):
             return False
         if isinstance(message, Statement):
-            # They never learn that the input of r00 is not in.
+            # These robots never learn that r00's input was excluded.
             return bool(message.settled) or any(
                 members(mask)[0] == 0
                 and (kind is StatementKind.END or (kind is StatementKind.AUX and round_))
@@ -251,7 +252,7 @@ def test_who_was_told_the_outcome_still_helps_those_who_were_not(case: str) -> N
     assert swarm.robots['r00'].settled == {'a': newest}
     swarm.swallows = lambda sender, name, message: False
     if case == 'rebooted':
-        # What it may still say there outlives a reboot.
+        # The robot can still vote in that epoch after a reboot.
         swarm.boot('r00')
     while not all(robot.settled.get('a') == newest for robot in left):
         swarm.tick()
@@ -270,7 +271,7 @@ def test_an_answer_that_comes_late_gives_new_hope() -> None:
     behind.up.returned()
     for _ in range(500):
         swarm.tick()
-    # It asks rarely by now, and would soon have given up; one more robot tells it.
+    # The robot has backed off and is about to stop retrying when one more peer replies.
     wanted = behind.up._catch_up._wanted['a']
     due = wanted.due
     assert wanted.times >= 6
@@ -290,6 +291,6 @@ def test_a_liar_gives_hope_once() -> None:
     for epoch in range(10, 1010):
         robot.up.receive('r03', Statement('a', epoch, False))
         swarm.tick()
-    # Eight times at most, then a liar may begin anew.
+    # A claim causes at most eight requests; after that, a liar can start a new one.
     assert swarm.sent['OutcomeWanted'] < 1000 / 100 * 8
     swarm.settle_down()

@@ -1,4 +1,4 @@
-"""A user's own rule: found or refused at configure, and never the end of a robot."""
+"""Tests that custom rules are validated at configure time and never crash a robot."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ Write = Callable[[str], str]
 
 @pytest.fixture
 def write(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Write]:
-    """Write the body of `def rule(votes, subject)` into a module; returns the entry point."""
+    """Yield a function that writes a rule body into a module and returns its entry point."""
     monkeypatch.syspath_prepend(tmp_path)
     names: list[str] = []
 
@@ -47,7 +47,7 @@ def by_rule(rule: str, *cast: Ballot, **more: Any) -> EpochOutcome:
 
 
 def test_rule_decides_from_plain_values(write: Write) -> None:
-    """The whole of what it is told, exactly."""
+    """A rule receives exactly the expected plain values."""
     rule = write('return None')
     told: list[Any] = []
     module = importlib.import_module(rule.partition(':')[0])
@@ -125,7 +125,7 @@ def test_none_decides_nothing(write: Write) -> None:
 
 
 def test_rule_cannot_change_what_others_see(write: Write) -> None:
-    """What it is given is its own."""
+    """A rule receives its own copy of the arguments."""
     rule = write(
         "votes[0]['log_likelihood'][0] = 9\nvotes.clear()\nsubject['labels'].clear()\n"
         "return 'fox', 1"
@@ -186,7 +186,7 @@ def test_free_choices_have_bounds_too(write: Write, body: str, reason: str) -> N
 
 
 def test_text_of_an_exception_stays_out_of_the_reason(write: Write) -> None:
-    """It may hold what differs between robots, such as the address of an object."""
+    """The exception text is omitted, because it may differ between robots (object addresses)."""
     rule = write('raise ValueError(object())')
     assert by_rule(rule, CAT, CAT, CAT).reason == f"the rule '{rule}' raised ValueError in line 2"
 
@@ -242,6 +242,6 @@ def test_what_cannot_be_loaded_is_said_at_configure(
 
 
 def test_function_without_a_signature_is_tried() -> None:
-    """Some builtins have none; what they return is looked at like any result."""
+    """A builtin without a signature is accepted; its result is validated like any other."""
     assert load_rule('builtins:max') is max
     load_rule.cache_clear()

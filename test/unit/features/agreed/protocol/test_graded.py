@@ -1,4 +1,4 @@
-"""Agreement on one bit by local coins: rule by rule, and all inputs against all liars."""
+"""Tests of binary agreement with local coins: each rule, and all inputs against all liars."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ FIVE_CRASH = QuorumSizes(5, 2, False)
 
 
 class Robot:
-    """Robot 0 of a swarm, alone with what a test tells it."""
+    """Robot 0 of a swarm, which receives messages only from the test."""
 
     def __init__(self, thresholds: QuorumSizes, seed: int = 1) -> None:
         self.voice = Voice('s', 1, thresholds.robots)
@@ -41,7 +41,7 @@ class Robot:
 
 
 def first_half(thresholds: QuorumSizes, *held: int) -> Robot:
-    """Robot 0 proposes 0; both sides are possible, and robots 1, 2, ... hold to these."""
+    """Return robot 0 with input 0, both values possible, and AUX `held` from robots 1, 2, ..."""
     robot = Robot(thresholds)
     robot.node.propose(0)
     for side in (0, 1):
@@ -90,7 +90,7 @@ def test_who_holds_to_what_is_not_possible_here_is_not_counted_until_it_is() -> 
 
 
 def second_half(thresholds: QuorumSizes, *values: int) -> Robot:
-    """Neither came out at robot 0; these are possible in the second half."""
+    """Return robot 0 after a first half that yielded NEITHER, with `values` now possible."""
     robot = first_half(thresholds, *[0] * (thresholds.heard - 2), 1)
     for value in values:
         robot.hear(StatementKind.SUPPORT_GRADE, 0, value, *range(1, thresholds.robots))
@@ -121,7 +121,7 @@ def test_what_n_minus_f_robots_hold_to_and_no_fewer_is_decided(thresholds: Quoru
 
 
 def test_whoever_hears_of_a_side_in_the_second_half_goes_on_with_it() -> None:
-    # The coin of round 0 is 1, so only the side heard of can bring 0.
+    # The coin of round 0 is 1, so 0 can only come from the received GRADE vote.
     robot = second_half(FOUR, NEITHER, 0)
     robot.hear(StatementKind.GRADE, 0, NEITHER, 1)
     robot.hear(StatementKind.GRADE, 0, 0, 2)
@@ -191,11 +191,11 @@ def test_support_is_given_in_rounds_that_are_over_here(kind: StatementKind, valu
     assert robot.said(kind) == [*before, 1]
 
 
-# -- the rules where robots only crash ------------------------------------------------------------
+# -- the rules with crash faults only --------------------------------------------------------------
 
 
 def crash_first_half(thresholds: QuorumSizes, *held: int) -> Robot:
-    """Robot 0 holds to the first of these, robots 1, 2, ... to the others."""
+    """Return robot 0 with input `held[0]` and the remaining AUX votes from robots 1, 2, ..."""
     robot = Robot(thresholds)
     robot.node.propose(held[0])
     for sender, side in enumerate(held[1:], start=1):
@@ -214,8 +214,8 @@ def test_more_than_half_of_all_robots_bring_a_side_out_of_the_first_half() -> No
 
 
 def test_nobody_leaves_a_round_without_a_word_in_it() -> None:
-    # Robot 0 crashes, and only robot 1 has heard of it. Robot 1 has no input yet: went it on to
-    # round 1 with what it heard of the two others, robot 2 would wait for a second word for ever.
+    # Robot 0 crashes after reaching only robot 1, which has no input yet. If robot 1 advanced to
+    # round 1 on the other two votes, robot 2 would wait forever for a second vote.
     net = BinaryNet(graded(THREE_CRASH, Random(1)), {0: 0, 1: None, 2: 1})
     net.deliver(lambda sender, to, word: to != 2 and word[1] == 0)
     net.waiting = [entry for entry in net.waiting if entry[0] != 0]
@@ -234,7 +234,7 @@ def test_who_has_no_input_yet_decides_at_the_word_of_another() -> None:
 
 def test_half_of_all_robots_or_fewer_bring_neither_out() -> None:
     assert crash_first_half(FIVE_CRASH, 1, 1, 0).said(StatementKind.GRADE) == [NEITHER]
-    # Three of six are no majority, though they are more than the one that spoke against them.
+    # Three of six are not a majority, even though only one robot voted against them.
     assert crash_first_half(QuorumSizes(6, 2, False), 1, 1, 1, 0).said(StatementKind.GRADE) == [
         NEITHER
     ]
@@ -247,7 +247,7 @@ def test_half_of_all_robots_or_fewer_bring_neither_out() -> None:
         (0, (0, NEITHER), None, 1, [0]),
         (0, (NEITHER, NEITHER), None, 1, [0]),
         (NEITHER, (0, NEITHER), None, 1, [0]),
-        # The coin of round 0.
+        # With only NEITHER, the coin of round 0 is adopted.
         (NEITHER, (NEITHER, NEITHER), None, 1, [1]),
     ],
 )
@@ -263,16 +263,16 @@ def test_f_plus_1_words_of_a_side_decide_it_and_one_is_gone_on_with(
     assert robot.said(StatementKind.AUX, 1) == gone_on_with
 
 
-# -- what comes out of a half ---------------------------------------------------------------------
+# -- results of a half round -----------------------------------------------------------------------
 
 
 def came_out(thresholds: QuorumSizes, me: int, own: int, heard: list[tuple[int, int]]) -> int:
-    """What the first half gives a robot that holds to a side and hears these of the others."""
+    """Return the first half's result at a robot with input `own` and the AUX votes `heard`."""
     voice = Voice('s', 1, thresholds.robots)
     node = GradedAgreement(thresholds, me, ABOUT, voice, Random(1))
     node.propose(own)
     if thresholds.lies:
-        # Both sides are possible everywhere, the own one first.
+        # Make both values possible, the robot's own value first.
         for side in (own, 1 - own):
             for sender in range(thresholds.robots):
                 node.receive(sender, StatementKind.SUPPORT, 0, side)
@@ -292,7 +292,7 @@ def test_at_most_one_side_comes_out_of_a_half_whatever_each_hears(thresholds: Qu
         for me in honest:
             others = [robot for robot in range(thresholds.robots) if robot != me]
             for order in permutations(others, thresholds.heard - 1):
-                # What a liar holds to may be something else at everybody.
+                # A liar may send a different AUX vote to each robot.
                 for lies in product((0, 1), repeat=liars):
                     sides = (*held, *lies)
                     heard = [(robot, sides[robot]) for robot in order]
@@ -302,7 +302,7 @@ def test_at_most_one_side_comes_out_of_a_half_whatever_each_hears(thresholds: Qu
 
 
 def sides_out_by_round(net: BinaryNet, kind: StatementKind) -> dict[int, set[int]]:
-    """The sides that came out of first halves, before anybody had decided."""
+    """Return the values that the first half of each round yielded before any robot decided."""
     sides: dict[int, set[int]] = {}
     for _, (said, round_, value) in net.said:
         if said is StatementKind.END:
@@ -312,7 +312,7 @@ def sides_out_by_round(net: BinaryNet, kind: StatementKind) -> dict[int, set[int
     return sides
 
 
-# -- all together ---------------------------------------------------------------------------------
+# -- full runs -------------------------------------------------------------------------------------
 
 ALL = [*STRATEGIES, 'two faces']
 
@@ -398,7 +398,7 @@ def test_what_all_want_is_decided_in_the_first_round() -> None:
         assert {net[robot].round for robot in inputs} == {0}
 
 
-# -- what contradicts, and what is none of this agreement -----------------------------------------
+# -- contradictory and invalid votes ---------------------------------------------------------------
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""Nothing that a robot sends raises, whatever state it meets, and a lone liar decides nothing."""
+"""Tests that no peer message raises in any state, and that one liar cannot force a decision."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ def test_nothing_that_robots_send_raises_or_fills_a_slot_twice(
         net.hold_to_slots(0, robot.voice.take_new())
         for proposer, root, indexes, _ in robot.wanted():
             robot.pieces(proposer, root, indexes)
-    # All that it says can be taken up again, and by another robot.
+    # The robot's full statement can be restored, and another robot accepts it.
     again = CommonSubset(rules, 's', 1, Random(2), robot.voice.everything(False))
     net.hold_to_slots(0, again.voice.everything(False))
     other = CommonSubset(SubsetRules(robots, 1, thresholds, PIECES, None), 's', 1, Random(1))
@@ -109,7 +109,7 @@ def test_one_liar_alone_settles_nothing_and_has_nobody_speak_for_it(
             robot.receive(3, message)
     said = robot.voice.everything(False)
     assert (said.votes, said.readies, said.shares) == ((), (), ())
-    # It echoes what the liar itself put in, at most.
+    # The robot echoes at most the liar's own input.
     assert {proposer for proposer, _ in said.echoes} <= {3}
     assert robot.vector is None and robot.inputs == (None,) * 4 and robot.speakers <= 1
 

@@ -1,8 +1,7 @@
 """
-The tests find the classic mistakes: each is built in, one at a time, and is caught.
+Mutation tests: each classic mistake is injected in turn and must be detected.
 
-A mutation replaces one method for one test. That nothing is found without any is what test_storm.py
-says.
+A mutation replaces one method for one test. test_storm.py checks that the unmodified code passes.
 """
 
 from __future__ import annotations
@@ -33,11 +32,11 @@ Patch = pytest.MonkeyPatch
 
 
 def count(monkeypatch: Patch, name: str, wrong: Callable[[QuorumSizes], int]) -> None:
-    """Have all rules count to another number."""
+    """Replace a quorum size in all rules."""
     monkeypatch.setattr(QuorumSizes, name, property(wrong))
 
 
-# -- the numbers ----------------------------------------------------------------------------------
+# -- quorum sizes ----------------------------------------------------------------------------------
 
 
 def f_robots_are_believed(monkeypatch: Patch) -> None:
@@ -387,7 +386,7 @@ def nothing_is_pulled(monkeypatch: Patch) -> None:
     monkeypatch.setattr(ReliableBroadcast, 'wanted', lambda rb: None)
 
 
-# -- the voice and the common subset --------------------------------------------------------------
+# -- `Voice` and the common subset -----------------------------------------------------------------
 
 
 def a_reboot_forgets_what_was_voted(monkeypatch: Patch) -> None:
@@ -460,9 +459,9 @@ def a_settled_robot_hears_no_votes(monkeypatch: Patch) -> None:
     monkeypatch.setattr(CommonSubset, 'receive', receive)
 
 
-# -- they are caught ------------------------------------------------------------------------------
+# -- detection of the mutations --------------------------------------------------------------------
 
-# Caught by bad weather within SEEDS_MAX seeds.
+# Random fault injection detects these mutations within SEEDS_MAX seeds.
 BY_STORM: list[Callable[[Patch], None]] = [
     all_robots_are_waited_for,
     AUX_is_said_for_every_possible_side,
@@ -479,7 +478,7 @@ BY_STORM: list[Callable[[Patch], None]] = [
     an_input_that_is_in_is_not_waited_for,
     an_input_is_in_because_it_came_here,
 ]
-# These take many seeds, or a liar with a plan; each has a test that is about it.
+# These mutations need many seeds or a targeted attack, so each has a dedicated test.
 BY_TEST: list[tuple[Callable[[Patch], None], Callable[[], None]]] = [
     (
         f_robots_are_believed,

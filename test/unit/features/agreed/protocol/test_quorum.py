@@ -1,4 +1,4 @@
-"""Quorum arithmetic against slow twins that try every set of robots, and of faulty ones."""
+"""Tests of quorum sizes against brute force over all sets of robots and of faulty ones."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ def sets(robots: int, size: int) -> list[Robots]:
 
 
 def borne(lies: bool) -> Iterator[QuorumSizes]:
-    """Every swarm up to a size, with every number of faulty robots that it bears."""
+    """Yield each swarm size up to ROBOTS_MAX with each number of faults that it tolerates."""
     for robots in range(1, ROBOTS_MAX + 1):
         for faults in range(faults_most(robots, lies) + 1):
             yield QuorumSizes(robots, faults, lies)
 
 
 def least(robots: int, holds: Callable[[list[Robots], list[Robots]], bool], faulty: int) -> int:
-    """Return the least size of which all sets of robots hold something, whichever are faulty."""
+    """Return the smallest set size for which `holds` is true, whichever robots are faulty."""
     sizes = range(1, robots + 1)
     return next(size for size in sizes if holds(sets(robots, size), sets(robots, faulty)))
 
@@ -37,17 +37,17 @@ def meet(some: list[Robots], faulty: list[Robots]) -> bool:
 
 
 def reach(some: list[Robots], faulty: list[Robots]) -> bool:
-    """Each of these sets has a robot that is not faulty."""
+    """Return whether each set contains a robot that is not faulty."""
     return all(each - out for each in some for out in faulty)
 
 
 def always_meet(some: list[Robots], others: list[Robots], faulty: list[Robots]) -> bool:
-    """Any two have a robot in common, whichever are faulty, that is not among those."""
+    """Return whether any two sets share a non-faulty robot, whichever robots are faulty."""
     return all((x & y) - liars for x in some for y in others for liars in faulty)
 
 
 def can_bear_slow(robots: int, faults: int, lies: bool) -> bool:
-    """What all but the faulty ones say has to bind the others, whoever is heard."""
+    """Return whether any two sets of n - f robots intersect in a robot that does not lie."""
     if faults >= robots:
         return False
     heard = sets(robots, robots - faults)
@@ -109,7 +109,7 @@ def test_what_is_no_swarm_is_refused(robots: int, faults: int) -> None:
 def test_echo_is_the_least_number_of_which_any_two_sets_meet_in_an_honest_robot() -> None:
     for t in borne(lies=True):
         assert t.echo == least(t.robots, meet, t.faults), t
-        # The honest ones reach it alone.
+        # The honest robots alone can reach the echo quorum.
         assert t.echo <= t.heard
 
 
@@ -134,7 +134,7 @@ def test_majority_is_the_least_number_of_which_any_two_sets_meet(lies: bool) -> 
 
 def test_honest_majority_is_the_least_number_with_f_plus_1_honest_ones_in_it() -> None:
     for t in borne(lies=True):
-        # So many that, were f more of them faulty, one honest robot were left: 2f of them out.
+        # A set has f + 1 honest robots exactly if one robot remains after removing any 2f.
         assert t.honest_majority == least(t.robots, reach, 2 * t.faults), t
         assert t.honest_majority <= t.heard
 
@@ -146,7 +146,7 @@ def test_where_robots_lie_any_two_that_heard_enough_have_heard_f_plus_1_robots_i
 
 
 def test_where_robots_crash_whoever_heard_enough_has_heard_one_of_any_that_last() -> None:
-    # So a robot that goes on without a decision has met one of the f + 1 that another counted.
+    # A robot that continues undecided has thus heard one of the f + 1 that another counted.
     for t in borne(lies=False):
         nobody = [frozenset[int]()]
         heard, lasting = sets(t.robots, t.heard), sets(t.robots, t.lasting)

@@ -1,4 +1,4 @@
-"""Robots that judge the same ballots come to the same outcome, and liars move it little or not."""
+"""Tests that the same ballots give the same outcome, and that liars have little influence."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def bits(outcome: EpochOutcome) -> bytes:
     return WIRE.encode(outcome)
 
 
-# -- what must hold whatever robots put in ---------------------------------------------------------
+# -- invariants for arbitrary ballots --------------------------------------------------------------
 
 
 @settings(max_examples=500)
@@ -67,7 +67,7 @@ def bits(outcome: EpochOutcome) -> bytes:
 def test_order_of_the_mapping_never_matters_and_outcomes_travel(
     policy: object, cast: list[Ballot | None], lies: bool, chance: random.Random
 ) -> None:
-    """Bit for bit, over two epochs; weights of swarm.yaml belong to names, not to places."""
+    """Outcomes are bit-identical in any robot order, with weights bound to names."""
     names = robots(len(cast))
     weights = [0.1 * (number + 1) for number in range(len(cast))]
     faults = (len(cast) - 1) // (3 if lies else 2)
@@ -105,7 +105,7 @@ LIARS = st.lists(ballots_of_anybody, min_size=0, max_size=3)
 def test_liars_cannot_move_the_middle_out_of_what_honest_robots_say(
     data: st.DataObject, rule: str, faults: int
 ) -> None:
-    """In every coordinate, for numbers; with labels before they are scaled to sum 1."""
+    """With liars, each coordinate of the result stays within the range of the honest values."""
     honest = data.draw(
         st.lists(
             st.tuples(st.floats(-1e6, 1e6), st.floats(-1e-3, 1e-3)),
@@ -152,14 +152,14 @@ def test_liars_cannot_change_the_label_on_which_honest_robots_are_one(
 @settings(max_examples=200)
 @given(st.data(), st.integers(1, 3))
 def test_liars_alone_decide_nothing(data: st.DataObject, faults: int) -> None:
-    """Whatever the policy says of quorum and support: f robots that lie are not enough."""
+    """A group of f liars cannot decide alone, even with the lowest quorum and support."""
     policy = replace(data.draw(policies), quorum=1, support=0, confidence=0.0)
     liars = data.draw(st.lists(ballots_of_anybody, max_size=faults))
     cast: list[Ballot | None] = [*liars, *[Ballot()] * (2 * faults + 1)]
     assert settle(policy, cast, faults=faults).revision == 0
 
 
-# -- rules against what their definitions say -----------------------------------------------------
+# -- rules compared with their definitions ---------------------------------------------------------
 
 
 def slow_middle(rule: str, column: Sequence[Fraction], trim: int) -> Fraction:
@@ -275,7 +275,7 @@ def test_weights_are_those_of_the_swarm_file() -> None:
 )
 @pytest.mark.parametrize('rule', AGREED_RULES)
 def test_what_is_no_evidence_is_an_abstention(rule: str, bad: Ballot | None) -> None:
-    """It neither counts as spoken nor changes what the others say."""
+    """An invalid ballot neither counts towards the quorum nor changes the outcome."""
     policy = replace(SIGNS, fusion=rule)
     with_it = settle(policy, [DOG, DOG, DOG, bad])
     assert with_it == settle(policy, [DOG, DOG, DOG, None])
@@ -286,7 +286,7 @@ def test_what_is_no_evidence_is_an_abstention(rule: str, bad: Ballot | None) -> 
 
 
 def test_evidence_beyond_all_bounds_is_no_veto() -> None:
-    """One robot that is sure beyond reason has no more say than LOG_RATIO_MIN gives it."""
+    """LOG_RATIO_MIN caps the influence of an extremely confident robot."""
     sure = Ballot(HASH, (1e308, -1e308, -1e308))
     strong = Ballot(HASH, (-50.0, 0.0, -50.0))
     assert settle(SIGNS, [sure, strong, strong, strong]).choice == 'dog'
@@ -310,7 +310,7 @@ def test_ties_go_to_the_first_label(rule: str) -> None:
 
 
 def test_proposal_of_a_label_stands_for_all_evidence_of_its_robot() -> None:
-    """Though its evidence is against it; and a value needs support like any proposal."""
+    """A proposed label overrides the robot's evidence, and its value still needs support."""
     said = replace(DOG, choice='cat', value=b'left', request_id='a#1')
     outcome = settle(SIGNS, [said, CAT, CAT, Ballot()])
     assert (outcome.choice, outcome.value, outcome.proposer) == ('cat', b'', 'r1')
@@ -404,7 +404,7 @@ def says(choice: str, value: bytes = b'', **more: object) -> Ballot:
     [(True, 0, 3), (False, 0, 1), (True, 4, 4), (False, 2, 2), (True, 1, 1)],
 )
 def test_support_is_how_many_must_propose_the_same(lies: bool, support: int, need: int) -> None:
-    """Quorum has no say: one robot may have all the reason to ask, and the others none."""
+    """Only `support` applies to proposals, not `quorum`: other robots may have no opinion."""
     policy = replace(GOALS, support=support, quorum=7)
 
     def outcome(count: int) -> EpochOutcome:
@@ -482,7 +482,7 @@ def test_crashed_robots_leave_the_trimmed_mean_what_it_can_have() -> None:
     assert numbers_of(outcome.value) == (2.0,)
 
 
-# -- from epoch to epoch --------------------------------------------------------------------------
+# -- successive epochs -----------------------------------------------------------------------------
 
 
 def test_an_epoch_that_confirms_keeps_the_revision() -> None:
@@ -560,7 +560,7 @@ def test_proposal_counts_only_at_the_revision_that_it_expects() -> None:
 
 
 def test_a_request_belongs_to_the_robot_that_put_it_in() -> None:
-    """A liar that copies an id does not end the request of another."""
+    """A liar that copies a request ID does not complete another robot's request."""
     cast: list[Ballot | None] = [says('a', request_id='me#1')] * 2
     cast += [says('b', request_id='me#1'), Ballot(request_id='empty#1')]
     outcome = settle(GOALS, cast)

@@ -1,4 +1,4 @@
-"""What contradicts what, judged from two messages alone."""
+"""Tests of detecting a contradiction from two messages alone."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def said(**fields: Any) -> Statement:
 
 
 def both_ways(first: Statement | Piece, second: Statement | Piece, sender: int = 0) -> str:
-    """Return the judgement, which does not depend on the order."""
+    """Return the contradiction, and assert that it does not depend on the order."""
     what = contradiction(first, second, sender, RULES)
     assert contradiction(second, first, sender, RULES) == what
     return what
@@ -60,7 +60,7 @@ CONTRADICTIONS = [
 def test_two_contents_of_one_slot(slot: str, first: Statement, second: Statement) -> None:
     assert both_ways(first, second) == f'two contents of slot {slot}'
     assert both_ways(replace(first, again=True), second)
-    # Of another subject or epoch they are about another slot.
+    # A different subject or epoch means a different slot.
     assert not both_ways(first, replace(second, epoch=2))
     assert not both_ways(first, replace(second, subject='t'))
     assert not both_ways(first, first)
@@ -107,7 +107,7 @@ def test_two_inputs_of_one_robot() -> None:
     first, second = RULES.cut('s', 1, 0, b'v' * 25), RULES.cut('s', 1, 0, b'w' * 25)
     assert both_ways(first[0], second[2]) == 'two inputs'
     assert not both_ways(first[0], first[2])
-    # Whose input it is does not prove who passed it on.
+    # Pieces that another robot relayed prove nothing about the relaying robot.
     assert not both_ways(first[0], second[0], sender=1)
     assert not both_ways(first[0], said(echoes=((0, A),)))
 

@@ -1,4 +1,4 @@
-"""Instances in bad weather keep what they promise, and end."""
+"""Tests that instances keep their guarantees and terminate under random faults."""
 
 from agreement_storm import storm
 from swarm_testing.seeds import seeds

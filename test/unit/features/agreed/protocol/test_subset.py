@@ -1,4 +1,4 @@
-"""The common subset: one vector for all, with liars, lost pieces, crashes and reboots."""
+"""Tests that all robots get the same vector despite liars, lost pieces, crashes and reboots."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ IDS = ['common coin', 'local coins', 'crash of 3', 'crash of 5']
 
 
 def full(thresholds: QuorumSizes, common: bool, seed: int) -> SubsetNet:
-    """A net of honest robots, all with an input, short ones and long ones."""
+    """Return a network of honest robots that have proposed inputs of different lengths."""
     net = SubsetNet(thresholds, range(thresholds.robots), common=common, seed=seed)
     for robot in range(thresholds.robots):
         net.propose(robot, b'%d' % robot * (1 + 9 * (robot % 3)))
@@ -95,7 +95,7 @@ def test_swarms_of_every_size_that_bear_fewer_faulty_robots_than_they_could_agre
 
 
 def two_faced(common: bool, seed: int, random: Random) -> SubsetNet:
-    """Robot 3 keeps all rules, with one value towards some robots, another towards the rest."""
+    """Return a network in which robot 3 follows the protocol but proposes two different values."""
     some = random.sample(range(3), random.randint(0, 3))
     rest = [robot for robot in range(3) if robot not in some]
     net = SubsetNet(FOUR, range(3), common=common, seed=seed, faces=[(3, some), (3, rest)])
@@ -242,7 +242,7 @@ def test_an_input_that_is_in_is_waited_for() -> None:
     assert root is not None
     for sender in (1, 2, 3):
         robot.receive(sender, Statement('s', 1, False, readies=((3, root),)))
-    # Known to be the value, and not here: the holders are asked, once anybody says that it is one.
+    # The hash is known but the value is missing, and no robot has claimed to hold it yet.
     assert robot.wanted() == [(3, root, (), 0)]
     robot.receive_piece(3, pieces[0])
     assert robot.inputs[3] == b'late' and robot.wanted() == []
@@ -316,7 +316,7 @@ def test_two_statements_with_two_things_in_one_slot_are_told_apart(
 
 
 def settled_alone() -> CommonSubset:
-    """Robot 0, at the end of all agreements by their own rules, with nobody's END."""
+    """Return robot 0 after it has decided all agreements without receiving any END."""
     robots = names(4)
     coin = IdealCommonCoin(robots[0], 1, 1)
     robot = CommonSubset(SubsetRules(robots, 0, FOUR, PIECES, coin), 's', 1, Random(1))

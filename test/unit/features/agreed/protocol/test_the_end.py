@@ -1,4 +1,4 @@
-"""What a robot still owes to the others when it has decided, and what its END stands for."""
+"""Tests of a robot's duties to its peers after deciding, and of the meaning of END."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ ALWAYS_1 = lambda round_: 1
 
 
 def test_who_has_decided_supports_what_a_slower_robot_needs() -> None:
-    # Robot 0 decides 1 in round 0 with the liar's help, while robot 2 was told by the liar, and by
-    # nobody else, that 0 is possible. Robot 1 then lacks the third supporter of 0 to believe robot
-    # 2, and robot 2, one round on, lacks robot 1.
+    # Robot 0 decides 1 in round 0 with the liar's help, while the liar makes 0 possible only at
+    # robot 2. Robot 1 then lacks a third supporter of 0 to accept robot 2's vote, and robot 2, one
+    # round ahead, waits for robot 1.
     net = BinaryNet(common(FOUR, ALWAYS_1), {0: 1, 1: 0, 2: 0})
     liar = 3
     net.tell(liar, 1, (StatementKind.SUPPORT, 0, 1))
@@ -40,7 +40,7 @@ def test_who_has_decided_supports_what_a_slower_robot_needs() -> None:
 
 
 def three_of_five_go_ahead(net: BinaryNet) -> None:
-    """Robots 0, 1, 2 and the liars 5, 6 leave 3 and 4 behind; the liars let 0 decide alone."""
+    """Advance robots 0 to 2 and liars 5 and 6 without 3 and 4, so that only robot 0 decides."""
     for liar, held in ((5, 0), (6, 1)):
         for word in (
             (StatementKind.SUPPORT, 0, 0),
@@ -59,8 +59,8 @@ def three_of_five_go_ahead(net: BinaryNet) -> None:
 
 
 def test_who_decided_because_others_had_goes_on_through_the_rounds() -> None:
-    # In round 0 neither side came out. Robot 4, still there, decides at the word of robot 0 and
-    # two liars; were that all that it says, robot 3 would wait for its grade in round 0 for ever.
+    # Round 0 yielded neither value. Robot 4, still in round 0, decides on END from robot 0 and two
+    # liars. If it then stopped voting, robot 3 would wait forever for its GRADE in round 0.
     net = BinaryNet(graded(SEVEN, Random(1)), {0: 1, 1: 0, 2: 0, 3: 0, 4: 0})
     three_of_five_go_ahead(net)
     for liar in (5, 6):
@@ -75,12 +75,12 @@ def test_who_decided_because_others_had_goes_on_through_the_rounds() -> None:
 def test_it_is_over_once_so_many_have_said_END_that_all_will_hear_enough(agreement: str) -> None:
     make = common(SEVEN, ALWAYS_1) if agreement == 'common' else graded(SEVEN, Random(1))
     net = BinaryNet(make, {0: 0})
-    # f + 1 = 3 decide; the END of robot 0 itself is one of the 2f + 1 = 5.
+    # f + 1 = 3 END votes decide; robot 0's own END counts towards the 2f + 1 = 5.
     expected = [(None, False), (None, False), (1, False), (1, True)]
     for sender, (decision, over) in enumerate(expected, start=1):
         net.tell(sender, 0, (StatementKind.END, 0, 1))
         assert (net[0].decision, net[0].over) == (decision, over)
-    # Nothing changes anything any more.
+    # Further votes have no effect.
     before = len(net.said)
     for sender in range(1, 7):
         net.tell(sender, 0, (StatementKind.SUPPORT, 0, 1))

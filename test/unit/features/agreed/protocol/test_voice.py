@@ -1,4 +1,4 @@
-"""A robot says one thing in a slot, over any number of reboots."""
+"""Tests that a robot fills each slot only once, across any number of reboots."""
 
 from __future__ import annotations
 
@@ -101,7 +101,7 @@ def test_the_end_is_told_once_and_the_first_outcome_stays() -> None:
     assert not voice.settled_untold
     voice.settle(b'outcome')
     voice.settle(b'other')
-    # There is nothing to be said for its own sake: it goes with the next statement.
+    # The outcome triggers no message of its own; it is sent with the next statement.
     assert voice.silent and voice.settled_untold
     assert voice.take_new().settled == b'outcome'
     assert not voice.settled_untold
@@ -124,7 +124,7 @@ def test_a_mask_holds_its_members(robots: set[int]) -> None:
     mask = mask_of(robots)
     assert members(mask) == sorted(robots)
     assert len(mask) == (max(robots) // 8 + 1 if robots else 0)
-    # A longer mask of the same robots says the same.
+    # Trailing zero bytes do not change a mask's members.
     assert members(mask + b'\0') == sorted(robots)
 
 
@@ -172,7 +172,7 @@ def test_whatever_is_to_be_said_each_slot_is_filled_once_over_all_reboots(acts: 
     said: dict[tuple[object, ...], object] = {}
     for name, *arguments in acts:
         if name == 'reboot':
-            # Nothing is told twice by itself, and nothing of what was said is lost.
+            # A reboot neither resends nor loses any vote.
             kept = voice.everything(False)
             voice = Voice('s', 1, 4, kept)
             assert voice.silent and slots_of(voice.everything(False)) == slots_of(kept)
@@ -197,7 +197,7 @@ def test_all_that_was_said_asks_the_others_for_the_same_where_it_is_to() -> None
     assert (voice.everything(True).subject, voice.everything(True).epoch) == ('s', 7)
 
 
-# -- agreements over reboots ----------------------------------------------------------------------
+# -- agreements across reboots ---------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(

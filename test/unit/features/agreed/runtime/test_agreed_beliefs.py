@@ -1,4 +1,4 @@
-"""What robots believe becomes one decision at all of them, and says how firm it is."""
+"""Tests that beliefs lead to the same decision on all robots, with its confidence."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def test_they_do_so_where_frames_are_lost(loss: float, keyed: bool) -> None:
 
 
 def test_robots_without_evidence_abstain_after_settle() -> None:
-    """Three of five have seen something; the others do not hold them up for longer."""
+    """Two of five robots without evidence delay the decision only by the settle time."""
     swarm = AgreedSwarm(5, lies=False, bears=1)
     for robot in ('r1', 'r2', 'r3'):
         swarm.believe(robot, *SURE_OF_DOG)
@@ -105,7 +105,7 @@ def test_at_the_deadline_the_front_runner_is_taken_with_low_confidence() -> None
 def test_an_answer_of_low_confidence_gives_way_to_evidence_that_meets_the_policy(
     sure: tuple[float, ...], revise: bool
 ) -> None:
-    """Of the same label as well; and then it is as final as one that was firm from the first."""
+    """Confident evidence replaces a low-confidence decision, even for the same label."""
     swarm = AgreedSwarm(4, subject={'confidence': 0.95, 'revise': revise})
     for beliefs in (UNSURE,) * 8 + (sure,) * 3:
         for robot in swarm.robots:
@@ -122,7 +122,7 @@ def test_an_answer_of_low_confidence_gives_way_to_evidence_that_meets_the_policy
 
 
 def test_what_the_evidence_said_a_while_ago_is_not_proposed_any_more() -> None:
-    """It was too old when its turn came, and what is seen later says nothing of the kind."""
+    """Evidence that expired before its epoch is not proposed unless newer evidence confirms it."""
     swarm = AgreedSwarm(4, subject={'confidence': 0.95, 'evidence_age_max_ns': 150 * MILLISECOND})
     for beliefs, wait in [(UNSURE, 0.1)] * 14 + [(SURE_OF_DOG, 1.0), (UNSURE, 1.0)]:
         for robot in swarm.robots:
@@ -146,7 +146,7 @@ def test_where_it_gives_up_it_says_why_nothing_was_decided() -> None:
 
 
 def test_one_liar_that_calls_it_late_ends_nothing_before_the_deadline() -> None:
-    """f + 1 ballots must say that the deadline has passed; here only r1 has begun early."""
+    """f + 1 ballots must report the deadline as passed; here only r1 does so, too early."""
     swarm = AgreedSwarm(4, subject={'confidence': 0.999, 'deadline_ns': 2 * SECOND})
     swarm.reconfigure(
         'r1',
@@ -168,7 +168,7 @@ def _policies_of(swarm: AgreedSwarm) -> tuple:
 
 
 def test_a_stubborn_dissenter_costs_a_bounded_number_of_epochs() -> None:
-    """With `revise: on_change` it asks again and again; each time costs one epoch at most."""
+    """With `revise: on_change`, each retry by a dissenter costs at most one epoch."""
     swarm = AgreedSwarm(4, subject={'revise': True})
     for robot in swarm.robots[:3]:
         swarm.believe(robot, *SURE_OF_CAT)
@@ -229,7 +229,7 @@ def test_evidence_that_cannot_count_is_dropped_with_the_reason(
 
 
 def test_without_a_quorum_evidence_waits_and_says_so_once() -> None:
-    """It is decided by itself when the others are back, as far as it is not too old by then."""
+    """Evidence that has not expired is decided automatically when the quorum returns."""
     swarm = AgreedSwarm(4)
     swarm.world.crash('r3')
     swarm.world.crash('r4')

@@ -1,4 +1,4 @@
-"""Robots crash, lose their disks and come back: none contradicts itself, and all catch up."""
+"""Tests that robots stay consistent and catch up after crashes and disk loss."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ EXPANDER = Expander()
 
 
 def converged(swarm: AgreedSwarm, subject: str = 'goal') -> bool:
-    """Return whether all robots stand alike in a subject."""
+    """Return whether all robots have the same decision on a subject."""
     return len({swarm.in_force(robot, subject) for robot in swarm.robots}) == 1
 
 
@@ -29,9 +29,9 @@ def converged(swarm: AgreedSwarm, subject: str = 'goal') -> bool:
 def test_the_power_fails_at_any_point_and_nobody_contradicts_itself(
     point: CrashPoint, keyed: bool
 ) -> None:
-    """The swarm holds every word against all before; with keys the others would prove a lie."""
+    """The harness checks each vote against earlier ones; with keys, peers would prove a lie."""
     swarm = AgreedSwarm(4, 7, Faults(loss=0.1), keyed=keyed)
-    # What leaves in one frame has no middle.
+    # A crash in the middle of sending needs a value that spans several frames.
     value = bytes(25_000) if point is CrashPoint.AMID_SEND else b''
     crashes = 0
     for count in range(1, 13 if keyed else 25):
@@ -94,7 +94,7 @@ def test_a_robot_that_was_away_for_a_hundred_epochs_catches_up(loss: float) -> N
 
 
 def words(swarm: AgreedSwarm, robot: str) -> set[tuple[str, int]]:
-    """Return (subject, epoch) of everything that a robot said in the frames that were kept."""
+    """Return the (subject, epoch) of each statement and piece of a robot in the recorded frames."""
     said = set()
     for sender, frame in swarm.count.frames:
         if sender == robot:
@@ -105,7 +105,7 @@ def words(swarm: AgreedSwarm, robot: str) -> set[tuple[str, int]]:
 
 
 def halt_mid_epoch(swarm: AgreedSwarm) -> None:
-    """Begin an epoch of 'goal' that cannot end, in which r4 has said something."""
+    """Start an epoch of 'goal' that cannot finish and in which r4 has voted."""
     swarm.propose('r1', 'charger', 'goal')
     swarm.run(0.3)
     swarm.world.network.split([('r1', 'r4'), ('r2',), ('r3',)])
@@ -118,7 +118,7 @@ def halt_mid_epoch(swarm: AgreedSwarm) -> None:
 
 @pytest.mark.parametrize('how', ['new disk', 'rotten record'])
 def test_a_robot_that_lost_its_words_is_silent_where_it_may_have_spoken(how: str) -> None:
-    """Also over one more reboot; in everything newer it takes part."""
+    """A robot that lost its votes stays silent in those epochs, even after another reboot."""
     swarm = AgreedSwarm(4)
     halt_mid_epoch(swarm)
     swarm.world.crash('r4')
@@ -137,7 +137,7 @@ def test_a_robot_that_lost_its_words_is_silent_where_it_may_have_spoken(how: str
     assert not words(swarm, 'r4')
     swarm.world.network.heal()
     swarm.run(5)
-    # The other three have ended it without its words.
+    # The other three robots finished the epoch without r4.
     assert ('goal', 2) not in words(swarm, 'r4')
     assert {swarm.in_force(robot) for robot in swarm.robots} == {(2, 'exit')}
     swarm.world.crash('r3')
@@ -202,7 +202,7 @@ def test_disks_of_all_robots_are_full_for_a_while() -> None:
         swarm.world.disk(robot).full = not swarm.world.disk(robot).full
         swarm.propose(random.choice(swarm.robots), f'place {count}', 'goal')
         swarm.run(0.1)
-    # A robot that waits for room on its disk sleeps like any other.
+    # A robot that waits for disk space does not busy-loop.
     assert swarm.world.steps < 20_000
     for robot in swarm.robots:
         swarm.world.disk(robot).full = False

@@ -1,4 +1,4 @@
-"""With keys a robot that contradicts itself is proved to lie, and nobody else ever is."""
+"""Tests that keys expose a robot that contradicts itself, and never an honest one."""
 
 from __future__ import annotations
 
@@ -27,17 +27,17 @@ def swarm_with_liar(**changes: object) -> tuple[AgreedSwarm, Liar]:
 
 
 def vote(value: int, epoch: int = 1) -> Statement:
-    """Return a vote of the last round, of which there is one value only."""
+    """Return an AUX vote, for which a robot may send only one value."""
     return Statement('goal', epoch, False, votes=((StatementKind.AUX, 1, value, b'\1'),))
 
 
 def proved(swarm: AgreedSwarm, robot: str) -> list[Misbehaved]:
-    """Return what a robot told of liars."""
+    """Return the misbehavior reports of a robot."""
     return swarm.outputs(robot, Misbehaved)
 
 
 def test_two_inputs_of_one_robot_are_proved_once_at_every_honest_robot() -> None:
-    """One of them sees both; it shows them to the others."""
+    """The robot that receives both inputs forwards the proof to the others."""
     swarm, liar = swarm_with_liar()
     liar.say(liar.piece('north'), to=('r1', 'r2'))
     liar.say(liar.piece('south'), to=('r3', 'r2'))
@@ -53,7 +53,7 @@ def test_two_inputs_of_one_robot_are_proved_once_at_every_honest_robot() -> None
     swarm.run(1)
     decision = swarm.proposed(key)
     assert decision is not None and decision.status is Status.DECIDED
-    # It goes on lying, and is old news.
+    # Further lies by the same robot are not reported again.
     liar.say(liar.piece('east', 5))
     liar.say(liar.piece('west', 5))
     swarm.run(1)
@@ -106,7 +106,7 @@ def test_a_proof_comes_to_all_where_most_frames_are_lost() -> None:
         liar = Liar(swarm, 'r4')
         liar.say(vote(0), to=('r1',))
         liar.say(vote(1), to=('r1',))
-        # The longer robots differ the seldomer one looks, and six of ten answers are lost.
+        # Comparisons back off while robots differ, and 60 % of the replies are lost.
         swarm.run(90)
         assert all(len(proved(swarm, robot)) == 1 for robot in HONEST), f'seed {seed}'
 
@@ -126,7 +126,7 @@ def test_on_exclude_it_is_heard_no_more_and_the_leader_takes_it_out() -> None:
     before = swarm.runtime('r1')._agreed.agreement.dropped['MUTED']
     liar.say(liar.piece('north', 1))
     assert swarm.runtime('r1')._agreed.agreement.dropped['MUTED'] == before + 1
-    # It is still so after a reboot.
+    # The liar is still muted after a reboot.
     swarm.world.crash('r1')
     swarm.world.start('r1')
     swarm.run(1)
@@ -153,7 +153,7 @@ def test_a_liar_with_two_inputs_cannot_make_honest_robots_differ() -> None:
 
 
 class Checks:
-    """Counts the signatures that were looked at."""
+    """Counts signature verifications."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.count = 0
@@ -196,7 +196,7 @@ def test_accusations_that_prove_nothing_are_dropped_and_cost_little(
         checks = Checks(monkeypatch)
         frame = accuser.frame(*[each] * 50)
         accuser.send(frame, to=('r1',))
-        # That of the frame itself, and no other after the first accusation.
+        # After the first invalid accusation, only the frame's own signature is verified.
         assert checks.count == 1, what
         swarm.run(0.3)
         for robot in HONEST:
@@ -216,7 +216,7 @@ def test_a_true_accusation_by_another_robot_counts_after_a_bogus_one_by_the_firs
 
 
 def test_nobody_believes_what_it_is_told_of_itself() -> None:
-    """Not even where the frames are its own; the others judge of that."""
+    """A robot ignores accusations against itself, even those with its own frames as proof."""
     swarm, _ = swarm_with_liar()
     impostor = Liar(swarm, 'r3')
     accuser = Liar(swarm, 'r4')

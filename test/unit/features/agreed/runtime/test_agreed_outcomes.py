@@ -1,4 +1,4 @@
-"""Outcomes fit on the wire, whatever liars put in and whatever a user's rule returns."""
+"""Tests that outcomes fit the wire limits, whatever liars propose or a custom rule returns."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def test_an_outcome_that_fits_travels_whole() -> None:
     [(500, ('a', 'é' * 60, 'c')), (300, ('a', 'é' * 60, 'c')), (150, ('a', 'c')), (120, ())],
 )
 def test_the_longest_words_give_way_first(bytes_max: int, kept: tuple[str, ...]) -> None:
-    """The request ids that no honest robot would use go before those of the others."""
+    """Overlong request IDs, which no honest robot would use, are dropped first."""
     outcome = outcome_with('a', 'é' * 60, 'c', reason='x' * 90)
     data = encode_outcome(outcome, bytes_max)
     assert len(data) <= bytes_max
@@ -98,7 +98,7 @@ def test_a_liar_cannot_have_a_value_decided_that_is_longer_than_any_may_be() -> 
 
 @pytest.fixture
 def rule() -> Iterator[Callable[[int], str]]:
-    """Return a maker of rules that return a value of so many bytes."""
+    """Yield a factory of rules that return a value of a given size."""
     module = ModuleType('rules_of_a_test')
     sys.modules[module.__name__] = module
 

@@ -1,4 +1,4 @@
-"""Proposals at the level agreed: each ends once, and its answer says what became of it."""
+"""Tests that each proposal at level `agreed` completes once and reports its result."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def test_two_robots_propose_different_things_at_once_and_one_is_decided() -> Non
 
 
 def test_proposals_of_one_robot_are_under_way_together_and_in_order() -> None:
-    """A window of four epochs at once: ten proposals take three turns and not ten."""
+    """With a window of four concurrent epochs, ten proposals take three rounds."""
     swarm = AgreedSwarm(4)
     keys = [swarm.propose('r1', f'place {n}', 'goal', expected=n) for n in range(10)]
     swarm.run(0.15)
@@ -129,7 +129,7 @@ def test_the_largest_value_is_decided_and_comes_to_all_with_loss() -> None:
 
 @pytest.mark.parametrize('apart', [0.004, 0.3])
 def test_f_and_one_robots_that_propose_the_same_decide_it(apart: float) -> None:
-    """One of them may lie, so one does not decide; they need not be there at one moment."""
+    """Since one robot may lie, two must propose the same, though not at the same time."""
     swarm = AgreedSwarm(4)
     first = swarm.propose('r1', 'north', 'pact')
     swarm.run(apart)
@@ -153,7 +153,7 @@ def test_a_proposal_that_nobody_else_stands_behind_is_undecided_at_its_deadline(
     swarm.run(1)
     assert swarm.in_force('r1', 'pact') == (0, '')
     assert all(swarm.quiet(robot) for robot in swarm.robots)
-    # One epoch each 0.2 s (belief_resend), and not one after another without a pause.
+    # Retries are limited to one epoch every 0.2 s (belief_resend).
     assert swarm.epoch('r1', 'pact') <= 6
 
 
@@ -193,7 +193,7 @@ def test_what_has_begun_without_a_quorum_goes_on_quietly_and_ends_when_robots_re
     assert end.reason.endswith('it may yet be decided')
     swarm.count.take()
     swarm.run(20)
-    # Said again at most every 3.2 s (32 times agreed_resend), by two robots.
+    # Each of the two robots resends at most every 3.2 s (32 times agreed_resend).
     assert swarm.count.take() <= 2 * 2 * 20 / 3.2 + 2
     waits = swarm.propose('r1', 'charger', 'goal', request_id='once', timeout=30)
     swarm.world.start('r3')
@@ -235,7 +235,7 @@ def test_two_halves_decide_nothing_and_go_on_together_when_they_meet() -> None:
 
 
 def test_a_short_split_leaves_nobody_behind() -> None:
-    """Shorter than peer_timeout: nobody was missed, and the robot hears of it all the same."""
+    """A robot catches up even after a partition shorter than peer_timeout."""
     swarm = AgreedSwarm(4)
     swarm.world.network.split([('r1', 'r2', 'r3'), ('r4',)])
     key = swarm.propose('r1', 'charger', 'goal')
@@ -258,7 +258,7 @@ def test_proposals_from_everywhere_with_loss_end_alike_at_all_robots(keyed: bool
         swarm.run(random.random() * 0.2)
     swarm.run(20)
     ends = [ended(swarm, key) for key in keys]
-    # A robot that was caught up past an epoch cannot know any more what became of its ballot.
+    # A robot that skipped an epoch while catching up cannot know its ballot's result.
     assert {end.status for end in ends} <= {Status.DECIDED, Status.REFUSED, Status.UNKNOWN}
     assert sum(end.status is Status.UNKNOWN for end in ends) <= 3
     done = [end.revision for end in ends if end.status is Status.DECIDED]

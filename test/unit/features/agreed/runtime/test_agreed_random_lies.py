@@ -1,4 +1,4 @@
-"""Liars say anything that can be said, to some robots and not to others, while robots crash."""
+"""Tests with liars that send random messages to random subsets while robots crash."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ SUBJECTS = ('goal', 'goal', 'goal/a', 'pact', 'animal', 'of another level')
 
 
 class Lies:
-    """What one liar says next, at random."""
+    """A generator of random messages from one liar."""
 
     def __init__(self, swarm: AgreedSwarm, liar: Liar, random: Random) -> None:
         self._swarm = swarm
@@ -37,7 +37,7 @@ class Lies:
         self._robots = len(swarm.robots)
 
     def next(self, newest: int) -> object:
-        """Return a message about an epoch near to the newest one, if not far from it."""
+        """Return a random message, usually about an epoch near the newest one."""
         random = self._random
         epoch = max(1, newest + random.choice([-1, 0, 1, 1, 1, 2, 3, 5, 50]))
         subject = random.choice(SUBJECTS)

@@ -1,4 +1,4 @@
-"""A linearizable read at the level agreed is never stale, and the other one answers at once."""
+"""Tests that linearizable reads at level `agreed` are never stale and local reads never wait."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from swarm_consensus.simulation.network import Faults
 
 
 def acknowledged(swarm: AgreedSwarm) -> int:
-    """Return the newest revision of 'goal' that anybody was told of anywhere."""
+    """Return the newest revision of 'goal' that any robot has reported."""
     newest = 0
     for _, _, output in swarm.told:
         if isinstance(output, (DecisionMade, ProposeResponse)):
@@ -34,7 +34,7 @@ def acknowledged(swarm: AgreedSwarm) -> int:
 def test_a_read_is_never_older_than_what_was_told_before_it(
     seed: int, robots: int, lies: bool, bears: int
 ) -> None:
-    """30 % of the frames are lost, robots crash and come back, and the swarm is split at times."""
+    """Reads are never stale despite 30 % frame loss, crashes and partitions."""
     swarm = AgreedSwarm(robots, seed, Faults(loss=0.3, duplication=0.1), lies=lies, bears=bears)
     random = Random(f'{seed}/reads')
     begun: dict[int, int] = {}
@@ -84,7 +84,7 @@ def test_reads_at_once_share_the_epochs_that_confirm_them() -> None:
         answer = swarm.was_read(key)
         assert answer is not None
         assert [d.choice for d in answer.decisions] == ['charger']
-    # As many as may be under way at once, and one more for the reads that came after them.
+    # The reads use one full window of epochs, plus one epoch for the remaining reads.
     assert swarm.epoch('r1') <= 1 + 4 + 1
     assert [d.revision for d in swarm.published('r1')] == [1]
 
@@ -131,9 +131,9 @@ def test_a_read_that_no_epoch_confirms_in_time_is_unknown() -> None:
 @pytest.mark.parametrize('seed', range(1, 9))
 def test_a_read_is_not_confirmed_by_a_ballot_that_was_put_in_before_it(seed: int) -> None:
     """
-    The proposal of r1 is decided while r1 hears nothing, and so is one of r2 that follows.
+    Proposals from r1 and then r2 are decided while r1 receives nothing.
 
-    When r1 hears of all that, the epoch of its own ballot ends there first.
+    When r1 catches up, the epoch with its own, older ballot finishes first.
     """
     swarm = AgreedSwarm(4, seed)
     swarm.propose('r1', 'charger', 'goal')

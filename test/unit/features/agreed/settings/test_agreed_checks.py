@@ -1,4 +1,6 @@
-"""What a swarm.yaml may say of the level `agreed`; what it may not is in test_swarm_file_errors."""
+"""
+Tests of valid swarm.yaml settings for level `agreed`; see test_swarm_file_errors for the rest.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Addresses and settings of Kafka, as people write them."""
+"""Tests of parsing user-written Kafka addresses and settings."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The export of a stream whose robot gets a new disk, between any two of its answers."""
+"""Tests of exporting a stream whose robot gets a new disk between any two reads."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class FinishedError(Exception):
 
 
 class Log:
-    """Gives each answer from the next of some states of a stream."""
+    """A fake log that answers each read from the next of the given stream states."""
 
     def __init__(self, states, damaged=-1):
         self._states = iter(states)

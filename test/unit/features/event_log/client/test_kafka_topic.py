@@ -1,4 +1,4 @@
-"""What arrives in Kafka, and records that it refuses; on the mock cluster of librdkafka."""
+"""Tests of exported and refused Kafka records, using librdkafka's mock cluster."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ class Log:
 def export(broker, records, encode=None, *, skip=False):
     """Return how many records were exported, and the warnings."""
     warnings = []
-    # A long linger makes one produce request of each transaction.
+    # With a long linger time, each transaction is a single produce request.
     settings = broker.settings | {'linger.ms': '5000'}
     with closing(KafkaTopic(settings, 't', 'r/s', WAIT_S)) as topic:
         it = KafkaExport(

@@ -1,4 +1,4 @@
-"""Consumers with a name: nothing is skipped, and who lost a robot cannot say how far it is."""
+"""Tests that named consumers skip no record and cannot save a position after losing a robot."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ COUNT = 20
 
 
 class Logs:
-    """The streams of some robots, all alike; `start` says what is gone."""
+    """Fake identical streams of several robots; records before `start` have expired."""
 
     def __init__(self, robot: str = '', start: int = 0) -> None:
         self._robot = robot
@@ -71,7 +71,7 @@ def test_another_program_goes_on_where_the_name_was() -> None:
             assert await take(first, 3) == [f'robot_1/{n}' for n in range(3)]
             assert first.robot == 'robot_1'
             await first.done()
-            # Not said to be done: the next one gets it again.
+            # This record is not marked as done, so the next consumer receives it again.
             assert await take(first, 1) == ['robot_1/3']
         async with consumer(keys, ROBOTS[:1]) as second:
             assert await take(second, 2) == ['robot_1/3', 'robot_1/4']
@@ -103,7 +103,7 @@ def test_members_share_the_robots_and_each_record_is_done_once() -> None:
                 await asyncio.sleep(0.01)
 
     async def play() -> None:
-        # The second leaves early; the first takes over its robots.
+        # The second consumer leaves early, and the first takes over its robots.
         await asyncio.gather(work('a', 1000), work('b', 15))
 
     run(play())
@@ -119,7 +119,7 @@ def test_who_lost_a_robot_cannot_say_how_far_it_has_come() -> None:
         with pytest.raises(LockLostError):
             async with late:
                 assert await take(late, 2) == ['robot_1/0', 'robot_1/1']
-                # As if this program had been suspended: its leases end, and nobody told it.
+                # Simulate a suspended program whose leases expire without its noticing.
                 keys.pass_time(10)
                 async with consumer(keys, ROBOTS[:1]) as other:
                     assert await take(other, 1) == ['robot_1/0']
@@ -171,7 +171,7 @@ def test_a_copy_that_gets_no_more_is_left_when_the_robot_is_back() -> None:
 
 def test_the_copy_is_read_where_the_robot_itself_is_gone() -> None:
     class Survivors(Logs):
-        """All that answer are the robot that is asked, which has no copy, and robot_3."""
+        """Logs in which only the local robot, which has no copy, and robot_3 respond."""
 
         def of(self, robot: str) -> Logs:
             return Survivors(robot)

@@ -1,6 +1,7 @@
 """
-Shared streams on real streams and a real key-value store, with robots that die and answers that are
-lost or late: each record counts once, in the order of its producer, and at the offset it was told.
+Tests of shared streams with real streams and a real key-value store, while robots crash and
+responses are lost or late. Each record is stored once, in its producer's order, at the acknowledged
+offset.
 """
 
 from __future__ import annotations
@@ -37,7 +38,7 @@ SETTINGS = StreamSettings(record_bytes_max=100, age_max_ns=1000 * SECOND)
 
 
 class Swarm(LocalKeys):
-    """Three robots, of which each has copies of what the others have acknowledged."""
+    """Three robots, each with copies of the records that the others have acknowledged."""
 
     def __init__(self, seed: int = 0, loss: float = 0.0) -> None:
         super().__init__()
@@ -58,7 +59,7 @@ class Swarm(LocalKeys):
             self.late.pop(self.random.randrange(len(self.late)))()
 
     async def deliver(self, do):
-        """Return what a request brings; None: it is lost, comes late, or its answer is lost."""
+        """Return a request's response, or None if the request or response is lost or late."""
         await self.travel()
         if self.random.random() < self.loss:
             self.random.choice((lambda: None, do, lambda: self.late.append(do)))()
@@ -147,7 +148,7 @@ def test_each_record_counts_once_and_in_order_whatever_is_lost(seed):
             note(texts, await log.append('notes', texts, timeout=200))
 
     async def numbered(name):
-        """A program that is killed now and then, and goes on from some earlier record."""
+        """Simulate a producer that is killed at times and resumes from an earlier record."""
         number = 0
         while number < count:
             texts = [f'{name} {x}' for x in range(number, count)][: random.randint(1, 3)]
@@ -196,7 +197,7 @@ def test_each_record_counts_once_and_in_order_whatever_is_lost(seed):
 
 
 async def written_by_two_leaders(swarm: Swarm) -> SharedLog:
-    """Write the records 0 and 1 at a, and 2 and 3 at b, each in a second of its own."""
+    """Write records 0 and 1 at robot a, and 2 and 3 at robot b, one second apart."""
     log = swarm.client()
     for number in range(4):
         swarm.now_s, swarm.dead = number + 1, {'a'} if number > 1 else set()

@@ -1,4 +1,4 @@
-"""Capture follows the publishers of a topic, whatever their QoS and type; over DDS."""
+"""Tests over DDS that capture follows a topic's publishers, whatever their QoS and type."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ def test_publishers_with_different_qos_are_each_captured_once(rig):
     weak = rig.sensor.create_publisher(String, '/range', qos_profile_sensor_data)
     rig.send(weak, String(data='weak'))
     strong = rig.sensor.create_publisher(String, '/range', LATCHED)
-    # Only a latched subscription is certain to get this one, and both get the others.
+    # Only a latched subscription is sure to get the first message; both get the others.
     sent = ['latched', *map(str, range(5))]
     strong.publish(String(data=sent[0]))
     rig.until(lambda: sent[0] in rig.values and strong.get_subscription_count() == 2)

@@ -1,4 +1,4 @@
-"""The stream `objects` has what changes in the map, and not its noise."""
+"""Tests that the `objects` stream records changes of the map and ignores noise."""
 
 from __future__ import annotations
 

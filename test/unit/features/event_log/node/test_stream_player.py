@@ -1,4 +1,4 @@
-"""The QoS of playback, and a player that breaks."""
+"""Tests of playback QoS and of error handling in the player."""
 
 from __future__ import annotations
 

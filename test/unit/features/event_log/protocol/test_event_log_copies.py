@@ -1,4 +1,4 @@
-"""Copies of streams: who holds them, and what a batch brings over, wholly or not at all."""
+"""Tests of which robots hold copies of a stream, and that batches transfer atomically."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def test_a_damaged_batch_is_refused_and_nothing_else_happens() -> None:
             found = batches.decode(cut)
         except BatchError:
             continue
-        # What was hit has no meaning: the notes for people, or the index behind the records.
+        # The damage hit unused bytes: the informational metadata or the trailing index.
         assert found == batch()
     with pytest.raises(BatchError, match='checksums'):
         batches.decode(b'')

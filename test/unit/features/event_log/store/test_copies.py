@@ -1,4 +1,4 @@
-"""Copies of streams: from which format on there are any, and which offsets a new disk gives."""
+"""Tests of stream copies: the format that enables them, and offsets after a disk change."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def run(logs: RobotLogs, seconds: float) -> None:
 
 
 def append(logs: RobotLogs, text: str, copies: int) -> list[Appended]:
-    """Write a record at r1; returns its acknowledgement, or nothing."""
+    """Append a record at r1; return a list with its acknowledgement, if any."""
     told: list[Appended] = []
     record = NewRecord(text.encode(), Channel('/notes'))
     logs.append('r1', 'notes', RecordAppend((record,)), copies, told.append)
@@ -50,7 +50,7 @@ def append(logs: RobotLogs, text: str, copies: int) -> list[Appended]:
 
 
 def copy(logs: RobotLogs, robot: str) -> dict[int, bytes]:
-    """Return what a robot has of the stream of r1."""
+    """Return a robot's records of r1's stream, by offset."""
     stream = logs.logs[robot].book.opened(Key('r1', 'notes'), 0, make=False)
     records = () if stream is None else stream.read(stream.start).records
     return {record.offset: record.data for record in records}
@@ -96,7 +96,7 @@ def test_no_offset_is_given_twice_although_the_robot_that_has_the_copy_is_away()
 
 
 def test_a_copy_that_the_writer_contradicts_is_put_aside() -> None:
-    """An older copy of a disk was put back while the robot that had more was away."""
+    """The writer's disk was restored from an old backup while the holder of the copy was down."""
     logs = swarm()
     assert append(logs, 'a', 2) == [Appended(0)]
     older = dict(logs.shelves['r1'].folders[Key('r1', 'notes')].files)

@@ -1,6 +1,6 @@
 """
-Nothing that was acknowledged is lost or doubled: not by a crash, a power failure, a full disk or
-damage.
+Tests that crashes, power failures, a full disk and damage neither lose nor duplicate acknowledged
+records.
 """
 
 from __future__ import annotations
@@ -60,9 +60,9 @@ def write(stream: Stream, first: int, acknowledged: list[int]) -> None:
 
 
 def check(stream: Stream, acknowledged: list[int], where: str) -> int:
-    """Hold what is there against what was acknowledged; returns how many there are."""
+    """Assert that the stream holds the acknowledged records; return its end offset."""
     assert stream.end >= len(acknowledged), where
-    # Of the append that was under way: all or nothing.
+    # The append that was in flight is stored completely or not at all.
     assert stream.end <= len(acknowledged) + 2, where
     page = stream.read(0)
     for record in page.records:
@@ -95,7 +95,7 @@ def test_a_crash_or_power_failure_at_any_step_loses_and_doubles_nothing(compacte
             again = FragileFolder(files)
             stream = opened(again, compacted)
             check(stream, acknowledged, where)
-            # The producer does not know what became of its last append, and sends it again.
+            # The producer does not know the result of its last append, and retries it.
             write(stream, len(acknowledged), acknowledged_again := acknowledged[:])
             end = check(opened(again, compacted), acknowledged_again, where)
             assert end == len(acknowledged_again), where
@@ -143,7 +143,7 @@ def damaged(files: dict[str, bytes], name: str, at: int, size: int = 1) -> Fragi
 
 
 def readable(stream: Stream) -> tuple[set[int], set[int]]:
-    """Return the offsets that are served, and those that are said to be damaged."""
+    """Return the readable offsets and those that are reported as damaged."""
     page = stream.read(stream.start)
     assert page.next == stream.end
     for record in page.records:
@@ -166,11 +166,11 @@ def test_damage_anywhere_is_said_and_the_rest_is_served() -> None:
     for name, data in disk.files.items():
         for at in range(0, len(data), 53):
             again = damaged(disk.files, name, at)
-            # With room for one more record, so that none expires.
+            # Leave space for one more record, so that none expires.
             stream = opened(again, False, bytes_max=26_000)
             served, gone = readable(stream)
             assert served | gone == everything and not served & gone, f'{name} at {at}'
-            # One write is one chunk, and only that is lost.
+            # Each write is one chunk, and only the damaged chunk is lost.
             assert len(gone) <= 2, f'{name} at {at}'
             lost += len(gone)
             # New records never get the offset of one that was lost.
@@ -190,7 +190,7 @@ def test_a_missing_or_truncated_file_is_said(tmp_path: Path) -> None:
     files = {**disk.files, second: disk.files[second][:1000]}
     assert readable(opened(FragileFolder(files), False))[1] <= set(range(begin, end))
     stream = opened(FragileFolder(dict(disk.files)), False)
-    # Removed while it is open.
+    # Delete a file while the stream is open.
     assert isinstance(stream._files, FragileFolder)
     del stream._files.files[first]
     assert readable(stream)[1] == set(range(stream.start, begin))

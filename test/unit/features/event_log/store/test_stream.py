@@ -1,7 +1,7 @@
 """
-A stream: in order, once, from any point, and plain about what is gone.
+Tests that a stream returns records once, in order, from any offset, and reports gaps.
 
-The disk is one in memory, since each append waits for it; test_crash.py holds the real one.
+These tests use an in-memory disk, because each append syncs; test_crash.py uses a real one.
 """
 
 from __future__ import annotations
@@ -95,11 +95,11 @@ def test_what_a_producer_repeats_counts_once_also_after_a_reboot(disk: FragileFo
     assert add(stream, 'a', 'b', producer='scanner', number=5) == Appended(1)
     for _ in range(2):
         assert add(stream, 'a', 'b', producer='scanner', number=5) == Appended(1, repeated=2)
-        # Collected into another append.
+        # A duplicate is also detected in a differently batched append.
         assert add(stream, 'b', producer='scanner', number=6) == Appended(2, repeated=1)
         stream = opened(disk, bytes_max=8_000)
     assert add(stream, 'b', 'c', producer='scanner', number=6) == Appended(2, repeated=1)
-    # Its records go, what is known of it stays.
+    # The producer's state outlives its expired records.
     while stream.start < 4:
         add(stream, 'x' * 900)
     stream = opened(disk, bytes_max=8_000)
@@ -189,7 +189,7 @@ def test_compaction_keeps_the_newest_of_each_key_and_says_so(disk: FragileFolder
         assert missing.reason is Reason.COMPACTED
         assert missing.count == 303 - len(page.records)
         assert add(again, 'x', key='k1', producer='p', number=299).repeated == 1
-    # After a day nobody needs to hear any more that a key was removed.
+    # The tombstone of a removed key is dropped after a day.
     for number in range(300):
         add(stream, f'{number:0100}', key='k0', now_s=100_000)
     assert 'removed' not in {record.key for record in stream.read(0).records}

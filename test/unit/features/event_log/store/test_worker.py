@@ -1,4 +1,4 @@
-"""The thread of a robot's streams: together, in order, and with an answer for everybody."""
+"""Tests that the stream worker batches writes, keeps their order and answers every request."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ SETTINGS = {'notes': StreamSettings(record_bytes_max=100), 'other': StreamSettin
 
 
 class Streams:
-    """A worker, and what it says."""
+    """A stream worker with its responses and warnings."""
 
     def __init__(self, folder: Path) -> None:
         self.warnings: list[str] = []
@@ -156,13 +156,13 @@ def test_a_disk_that_failed_is_used_again(
     assert refused == StreamRefusal(
         'stream notes: the disk failed: Input/output error', certain=False
     )
-    # It may have been written: only the same producer tells.
+    # The record may have been written; only a retry by the same producer resolves that.
     assert streams.ask('append', 'notes', notes('b', producer='p', number=2)).offset == 1
     assert [record.data for record in streams.read(0).records] == [b'a', b'b']
 
 
 def test_the_end_of_an_append_is_not_known_where_others_stand_within_it(streams: Streams) -> None:
-    """Copies must have all up to its end before it is acknowledged."""
+    """An append is acknowledged only when the copies hold all records up to its end."""
     assert streams.ask('append', 'notes', notes('a', producer='p', number=1)).end(1) == 1
     assert streams.ask('append', 'notes', notes('a', producer='p', number=1)).end(1) == 1
     streams.ask('append', 'notes', notes('between'))

@@ -15,7 +15,7 @@ from swarm_consensus.features.keyvalue.protocol.operations import Item
 
 
 def parsed(*words: str) -> argparse.Namespace:
-    """The arguments of the verb."""
+    """Parse the arguments of `swarm kv`."""
     parser = argparse.ArgumentParser()
     kv.add_arguments(parser)
     return parser.parse_args(list(words))
@@ -49,7 +49,7 @@ def test_wrong_usage_is_exit_code_2(
 
 
 def test_the_value_is_text_or_a_file(tmp_path: Path) -> None:
-    """Either, never both or none."""
+    """Exactly one of the value and `--file` must be given."""
     path = tmp_path / 'value'
     path.write_bytes(b'\0\xff')
     assert kv.value_of(parsed('put', 'k', 'é', '--robot', 'r')) == 'é'.encode()

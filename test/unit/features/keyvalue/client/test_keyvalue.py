@@ -1,4 +1,4 @@
-"""What the client makes of the messages of the key-value store, and what a watch passes on."""
+"""Tests of the client's conversion of key-value messages and of watch filtering."""
 
 from __future__ import annotations
 
@@ -40,18 +40,18 @@ STAMP = KeyEventMessage().stamp
 
 
 def message(sequence: int, index: int, key: str = 'k') -> KeyEventMessage:
-    """A put, as a robot tells it."""
+    """Return a PUT event message as a robot publishes it."""
     return convert.event_to_message(Event(EventKind.PUT, key, b'v', 1, index), sequence, STAMP)
 
 
 def taken(chosen: KeyEventFilter, *messages: KeyEventMessage) -> list[tuple[KeyEventKind, int]]:
-    """What a filter passes on of messages: (kind, index)."""
+    """Return the (kind, index) of each event that passes the filter."""
     events = [chosen.take(each) for each in messages]
     return [(event.kind, event.index) for event in events if event is not None]
 
 
 def test_the_numbers_of_the_messages_are_those_of_the_store() -> None:
-    """The node hands them on as they are."""
+    """The message constants equal the store's enums, because the node copies them unchanged."""
     request, response = KeyValue.Request, KeyValue.Response
     assert {name: getattr(response, name) for name in ResultStatus.__members__} == {
         name: int(status) for name, status in ResultStatus.__members__.items()
@@ -107,7 +107,7 @@ def test_a_range_is_what_all_that_is_given_leaves(
 
 
 def test_answers_come_through_whole() -> None:
-    """From the runtime's values over the messages to the client's."""
+    """Responses keep all fields from the runtime through the ROS messages to the client."""
     response = KeyValue.Response()
     result = Result(ResultStatus.CONFLICT, 9, 2, 8, 7, 1500)
     convert.fill_key_value_response(response, KeyValueResponse(1, Status.REFUSED, 'no', result))
@@ -133,7 +133,7 @@ def test_answers_come_through_whole() -> None:
 
 
 def test_an_event_comes_through_whole() -> None:
-    """And an unknown kind is an error, not another kind."""
+    """An event keeps all its fields, and an unknown kind raises an error."""
     told = convert.event_to_message(Event(EventKind.EXPIRED, 'k', b'', 0, 5), 3, STAMP)
     assert told.sequence == 3
     assert key_event_from(told) == KeyEvent(KeyEventKind.EXPIRED, 'k', b'', 0, 5)
@@ -142,7 +142,7 @@ def test_an_event_comes_through_whole() -> None:
 
 
 def test_changes_pass_in_order_and_those_of_other_keys_do_not() -> None:
-    """A lease that ends takes several keys at one index."""
+    """Events pass in order, even several at one index, as when a lease expires."""
     chosen = KeyEventFilter('k')
     assert taken(
         chosen, message(1, 1), message(2, 2, 'other'), message(3, 3, 'k1'), message(4, 3, 'k2')
@@ -157,7 +157,7 @@ def test_what_a_restarted_robot_tells_again_does_not_pass() -> None:
 
 
 def test_what_was_lost_on_the_way_is_told_once() -> None:
-    """The change that shows the gap is covered by the range that is to be read."""
+    """A gap yields one COMPACTED event, which also covers the change that revealed it."""
     chosen = KeyEventFilter('k')
     assert taken(chosen, message(1, 1), message(5, 9), message(6, 10)) == [
         (PUT, 1),
@@ -172,7 +172,7 @@ def test_what_was_lost_on_the_way_is_told_once() -> None:
 
 
 def test_one_who_comes_late_is_told_what_is_missing() -> None:
-    """But only of what was wanted."""
+    """A late subscriber gets COMPACTED only if it missed events that it requested."""
     assert taken(KeyEventFilter(''), message(5, 9), message(6, 10)) == [(COMPACTED, 10), (PUT, 10)]
     assert taken(KeyEventFilter('', 10), message(5, 9), message(6, 10)) == [(PUT, 10)]
     assert taken(KeyEventFilter('', 10), message(6, 10)) == [(COMPACTED, 11)]

@@ -16,7 +16,7 @@ from swarm_consensus.features.keyvalue.client import locks
 from swarm_consensus.features.keyvalue.client.locks import Election, Lock
 from swarm_consensus.features.keyvalue.protocol.operations import Delete
 
-# Longer than a busy machine holds this process up: else a lock is lost.
+# The TTL must outlast any stall on a busy machine, or a lock would be lost.
 TTL_S = 2.0
 
 
@@ -40,7 +40,7 @@ def test_one_holds_it_at_a_time_and_each_gets_it() -> None:
             indexes.append(held.index)
             item = calls.store.get('shelf')
             assert item is not None and item.value == owner.encode()
-            # For longer than its lease: it is kept alive.
+            # Hold the lock for longer than its TTL, so that the lease must be renewed.
             await asyncio.sleep(1.5 * TTL_S if owner == 'a' else 0.01)
             assert held.held
             inside.remove(owner)
@@ -76,7 +76,7 @@ def test_its_loss_cancels_the_block_and_is_told(loss: str, reason: str) -> None:
                 except asyncio.CancelledError:
                     cancelled.append(True)
                     raise
-        # Nothing of that cancellation is left behind.
+        # No pending cancellation remains on the task.
         await asyncio.sleep(0.01)
         task = asyncio.current_task()
         assert task is not None and not task.cancelling()
@@ -141,7 +141,7 @@ def test_one_leads_and_all_are_told_who(monkeypatch: pytest.MonkeyPatch) -> None
 
 
 def test_who_waits_and_loses_its_lease_takes_no_lock_without_one() -> None:
-    """Nobody could take such a lock from a holder that has died."""
+    """A waiter never takes a lock without a lease, since it would not expire after a crash."""
     calls = LocalKeys()
 
     async def play() -> None:
@@ -165,7 +165,7 @@ def test_who_waits_and_loses_its_lease_takes_no_lock_without_one() -> None:
 
 
 def test_python_can_close_what_holds_or_awaits_a_lock() -> None:
-    """It does so where a loop has ended, and complains where anything is awaited then."""
+    """Closing a coroutine, as Python does after the loop ends, awaits nothing in the lock."""
     calls = LocalKeys()
     begun: list[str] = []
 

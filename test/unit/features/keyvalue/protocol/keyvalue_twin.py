@@ -1,4 +1,4 @@
-"""A slow, obvious store with the same meaning, and random operations for both."""
+"""A slow, simple reference model of the store, and random operations to compare the two."""
 
 from __future__ import annotations
 
@@ -23,17 +23,17 @@ KEYS = ('a', 'a/1', 'a/2', 'b', 'b\0', 'é', '\U0001f916')
 
 
 class TwinStore:
-    """Every question is answered by looking at everything."""
+    """A reference store that answers every query with a full scan."""
 
     def __init__(self) -> None:
         self.items: dict[str, Item] = {}
-        # id -> (ttl, time at which it ends; None: not known yet)
+        # id -> (ttl, expiry time or None if not yet known)
         self.leases: dict[int, tuple[int, int | None]] = {}
         self.time_ms = 0
         self.time_index = 0
 
     def apply(self, index: int, operation: Operation) -> tuple[Result, list[Event]]:
-        """Do one operation."""
+        """Apply one operation."""
         if isinstance(operation, Put | Delete):
             return self._key(index, operation)
         if isinstance(operation, Grant):
@@ -95,7 +95,7 @@ class TwinStore:
         return [Event(kind, key, b'', 0, index) for key in keys]
 
     def elapse(self, index: int, previous: int, elapsed_ms: int) -> tuple[bool, list[Event]]:
-        """Move time."""
+        """Advance the time and expire leases."""
         if previous != self.time_index:
             return False, []
         self.time_ms += min(elapsed_ms, 10_000)
@@ -113,7 +113,7 @@ class TwinStore:
         return True, events
 
     def range(self, first: str, last: str) -> list[Item]:
-        """Every key in a range."""
+        """Return all items in a key range."""
         return [
             self.items[key]
             for key in sorted(self.items)
@@ -122,7 +122,7 @@ class TwinStore:
 
 
 def random_operation(draw: Random, index: int) -> Operation:
-    """An operation on few keys and leases, so that they meet."""
+    """Return a random operation on a few keys and leases, so that operations collide."""
     kind = draw.random()
     lease = draw.randint(1, 5)
     if kind < 0.6:

@@ -1,4 +1,4 @@
-"""The key-value store: versions, compare-and-set, leases by committed time, and its images."""
+"""Tests of the store: versions, compare-and-set, leases on committed time, state images."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from swarm_consensus.features.keyvalue.protocol.watch import Event, EventKind
 
 
 class Log:
-    """A store driven as by a log that begins at index 1."""
+    """A store driven by a simulated log that starts at index 1."""
 
     def __init__(self) -> None:
         self.store = KeyValueStore()
@@ -42,14 +42,14 @@ class Log:
         self.events: list[Event] = []
 
     def do(self, operation: Operation) -> Result:
-        """The next entry does an operation."""
+        """Apply an operation as the next log entry."""
         self.index += 1
         result, events = self.store.apply(self.index, operation)
         self.events += events
         return result
 
     def elapse(self, elapsed_ms: int, previous: int | None = None) -> bool:
-        """The next entry moves time."""
+        """Advance the time as the next log entry."""
         self.index += 1
         if previous is None:
             previous = self.store.leases.time_index
@@ -60,7 +60,7 @@ class Log:
 
 @seeds(40)
 def test_it_does_what_the_obvious_twin_does(seed: int) -> None:
-    """Random operations: equal results, events and ranges; and again from an image half-way."""
+    """The store matches the model on random operations, also after restoring a state image."""
     draw = Random(seed)
     store, twin = KeyValueStore(), TwinStore()
     half_way = draw.randint(1, 300)
@@ -86,7 +86,7 @@ def test_it_does_what_the_obvious_twin_does(seed: int) -> None:
 
 
 def test_a_deleted_key_begins_anew_and_its_index_never_comes_again() -> None:
-    """Versions count from 1 again, so only the modified index tells the old key from the new."""
+    """A recreated key restarts at version 1, so only its modified index identifies it."""
     log = Log()
     log.do(Put('k', b'1'))
     old = log.do(Put('k', b'2'))
@@ -105,7 +105,7 @@ def test_a_deleted_key_begins_anew_and_its_index_never_comes_again() -> None:
 
 
 def test_absence_can_be_expected() -> None:
-    """Of two that create a key, one does."""
+    """If two writes expect a key to be absent, only the first succeeds."""
     log = Log()
     assert log.do(Put('k', b'a', expected=Expected(version=0))).status is ResultStatus.DONE
     assert log.do(Put('k', b'b', expected=Expected(version=0))).status is ResultStatus.CONFLICT
@@ -113,7 +113,7 @@ def test_absence_can_be_expected() -> None:
 
 
 def test_a_range_is_read_in_pages_without_gap_or_repetition() -> None:
-    """Bounded in number and in bytes; one key comes in any case."""
+    """Pages are limited in count and bytes, but always contain at least one key."""
     log = Log()
     names = [f'{n:03}' for n in range(100)]
     for name in sorted(names, key=lambda name: name[::-1]):
@@ -140,14 +140,14 @@ def test_a_range_is_read_in_pages_without_gap_or_repetition() -> None:
     ],
 )
 def test_prefix_end_is_behind_every_key_with_the_prefix_and_no_other(prefix: str, end: str) -> None:
-    """And is valid UTF-8, so that it can travel."""
+    """The end of a prefix range is correct and is valid UTF-8, so that it can be sent."""
     assert prefix_end(prefix) == end
     end.encode()
     assert not end or prefix + '\U0010ffff' * 3 < end
 
 
 def test_a_lease_lives_at_least_its_ttl_and_then_takes_its_keys() -> None:
-    """The stretch in which it was granted does not count against it."""
+    """The time interval in which a lease was granted does not count against its TTL."""
     log = Log()
     log.elapse(500)
     assert log.do(Grant(1000, lease=7)).lease == 7
@@ -170,7 +170,7 @@ def test_a_lease_lives_at_least_its_ttl_and_then_takes_its_keys() -> None:
 
 
 def test_a_lease_that_is_kept_alive_stays_and_a_revoked_one_goes_at_once() -> None:
-    """Both are operations like the others, at their place in the log."""
+    """Keep-alive and revoke take effect at their position in the log."""
     log = Log()
     log.do(Grant(100, lease=1))
     log.do(Put('k', b'', lease=1))
@@ -183,7 +183,7 @@ def test_a_lease_that_is_kept_alive_stays_and_a_revoked_one_goes_at_once() -> No
 
 
 def test_two_leaders_do_not_count_one_stretch_twice() -> None:
-    """Of two commands that follow the same one, the first in the log counts."""
+    """Of two time commands with the same predecessor, only the first in the log counts."""
     log = Log()
     log.do(Grant(1000, lease=1))
     assert log.elapse(400, previous=0)
@@ -196,7 +196,7 @@ def test_two_leaders_do_not_count_one_stretch_twice() -> None:
 
 
 def test_one_command_moves_time_by_no_more_than_the_bound() -> None:
-    """Whatever a leader says; and never back."""
+    """A command advances the time by at most `ELAPSED_MS_MAX`, and never moves it back."""
     log = Log()
     log.elapse(10**9)
     log.elapse(-5)
@@ -204,7 +204,7 @@ def test_one_command_moves_time_by_no_more_than_the_bound() -> None:
 
 
 def test_leases_end_in_the_order_of_deadline_and_id() -> None:
-    """Not in the order in which anything came."""
+    """Leases expire in order of deadline and ID, not in order of creation."""
     log = Log()
     for lease, ttl in ((5, 20), (3, 10), (4, 20), (9, 10)):
         log.do(Grant(ttl, lease))
@@ -218,7 +218,7 @@ def test_leases_end_in_the_order_of_deadline_and_id() -> None:
 def test_what_is_out_of_bounds_is_refused_and_changes_nothing(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """By the state machine itself, alike on every robot."""
+    """The state machine enforces the limits itself, identically on every robot."""
     monkeypatch.setattr(store_module, 'KEYS_MAX', 2)
     monkeypatch.setattr(store_module, 'VALUE_BYTES_MAX', 400)
     monkeypatch.setattr(store_module, 'STORE_BYTES_MAX', 700)
@@ -249,7 +249,7 @@ def test_what_is_out_of_bounds_is_refused_and_changes_nothing(
 
 
 def test_an_id_that_is_free_is_given_to_a_lease_without_one() -> None:
-    """Also where somebody has taken the one that would come next."""
+    """An automatic lease ID skips IDs that are already taken."""
     log = Log()
     log.do(Grant(10, lease=2))
     assert log.do(Grant(10)).lease == 3
@@ -257,7 +257,7 @@ def test_an_id_that_is_free_is_given_to_a_lease_without_one() -> None:
 
 
 def test_an_image_that_contradicts_itself_is_refused() -> None:
-    """Each with what is wrong."""
+    """An inconsistent state image is refused with the reason."""
     log = Log()
     log.do(Grant(10, lease=1))
     log.elapse(0)
@@ -282,7 +282,7 @@ def test_an_image_that_contradicts_itself_is_refused() -> None:
 
 
 def test_a_transaction_changes_all_keys_or_none() -> None:
-    """It is held against how the keys stand before it, also those that it only checks."""
+    """A transaction is atomic, and all its conditions refer to the state before it."""
     store = KeyValueStore()
     for index, key in enumerate(('a', 'b', 'c'), start=1):
         store.apply(index, Put(key, b'1'))

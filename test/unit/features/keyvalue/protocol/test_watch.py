@@ -1,4 +1,4 @@
-"""Watches: every change once and in order, or a clear word that some are lost."""
+"""Tests that a watch delivers each change once and in order, or reports the loss."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from swarm_consensus.features.keyvalue.protocol.watch import (
 
 
 def put(index: int, key: str = 'k', value: bytes = b'') -> Event:
-    """A change."""
+    """Return a PUT event."""
     return Event(EventKind.PUT, key, value, 1, index)
 
 
 def test_a_watch_is_told_what_is_in_its_range_from_its_index_on_once() -> None:
-    """What was there before it and what comes after, in order."""
+    """A watch receives both past and future events in its range, in order."""
     watches = Watches()
     watches.happened([put(1, 'a/1')])
     watches.happened([put(2, 'a/2'), put(2, 'b')])
@@ -42,7 +42,7 @@ def test_a_watch_is_told_what_is_in_its_range_from_its_index_on_once() -> None:
 def test_older_than_what_is_kept_is_answered_with_where_to_go_on(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """An index of which a change is dropped is none to begin at."""
+    """A watch cannot start at an index from which an event has been dropped."""
     monkeypatch.setattr(watch_module, 'EVENTS_MAX', 3)
     watches = Watches()
     for index in (1, 4, 4, 4, 9):
@@ -54,7 +54,7 @@ def test_older_than_what_is_kept_is_answered_with_where_to_go_on(
 
 
 def test_history_is_bounded_in_bytes(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Large values push the old ones out sooner."""
+    """Large values evict old events sooner."""
     monkeypatch.setattr(watch_module, 'EVENT_BYTES_MAX', 1000)
     watches = Watches()
     for index in range(1, 10):
@@ -65,7 +65,7 @@ def test_history_is_bounded_in_bytes(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_slow_watch_is_held_back_and_ends_once_it_loses_something(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """It holds no more than its share; others, and those that want other keys, go on."""
+    """A slow watch gets at most `UNTAKEN_MAX` events and does not block other watches."""
     monkeypatch.setattr(watch_module, 'EVENTS_MAX', 10)
     monkeypatch.setattr(watch_module, 'UNTAKEN_MAX', 4)
     watches = Watches()
@@ -87,7 +87,7 @@ def test_a_slow_watch_is_held_back_and_ends_once_it_loses_something(
 
 
 def test_a_watch_that_takes_goes_on_where_it_was_held_back(monkeypatch: pytest.MonkeyPatch) -> None:
-    """In the middle of the changes of one index too."""
+    """An acknowledged watch resumes, even partway through the events of one index."""
     monkeypatch.setattr(watch_module, 'UNTAKEN_MAX', 2)
     watches = Watches()
     watches.add(1, '', '', 1)
@@ -102,7 +102,7 @@ def test_a_watch_that_takes_goes_on_where_it_was_held_back(monkeypatch: pytest.M
 
 
 def test_a_snapshot_ends_the_watches_that_it_jumped_over() -> None:
-    """Those that begin behind it stay."""
+    """Watches that start after the snapshot index stay open."""
     watches = Watches()
     watches.add(1, '', '', 1)
     watches.add(2, '', '', 50)
@@ -118,7 +118,7 @@ def test_a_snapshot_ends_the_watches_that_it_jumped_over() -> None:
 
 
 def test_the_number_of_watches_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
-    """One more is refused, with the reason."""
+    """A watch beyond the limit is refused with `TOO_MANY`."""
     monkeypatch.setattr(watch_module, 'WATCHES_MAX', 1)
     watches = Watches()
     assert watches.add(1, '', '', 1) is None
@@ -128,13 +128,13 @@ def test_the_number_of_watches_is_bounded(monkeypatch: pytest.MonkeyPatch) -> No
 
 @seeds(30)
 def test_nothing_is_lost_or_told_twice(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Against a list of everything: a watch has all of its range up to where it ended, or now."""
+    """Each watch receives every event in its range until it ends, checked against a full list."""
     monkeypatch.setattr(watch_module, 'EVENTS_MAX', 20)
     monkeypatch.setattr(watch_module, 'UNTAKEN_MAX', 5)
     draw = Random(seed)
     watches = Watches()
     everything: list[Event] = []
-    # It takes nothing, so that each seed has a watch that is too slow.
+    # This watch never acknowledges, so every seed has a watch that is too slow.
     stuck = 0
     told: dict[int, list[Event]] = {stuck: []}
     wants = {stuck: ('', '', 1)}

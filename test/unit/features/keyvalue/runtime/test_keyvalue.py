@@ -1,4 +1,4 @@
-"""The key-value store as robots serve it: over the real runtime on virtual time."""
+"""Tests of the key-value store on the real runtime with virtual time."""
 
 from __future__ import annotations
 
@@ -51,14 +51,14 @@ from swarm_consensus.simulation.network import Faults
 
 
 def done(swarm: Swarm, key: int) -> KeyValueResponse:
-    """The answer to a change, which is there."""
+    """Return the response to a change, which must have arrived."""
     answer = swarm.changed(key)
     assert answer is not None
     return answer
 
 
 def test_what_one_robot_puts_every_robot_reads() -> None:
-    """In order of the keys, linearizably at every robot, with equal versions."""
+    """A linearizable read at any robot returns the same versions, sorted by key."""
     swarm = Swarm(3)
     swarm.elect()
     for robot, name in zip(swarm.robots, 'bca', strict=True):
@@ -79,7 +79,7 @@ def test_what_one_robot_puts_every_robot_reads() -> None:
 
 
 def test_of_two_that_expect_the_same_version_one_succeeds() -> None:
-    """The other is told how the key stands."""
+    """The requests that lose the conflict receive the current version of the key."""
     swarm = Swarm(3)
     swarm.elect()
     keys = [
@@ -98,7 +98,7 @@ def test_of_two_that_expect_the_same_version_one_succeeds() -> None:
 
 @pytest.mark.parametrize('robot', ['r1', 'r2', 'r3'])
 def test_a_repetition_gets_the_first_outcome_at_any_robot(robot: str) -> None:
-    """And changes nothing; also where the id was one of another kind."""
+    """A duplicate request changes nothing, even if its id was used for another request type."""
     swarm = Swarm(3)
     swarm.elect()
     first = swarm.change('r1', Put('k', b'1'), 'mine#1')
@@ -118,7 +118,7 @@ def test_a_repetition_gets_the_first_outcome_at_any_robot(robot: str) -> None:
 
 
 def test_a_proposal_and_a_change_of_one_id_at_once_are_both_answered() -> None:
-    """Only the first of them is done."""
+    """Of two requests with the same id, only the first is applied."""
     swarm = Swarm(3)
     swarm.elect()
     proposal = swarm.propose('r2', 'x', request_id='same')
@@ -142,7 +142,7 @@ def test_a_proposal_and_a_change_of_one_id_at_once_are_both_answered() -> None:
     ],
 )
 def test_wrong_changes_are_refused_with_the_reason(operation: Put, reason: str) -> None:
-    """Each is answered."""
+    """Every invalid change is refused with a reason."""
     swarm = Swarm(1)
     swarm.elect()
     key = swarm.change('r1', operation)
@@ -152,7 +152,7 @@ def test_wrong_changes_are_refused_with_the_reason(operation: Put, reason: str) 
 
 
 def test_without_quorum_changes_and_linearizable_ranges_say_so() -> None:
-    """A local range still answers, with what this robot has."""
+    """Without a quorum, a local range read still returns this robot's data."""
     swarm = Swarm(3)
     swarm.elect()
     swarm.change('r1', Put('k', b'1'))
@@ -172,7 +172,7 @@ def test_without_quorum_changes_and_linearizable_ranges_say_so() -> None:
 
 
 def expiry_s(swarm: Swarm, robot: str, watch: int, limit: float) -> float:
-    """Let time pass until a watch is told of an expiry; returns how long that took."""
+    """Run until the watch reports an expiry and return the elapsed seconds."""
     start = swarm.world.now_ns
     while not any(event.kind is EventKind.EXPIRED for event in swarm.watched(watch)):
         swarm.run(0.05)
@@ -181,7 +181,7 @@ def expiry_s(swarm: Swarm, robot: str, watch: int, limit: float) -> float:
 
 
 def test_a_lease_ends_after_its_ttl_and_soon() -> None:
-    """Its keys go at every robot; the log is at rest before it and after."""
+    """A lease's keys expire at every robot, and the log is idle before and after."""
     swarm = Swarm(3)
     leader = swarm.elect()
     swarm.run(2.0)
@@ -191,7 +191,7 @@ def test_a_lease_ends_after_its_ttl_and_soon() -> None:
     watches = [swarm.watch(robot) for robot in swarm.robots]
     granted = swarm.change('r1', Grant(2000, lease=5))
     swarm.run(0.05)
-    # Two requests on their way to the leader may overtake each other.
+    # Two requests in flight to the leader may be reordered.
     assert swarm.changed(granted) is not None
     swarm.change('r1', Put('here/r1', b'', lease=5))
     assert 1.9 <= expiry_s(swarm, 'r1', watches[0], 4.0) <= 3.5
@@ -204,7 +204,7 @@ def test_a_lease_ends_after_its_ttl_and_soon() -> None:
 
 
 def test_a_lease_that_is_kept_alive_lives_on() -> None:
-    """And ends once nobody does."""
+    """A lease expires only after the keep-alives stop."""
     swarm = Swarm(3)
     swarm.elect()
     swarm.change('r2', Grant(1000, lease=5))
@@ -220,12 +220,12 @@ def test_a_lease_that_is_kept_alive_lives_on() -> None:
 
 @seeds(8)
 def test_leaders_that_come_and_go_never_shorten_a_lease(seed: int) -> None:
-    """Crashes and splits make it live longer; it ends all the same."""
+    """Crashes and partitions can extend a lease, but it still expires."""
     draw = Random(seed)
     swarm = Swarm(3, seed=seed, faults=Faults(loss=0.1, delay_max_ns=30 * MILLISECOND))
     swarm.elect()
     asked_ns = swarm.world.now_ns
-    # One after the other: what a robot proposes may commit in any order.
+    # Send these sequentially: a robot's proposals may commit in any order.
     for operation in (Grant(3000, lease=5), Put('k', b'', lease=5)):
         key = swarm.change('r1', operation, timeout=5.0)
         swarm.run(0.5)
@@ -256,7 +256,7 @@ def test_leaders_that_come_and_go_never_shorten_a_lease(seed: int) -> None:
 
 
 def test_a_watch_is_told_everything_from_its_index_on_once() -> None:
-    """Of what was before it too; nothing after it was cancelled."""
+    """A watch also receives past events, and none after it is cancelled."""
     swarm = Swarm(3)
     swarm.elect()
     for n in range(5):
@@ -283,7 +283,7 @@ def test_a_watch_is_told_everything_from_its_index_on_once() -> None:
 def test_a_slow_watch_ends_with_the_reason_and_one_that_asks_too_early_begins_not(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """One that takes what it is told goes on."""
+    """A watch that acknowledges its events stays open while a slow one is closed."""
     monkeypatch.setattr(watch_module, 'EVENTS_MAX', 8)
     monkeypatch.setattr(watch_module, 'UNTAKEN_MAX', 3)
     swarm = Swarm(1)
@@ -304,7 +304,7 @@ def test_a_slow_watch_ends_with_the_reason_and_one_that_asks_too_early_begins_no
 
 @seeds(15)
 def test_changes_that_are_asked_until_they_are_answered_happen_once(seed: int) -> None:
-    """Clients with sessions retry at any robot, under loss, splits and crashes."""
+    """Each change is applied once when clients retry under loss, partitions and crashes."""
     draw = Random(seed)
     faults = Faults(
         loss=draw.choice([0.0, 0.2]),
@@ -356,7 +356,7 @@ def test_changes_that_are_asked_until_they_are_answered_happen_once(seed: int) -
 
 
 def test_a_read_of_the_log_says_where_its_history_begins(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What is older is gone; each subject still has its decision in force."""
+    """Older history is dropped, but each subject keeps its current decision."""
     monkeypatch.setattr(ledger_module, 'HISTORY_MAX', 3)
     swarm = Swarm(1)
     swarm.elect()
@@ -374,7 +374,7 @@ def test_a_read_of_the_log_says_where_its_history_begins(monkeypatch: pytest.Mon
 
 
 def requests_over(state: ReplicatedState) -> tuple[KeyValueRequests, Proposals]:
-    """Requests to a state, with a log that goes nowhere."""
+    """Create the request handlers for a state, with an unconnected Raft log."""
     config = RuntimeConfig('zoo', 'r1', ('r1', 'r2'), ())
     log = Raft(RaftConfig('r1', ('r1', 'r2')), Restored(), Random(1))
     request_ids = RequestIds('r1', 1)
@@ -391,7 +391,7 @@ def requests_over(state: ReplicatedState) -> tuple[KeyValueRequests, Proposals]:
 
 
 def test_a_snapshot_answers_what_it_holds_and_ends_the_watches_it_jumped_over() -> None:
-    """What it does not hold goes on waiting; after a boot from it watches begin behind it."""
+    """Requests not in the snapshot stay pending; after a restart, watches start after it."""
     far = ReplicatedState()
     for request_id in ('mine#1', 'other#1'):
         far.apply(far.index + 1, 1, b'', keyvalue_command(request_id, Put('k', b''), 0, 0))
@@ -420,7 +420,7 @@ def test_a_snapshot_answers_what_it_holds_and_ends_the_watches_it_jumped_over() 
 
 
 def test_a_robot_that_a_snapshot_brings_back_has_keys_sessions_and_leases() -> None:
-    """Its watches end, a repetition there gets the first outcome, and the lease still ends."""
+    """After a snapshot install, watches end, duplicates are detected and leases expire."""
     swarm = Swarm(3, snapshot_entries=20, trailing_entries=5)
     leader = swarm.elect()
     cut = next(robot for robot in swarm.robots if robot != leader)
@@ -448,7 +448,7 @@ def test_a_robot_that_a_snapshot_brings_back_has_keys_sessions_and_leases() -> N
 
 
 def test_what_a_snapshot_answers_is_no_longer_under_way_in_the_log() -> None:
-    """A change with an id of its user's own, made here and elsewhere: not proposed again."""
+    """A change with a user-supplied id that is already in the snapshot is not proposed again."""
     swarm = Swarm(3, snapshot_entries=20, trailing_entries=5)
     leader = swarm.elect()
     cut = next(robot for robot in swarm.robots if robot != leader)
@@ -471,7 +471,7 @@ def test_what_a_snapshot_answers_is_no_longer_under_way_in_the_log() -> None:
 
 
 def test_a_transaction_is_refused_until_all_robots_know_it() -> None:
-    """Then it is done once for its request id, and told at one index."""
+    """Once all robots support it, a transaction is applied once, at a single index."""
     swarm = Swarm(3, own={'r3': {'format_max': 2}})
     swarm.elect()
     swarm.run(8)

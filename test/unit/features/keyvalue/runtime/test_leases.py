@@ -1,4 +1,4 @@
-"""Reads under a lease: at once where the clocks are bounded, and never of the past."""
+"""Tests of lease reads: immediate if clock drift is bounded, and never stale."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from swarm_consensus.core.decisions.types import Status
 
 
 def choices(swarm: Swarm, key: int) -> list[str]:
-    """What a read found."""
+    """Return the choices in a read response."""
     answer = swarm.was_read(key)
     assert answer is not None
     return [decision.choice for decision in answer.decisions]
 
 
 def test_the_leader_answers_at_once_and_the_others_in_a_round_trip() -> None:
-    """No message goes out for a read at the leader."""
+    """The leader serves a read without sending a message."""
     swarm = Swarm(3, clock_drift_percent=10)
     leader = swarm.elect()
     key = swarm.propose(leader, 'north')
@@ -33,7 +33,7 @@ def test_the_leader_answers_at_once_and_the_others_in_a_round_trip() -> None:
 
 @pytest.mark.parametrize('stall', ['cut off', 'full disk'])
 def test_a_leader_of_the_past_does_not_answer(stall: str) -> None:
-    """Cut off, or its log held up by a full disk, while the others elected another and went on."""
+    """A leader that was replaced while isolated or out of disk space serves no stale read."""
     swarm = Swarm(3, seed=5, clock_drift_percent=10)
     leader = swarm.elect()
     rest = [robot for robot in swarm.robots if robot != leader]

@@ -1,4 +1,4 @@
-"""All missions, however many there are and whatever happens to them while they are read."""
+"""Tests of paging through all missions while missions are added and removed."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def report(name: str) -> MissionReport:
 
 
 class Robot:
-    """Missions by name, of which some come and go with each page."""
+    """Fake robot that lists missions by name and adds or removes some after each page."""
 
     def __init__(self, count: int, *, earlier_release: bool = False) -> None:
         self.names = {f'm{number:05}' for number in range(count)}

@@ -1,4 +1,4 @@
-"""What the author of a mission can do: each with its worker alive, and killed after every event."""
+"""Tests of the mission API, with a live worker and with one killed after every event."""
 
 from __future__ import annotations
 
@@ -404,7 +404,7 @@ def test_a_new_run_takes_unread_signals_along(crash: bool) -> None:
 
 @both
 def test_a_signal_that_comes_while_a_run_ends_is_for_the_new_one(crash: bool) -> None:
-    """Though somebody would have heard it, and the end was asked for before."""
+    """A signal that arrives after `continue_as_new` goes to the new run, not to a handler."""
     handled: list[object] = []
 
     async def rounds(mission: Mission, number: Any) -> None:

@@ -1,4 +1,4 @@
-"""Code that is not the one that made a history is found, named by its line, and stopped."""
+"""Tests that code which diverges from its history is stopped and its line is reported."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def history_of(function: MissionFunction) -> list[Recorded]:
 
 
 def line(function: MissionFunction, text: str) -> str:
-    """Return `file:line` of the line of a function that holds a text."""
+    """Return `file:line` of the first line in `function` that contains `text`."""
     lines, first = inspect.getsourcelines(function)
     return f'test_nondeterminism.py:{first + next(n for n, x in enumerate(lines) if text in x)}'
 

@@ -1,4 +1,4 @@
-"""Missions and activities are found by name, and what is none is refused with what to change."""
+"""Tests of mission and activity lookup by name, and of errors for invalid entries."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Replay: whoever takes in the same history asks for the same, wherever the history ends."""
+"""Tests that replaying any prefix of a history yields the same commands."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from swarm_consensus.missions import Interpreter, Mission, MissionError
 
 
 async def wander(mission: Mission, seed: Any) -> object:
-    """A mission that does a bit of everything, as its own dice and its world have it."""
+    """Run a mission that uses most features, chosen at random."""
     dice = mission.random
     heard: list[object] = []
     mission.on_signal('note', heard.append)
@@ -74,7 +74,7 @@ def world(name: str, given: Any) -> object:
 
 
 def stir(play: Play, chance: Random) -> None:
-    """Let a mission run in a world where anything happens at any time."""
+    """Run a mission while injecting random events."""
     for _ in range(400):
         if play.closed or play.worker.problem is not None:
             return
@@ -92,7 +92,7 @@ def stir(play: Play, chance: Random) -> None:
 
 @seeds(25)
 def test_every_prefix_of_a_history_asks_for_the_same(seed: int) -> None:
-    """By one worker that lived, by one that was killed at each event, and in pieces."""
+    """Live execution, replay after each event and replay in chunks yield the same commands."""
     lived = Play(wander, seed, world)
     stir(lived, Random(f'{seed}'))
     assert lived.worker.problem is None, f'seed {seed}: {lived.worker.problem}'
@@ -114,7 +114,7 @@ def test_every_prefix_of_a_history_asks_for_the_same(seed: int) -> None:
 
 @seeds(10)
 def test_a_worker_that_dies_after_every_event_comes_to_the_same_end(seed: int) -> None:
-    """And its world sees every activity as often as that of a worker that lived."""
+    """A worker killed after every event runs each activity as often as a live worker."""
     ends = []
     for crash in (False, True):
         play = Play(wander, seed, world, crash=crash)
@@ -126,7 +126,7 @@ def test_a_worker_that_dies_after_every_event_comes_to_the_same_end(seed: int) -
 
 @seeds(10)
 def test_facts_between_a_command_and_its_turn_change_nothing(seed: int) -> None:
-    """Commands may stand behind facts that came meanwhile; what is asked for stays the same."""
+    """Moving a fact before an unrelated command does not change the commands."""
     play = Play(wander, seed, world)
     stir(play, Random(f'{seed}'))
     commands = [each.event for each in play.history if type(each.event) in COMMAND_TYPES]
@@ -136,7 +136,7 @@ def test_facts_between_a_command_and_its_turn_change_nothing(seed: int) -> None:
         place = chance.randrange(1, len(history) - 1)
         first, second = history[place], history[place + 1]
         if type(first.event) in COMMAND_TYPES and isinstance(second.event, ActivityStarted):
-            # Of another activity, it says nothing to the code.
+            # The start of another activity does not affect the mission code.
             if getattr(first.event, 'number', 0) != second.event.activity:
                 history[place : place + 2] = [second, first]
     worker = Interpreter(wander, 'm')
@@ -146,7 +146,7 @@ def test_facts_between_a_command_and_its_turn_change_nothing(seed: int) -> None:
 
 
 def long_history(steps: int) -> list[Recorded]:
-    """A history of 3 events a step, and 2."""
+    """Return a history of `3 * steps + 2` events."""
     history = [Recorded(0, MissionStarted('patrol', b'%d' % steps, 1))]
     worker = Interpreter(patrol, 'm')
     worker.advance(history)

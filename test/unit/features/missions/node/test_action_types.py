@@ -1,4 +1,4 @@
-"""Entries of `activities` that name a ROS action, and what is wrong with others."""
+"""Tests of valid and invalid `activities` entries that name a ROS action."""
 
 from __future__ import annotations
 

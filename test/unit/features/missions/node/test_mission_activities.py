@@ -1,4 +1,4 @@
-"""Activities in threads: results, failures, signs of life, and the request to end."""
+"""Tests of activities in threads: results, failures, heartbeats and cancellation."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ KEY = ActivityKey('m', 1, 2, 3, 4)
 
 
 class Threads:
-    """Activities, and what they tell."""
+    """Activity threads with a queue that collects their reports."""
 
     def __init__(self, function: Any) -> None:
         self.told: Queue[Input] = Queue()

@@ -1,4 +1,4 @@
-"""Missions between ROS messages and values."""
+"""Tests of conversion between mission values and ROS messages."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What operations and committed time do to missions: fencing, attempts, times, children, bounds."""
+"""Tests of the mission table: fencing, attempts, timeouts, child missions and limits."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ INVALID = MissionResultStatus.INVALID
 
 
 class Log:
-    """A replicated state, driven by whatever a test proposes, through the codec."""
+    """Replicated state that applies a test's proposals through the codec."""
 
     def __init__(self) -> None:
         self.state = ReplicatedState()
@@ -86,7 +86,7 @@ class Log:
         return applied.outcome
 
     def do(self, operation: Operation) -> MissionResultStatus:
-        """Propose an operation and return what became of it."""
+        """Propose an operation and return its result status."""
         self.requests += 1
         result = self._apply(MissionCommand(f'q{self.requests}', 0, self.state.index, operation))
         assert isinstance(result, MissionResult)
@@ -104,12 +104,12 @@ class Log:
         self._apply(keyvalue_command(f'q{self.requests}', KeepAlive(lease), 0, 0))
 
     def revoke(self, lease: int) -> None:
-        """End a lease."""
+        """Revoke a lease."""
         self.requests += 1
         self._apply(keyvalue_command(f'q{self.requests}', Revoke(lease), 0, 0))
 
     def elapse(self, ms: int) -> None:
-        """Let committed time pass, in one move."""
+        """Advance committed time in one step."""
         leases = self.state.keyvalue.leases
         self._apply(TimeCommand('time', leases.time_index, ms))
 
@@ -289,7 +289,7 @@ def test_what_a_robot_that_is_gone_had_begun_is_done_again_where_that_is_allowed
 def test_a_robot_that_does_not_know_how_far_it_came_is_as_one_that_is_gone(
     log: Log, delivery: Delivery, final: bool
 ) -> None:
-    """But it is there, so the next attempt waits as after an error."""
+    """An unknown outcome counts as a lost attempt, but the retry waits for the backoff."""
     log.append(activity(1, delivery=delivery, retry=Retry(3, 1000, 100, 1000)), begun=(1,))
     assert log.do(end(how=EndKind.UNKNOWN)) is DONE
     assert log.events()[-1] == ActivityLost(1, 1, final)
@@ -508,7 +508,10 @@ def test_all_missions_together_have_a_bound(log: Log, monkeypatch: pytest.Monkey
 def test_missions_that_run_are_held_to_the_bound_of_all(
     log: Log, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Ended ones go first, then signals are refused, then the mission that still grows fails."""
+    """
+    At the size limit, finished missions are evicted, then signals are refused, then the growing
+    mission fails.
+    """
     log.begin('ended')
     log.append(MissionCompleted(1, b''), mission='ended')
     monkeypatch.setattr(bounds, 'MISSIONS_BYTES_MAX', 3000)
@@ -527,7 +530,7 @@ def test_missions_that_run_are_held_to_the_bound_of_all(
 
 
 def random_operation(log: Log, chance: Random) -> None:
-    """Something that a robot may do, sensible or not."""
+    """Apply a random operation, which may be invalid."""
     name = chance.choice(['m', 'n', 'm/1.1', 'o'])
     row = log.missions.get(name)
     lease = chance.randrange(1, 4)
@@ -579,7 +582,7 @@ def random_operation(log: Log, chance: Random) -> None:
 
 @seeds(8)
 def test_a_state_that_was_restored_goes_on_alike(seed: int) -> None:
-    """Equal states have equal bytes, at any time, whatever way led there."""
+    """Equal states always serialize to the same bytes, whether restored or not."""
     chance = Random(seed)
     first, second = Log(), Log()
     for lease in (1, 2, 3):

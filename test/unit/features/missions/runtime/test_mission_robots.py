@@ -1,4 +1,4 @@
-"""A mission has a robot for a block: the nearest, kept through restarts, lost with a reason."""
+"""Tests of `mission.robot()` blocks: robot selection, restarts and lost robots."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ STEPS = 5
 
 
 async def carry(mission: Mission, given: Any) -> object:
-    """Steps with one robot; from the begin with another one where that is lost."""
+    """Run the steps on one robot; start over on another if that robot is lost."""
     tried = []
     while True:
         try:
@@ -53,7 +53,7 @@ async def impossible(mission: Mission, given: Any) -> object:
 
 
 async def stubborn(mission: Mission, given: Any) -> object:
-    """Clean-up with a robot that is gone ends, too."""
+    """Run a cleanup step that must terminate even if its robot is gone."""
     async with mission.robot(at=(0, 0), patience=5) as robot:
         try:
             await robot.activity('step', 1)
@@ -71,7 +71,7 @@ def code(robot: str) -> Registry:
 
 
 class Crew(MissionSwarm):
-    """Robots in a row, 10 m from one to the next, whose nodes say so every second."""
+    """Robots in a row, 10 m apart, that report their position every second."""
 
     def __init__(self, robots: int = 3, seed: int = 1, **more: Any) -> None:
         super().__init__(code, robots, seed, **more)
@@ -95,7 +95,7 @@ class Crew(MissionSwarm):
         return unpack(last.result, 'the result')
 
     def ran(self, mission: str) -> list[str]:
-        """Which robots carried out steps of a mission, in order."""
+        """Return the robots that ran steps of a mission, in order."""
         jobs = [robot for _, robot, job in self.jobs if job.attempt.mission == mission]
         return list(dict.fromkeys(jobs))
 
@@ -214,7 +214,7 @@ def test_a_paused_robot_keeps_its_task_until_it_reports_that_it_has_stopped() ->
 
 
 def test_nobody_is_found_in_time() -> None:
-    """Meanwhile the mission says what it waits for."""
+    """A mission reports that it is waiting for a robot, then times out."""
     crew = Crew()
     crew.begin('r1', 'm', 'impossible')
     crew.run(1)
@@ -250,7 +250,7 @@ def test_clean_up_does_not_wait_for_a_robot_that_is_gone() -> None:
 
 @seeds(3)
 def test_whatever_happens_each_block_has_one_robot(seed: int) -> None:
-    """Robots fall and come back; every mission ends, and its last robot did all of its steps."""
+    """Despite crashes, every mission completes and steps run only on its assigned robots."""
     crew = Crew(4, seed, takes_ms=200)
     random = Random(seed)
     for number in range(8):

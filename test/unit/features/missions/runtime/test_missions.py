@@ -1,4 +1,4 @@
-"""Missions as robots run them: over the real runtime on virtual time."""
+"""Tests of missions on the real runtime with virtual time."""
 
 from __future__ import annotations
 
@@ -111,7 +111,7 @@ def test_a_mission_runs_to_its_end(robots: int) -> None:
 @pytest.mark.parametrize('step', range(10))
 @pytest.mark.parametrize('moment', ['begun', 'done'])
 def test_the_worker_dies_at_every_step_and_another_goes_on(step: int, moment: str) -> None:
-    """Each effect is had once by its token; each activity that had ended ran once."""
+    """Each token takes effect once, and no completed activity runs again."""
     swarm = MissionSwarm(code, seed=step, takes_ms=200)
     swarm.elect()
     swarm.begin('r2', 'm', 'ten_steps')
@@ -131,7 +131,7 @@ def test_the_worker_dies_at_every_step_and_another_goes_on(step: int, moment: st
     assert len(swarm.runs) == 10
     lost = [e for e in swarm.events('m') if isinstance(e, ActivityLost)]
     repeated = {token for token, runs in swarm.runs.items() if runs > 1}
-    # What was begun in the log, and not yet in the world, is reported as lost too.
+    # An attempt that was started in the log but never ran is also reported as lost.
     assert repeated <= {f'm/1.{e.activity}' for e in lost} and len(lost) <= 1
     workers = [e.robot for e in swarm.events('m') if isinstance(e, WorkerChanged)]
     # The last step may have been reported before the robot went down.
@@ -176,7 +176,7 @@ def test_a_worker_that_is_cut_off_is_replaced_and_appends_nothing() -> None:
     rest = [robot for robot in swarm.robots if robot != worker]
     swarm.world.network.split([[worker], rest])
     assert swarm.finish('m') is COMPLETED
-    # It was asked to end what it ran before another one could begin it.
+    # The worker was asked to stop its activity before another robot could start it.
     stopped = [stop for robot, stop in swarm.stops if robot == worker]
     assert len(stopped) <= 1
     swarm.world.network.heal()
@@ -196,7 +196,7 @@ def test_what_ended_because_its_robot_was_cut_off_may_have_been_done(delivery: D
     [(_, worker, job)] = swarm.jobs
     swarm.world.network.split([[worker], [each for each in swarm.robots if each != worker]])
     swarm.run_until(lambda: bool(swarm.stops))
-    # Its lease ends by committed time, and that stands still until there is another leader.
+    # The lease expires by committed time, which is paused until a new leader is elected.
     swarm.world.network.heal()
     ended = swarm.finish('m', 200)
     events = swarm.events('m')
@@ -285,7 +285,7 @@ def test_activities_run_where_they_are_asked_to() -> None:
 
 @pytest.mark.parametrize(('heartbeat', 'most'), [(0, 12), (0.9, 30)])
 def test_many_signs_of_life_cost_few_commits(heartbeat: float, most: int) -> None:
-    """An action tells how far it is a hundred times a second; that is not for the log."""
+    """Progress reported 100 times per second causes only a few commits."""
 
     async def long(mission: Mission, _: Any) -> object:
         return await mission.activity('step', 7, heartbeat=heartbeat, retry=Retry(attempts_max=1))
@@ -308,7 +308,7 @@ def test_many_signs_of_life_cost_few_commits(heartbeat: float, most: int) -> Non
     for beat in range(500):
         swarm.world.put(robot, ActivityHeartbeat(job.attempt, b'%d' % beat))
         swarm.run(0.01)
-    # Among them those of time and of the robot's lease.
+    # The count includes commits for time and for the robot's lease.
     assert index() - before <= most + 15
     row = swarm.row('m')
     assert row is not None and int(row.activities[1].beat) > 380
@@ -361,7 +361,7 @@ def test_wrong_code_stops_a_mission_and_corrected_code_goes_on() -> None:
 
 
 def test_only_a_robot_that_has_something_to_do_keeps_a_lease() -> None:
-    """A mission that waits costs one lease and the moves of time; when it has ended, nothing."""
+    """A waiting mission costs one lease and the time commits; a finished one costs nothing."""
     swarm = MissionSwarm(code)
     swarm.elect()
     swarm.begin('r1', 'm', 'listen')
@@ -381,7 +381,7 @@ def test_only_a_robot_that_has_something_to_do_keeps_a_lease() -> None:
 
 
 def test_a_robot_that_comes_back_by_a_snapshot_goes_on() -> None:
-    """Missions that ended while it was away are over for it too, and those who watch are told."""
+    """A robot learns from a snapshot which missions have ended and notifies its watchers."""
     swarm = MissionSwarm(code, snapshot_entries=40, trailing_entries=5)
     swarm.elect()
     swarm.begin('r1', 'm', 'ten_steps')
@@ -442,7 +442,7 @@ def test_a_robot_without_code_serves_its_users_and_claims_nothing() -> None:
 
 
 def test_a_mission_that_waits_for_what_may_never_come_says_so() -> None:
-    """Its code is misspelt, or its step is for a robot that nobody knows."""
+    """A mission with a misspelled code name or an unknown robot reports why it is waiting."""
     swarm = MissionSwarm(code)
     swarm.elect()
     swarm.begin('r1', 'misspelt', 'ten_stops')
@@ -453,7 +453,7 @@ def test_a_mission_that_waits_for_what_may_never_come_says_so() -> None:
     lost, misspelt = answer.missions
     assert misspelt.reason.startswith("it waits for a robot that has the code 'ten_stops'; robot r")
     assert lost.reason == "activity 'where' waits for 'r9', which swarm.yaml does not name"
-    # They come in pages, too.
+    # The mission list is also paginated.
     for first in (0, 1):
         swarm.world.put('r2', MissionsRequest(2, '', '', first, 1))
         page = swarm.outputs('r2', MissionsResponse)[-1]
@@ -461,7 +461,7 @@ def test_a_mission_that_waits_for_what_may_never_come_says_so() -> None:
 
 
 async def hurried(mission: Mission, robot: Any) -> object:
-    """A step that is done, and one at a robot that is gone, each with a time for all attempts."""
+    """Run two steps with `schedule_to_close`, the second on a robot that crashes."""
     done = await mission.activity('step', 1, schedule_to_close=5)
     try:
         await mission.activity('step', 2, robot=robot, schedule_to_close=5)
@@ -479,7 +479,7 @@ def test_a_step_at_a_robot_that_is_gone_ends_by_its_schedule_to_close() -> None:
     swarm = MissionSwarm(more, takes_ms=3000)
     swarm.elect()
     swarm.begin('r1', 'm', 'hurried', 'r3')
-    # It had begun there.
+    # Wait until the second step has started on r3.
     swarm.run_until(lambda: len(swarm.jobs) == 2)
     swarm.world.crash('r3')
     assert swarm.finish('m', 30) is COMPLETED
@@ -487,7 +487,7 @@ def test_a_step_at_a_robot_that_is_gone_ends_by_its_schedule_to_close() -> None:
 
 
 async def waits_again(mission: Mission, robot: Any) -> object:
-    """A step that had begun at a robot that is gone."""
+    """Run a step on a robot that crashes after starting it."""
     try:
         await mission.activity('step', 1, robot=robot, schedule_to_start=4)
     except ActivityTimedOutError as error:
@@ -496,7 +496,7 @@ async def waits_again(mission: Mission, robot: Any) -> object:
 
 
 def test_schedule_to_start_holds_for_every_attempt() -> None:
-    """So no step waits forever for a robot that began it and is gone."""
+    """A step does not wait forever for a robot that started it and then crashed."""
 
     def more(robot: str) -> Registry:
         registry = code(robot)

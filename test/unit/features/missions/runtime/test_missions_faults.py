@@ -1,4 +1,4 @@
-"""Missions under loss, partitions and crashes: every one ends, and no effect is had twice."""
+"""Tests that missions finish without duplicate effects under loss, partitions and crashes."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def test_every_mission_ends_and_every_repetition_is_reported(seed: int) -> None:
     swarm = storm(seed, 6)
     for number in range(6):
         assert swarm.finish(f'm{number}', 120) is MissionStatus.COMPLETED, f'seed {seed}'
-    # Until the last lease has ended, time goes on.
+    # Committed time advances until the last lease has expired.
     swarm.run(8)
     assert len(set(swarm.digests().values())) == 1, f'seed {seed}'
     reported: Counter[str] = Counter()
@@ -48,7 +48,8 @@ def test_every_mission_ends_and_every_repetition_is_reported(seed: int) -> None:
     for mission, found in epochs.items():
         assert found == sorted(set(found)), f'seed {seed}: epochs of {mission}: {found}'
     assert set(swarm.runs) <= set(reported), f'seed {seed}: not every run is in the history'
-    # What runs at most once may not have run at all: its robot fell when the log had it begun.
+    # An at-most-once activity may never run if its robot crashed just after the start was
+    # committed.
     worked = [token for token in swarm.runs if names[token] == 'work']
     assert len(worked) == 6 * 11 + len(children), f'seed {seed}: {len(worked)} activities have run'
     for token, runs in swarm.runs.items():
@@ -75,7 +76,7 @@ def test_each_activity_is_completed_once_whatever_happens(seed: int) -> None:
 
 
 def test_the_storms_do_hit_missions() -> None:
-    """Or what is held above would say little."""
+    """The injected faults really affect missions, so the other tests are meaningful."""
     lost, workers, twice = 0, 0, 0
     for seed in range(3):
         swarm = storm(seed, 6)
@@ -90,7 +91,7 @@ def test_the_storms_do_hit_missions() -> None:
 
 @pytest.mark.parametrize('parallel', [16, 64])
 def test_two_hundred_missions_at_once(parallel: int) -> None:
-    """All end, and each activity is run once; with the bound of the default, and a wide one."""
+    """All missions finish and run each activity once, with the default or a higher limit."""
 
     async def three(mission: Mission, number: Any) -> object:
         return [await mission.activity('work', [number, step]) for step in range(3)]

@@ -1,4 +1,4 @@
-"""Missions during a stop of all robots, on virtual time."""
+"""Tests of missions during a fleet stop, on virtual time."""
 
 import pytest
 from swarm_testing.mission_swarm import MissionSwarm
@@ -60,7 +60,7 @@ def test_a_step_is_cancelled_and_runs_again_without_using_up_time_or_retries(lim
         *(('parent',) if limit == 'within' else ('step', {limit: 6, 'robot': fleet.second}))
     )
     fleet.stop(8)
-    # Comes back by a snapshot that holds a pause.
+    # This robot catches up from a snapshot that contains a pause.
     idle = next(each for each in (fleet.third, fleet.second) if each != fleet.jobs[0][1])
     fleet.world.crash(idle)
     fleet.run(4)

@@ -1,4 +1,4 @@
-"""What missions promise their authors, over the real runtime, with workers that die on the way."""
+"""Tests of mission guarantees on the real runtime while workers crash."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ COMPLETED = MissionStatus.COMPLETED
 
 
 def swarm_of(act: Any = lambda name, given: given, takes_ms: int = 50, **missions: Any) -> Any:
-    """Robots that have missions, and activities of three names."""
+    """Create a swarm with the given missions and three activities."""
 
     def registry(robot: str) -> Registry:
         nothing = dict.fromkeys(('step', 'do', 'undo'), lambda context, given: given)
@@ -38,7 +38,7 @@ def swarm_of(act: Any = lambda name, given: given, takes_ms: int = 50, **mission
 
 
 def replace_worker(swarm: MissionSwarm, mission: str) -> str:
-    """Kill the worker of a mission, wait for another one, and let it come back; its name."""
+    """Crash a mission's worker, restart it once it is replaced, and return its name."""
     row = swarm.row(mission)
     assert row is not None
     worker, epoch = row.worker, row.epoch
@@ -49,7 +49,7 @@ def replace_worker(swarm: MissionSwarm, mission: str) -> str:
 
 
 def test_a_mission_goes_on_as_new_with_what_it_was_told_meanwhile() -> None:
-    """Each run has a short history; signals that came early go along; each run ends its worker."""
+    """Each run has a short history, inherits unread signals and survives a worker crash."""
 
     async def rounds(mission: Mission, given: Any) -> object:
         mission.on_query('round', lambda _: given['round'])
@@ -103,7 +103,7 @@ def test_a_mission_that_began_with_old_code_keeps_to_it_and_a_new_one_has_the_ne
     swarm.begin('r1', 'old', 'job')
     swarm.run(1.0)
     codes['job'] = after
-    # As in the field: one robot after the other gets the new code.
+    # Roll out the new code one robot at a time, as in a real deployment.
     for robot in swarm.robots:
         swarm.world.crash(robot)
         swarm.run(8.0)
@@ -122,7 +122,7 @@ def test_a_mission_that_began_with_old_code_keeps_to_it_and_a_new_one_has_the_ne
 
 @pytest.mark.parametrize('killed', range(4))
 def test_what_was_done_is_undone_the_last_first_whoever_does_it(killed: int) -> None:
-    """The worker is killed at each of the steps that undo; each has its effect once."""
+    """Each compensation step takes effect once, even if the worker is killed during it."""
     undone: list[int] = []
 
     def act(name: str, given: Any) -> object:
@@ -156,7 +156,7 @@ def test_what_was_done_is_undone_the_last_first_whoever_does_it(killed: int) -> 
     assert isinstance(last, MissionFailed) and last.kind == 'ValueError'
     assert 'jammed' in last.message and 'not compensated' not in last.message
     assert [job.name for _, _, job in swarm.jobs][:4] == ['do'] * 4
-    # An effect whose robot died before it could tell may be had again, by the same token.
+    # An effect may repeat with the same token if its robot crashed before reporting it.
     assert list(dict.fromkeys(undone)) in ([3, 2, 1], [3, 1, 2])
     assert len(undone) == 3
 
@@ -178,7 +178,7 @@ def test_the_time_between_attempts_grows_and_outlives_the_worker() -> None:
     swarm.begin('r1', 'm', 'stubborn')
     swarm.run_until(lambda: len(swarm.jobs) == 3)
     swarm.run(0.5)
-    # During the longest of the waits, 9 s.
+    # Replace the worker during the longest backoff (9 s).
     replace_worker(swarm, 'm')
     assert swarm.finish('m') is COMPLETED
     row = swarm.row('m')

@@ -1,4 +1,4 @@
-"""What consensus_node does with the numbers of models, on a real folder; without ROS."""
+"""Tests of model parameter handling in consensus_node, on a real directory without ROS."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def shared(file: Path) -> SharedModel:
 
 
 class Place:
-    """A worker whose folder is real, and what it tells the runtime."""
+    """Model worker on a real directory that records its inputs to the runtime."""
 
     def __init__(self, folder: Path, file: Path) -> None:
         self.folder = folder
@@ -132,11 +132,11 @@ def test_a_version_is_made_and_its_file_is_there_to_be_tried(place: Place) -> No
     candidate = place.worker.make(ModelJob('signs', job, 3, 0))
     assert candidate is not None and (candidate.key, candidate.revision) == (3, 0)
     assert place.told[-1] == ModelMade('signs', job, candidate.version.result)
-    # Until it is decided, whoever reads the model gets what is in force.
+    # Until the candidate is decided, readers get the current version.
     assert place.worker.in_force('signs')[1] != candidate.file
     with candidate.file.open('rb') as opened:
         assert np.allclose(read_arrays(opened)['weights'], WEIGHTS + 1, atol=1e-6)
-    # One that is decided is made for the runtime alone.
+    # A decided version is built only for the runtime and yields no candidate.
     wanted = Make(place.initial, (manifest,), Rule(), candidate.version.result)
     assert place.worker.make(ModelJob('signs', wanted, 0, 1)) is None
     assert place.told[-1] == ModelMade('signs', wanted, candidate.version.result)
@@ -195,7 +195,7 @@ def test_a_later_boot_finds_what_an_earlier_one_left(tmp_path: Path, file: Path)
 def test_parameters_whose_chunks_a_power_cut_tore_are_taken_from_their_file(
     tmp_path: Path, file: Path
 ) -> None:
-    """Of the whole swarm nobody else may have them."""
+    """Torn chunks are rebuilt from the file, since no other robot may have a copy."""
     one = Place(tmp_path / 'models', file)
     blob, parts = cut((WEIGHTS + 1).astype('<f4').tobytes())
     for name, data in parts.items():
@@ -263,7 +263,7 @@ def test_nodes_that_try_are_named_with_their_models() -> None:
             trials_from(values(models=['a'], model_trials=[wrong]))
 
 
-# -- files of arrays -------------------------------------------------------------------------------
+# -- array files -----------------------------------------------------------------------------------
 
 
 def test_arrays_of_any_name_come_back() -> None:

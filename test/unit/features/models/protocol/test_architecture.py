@@ -1,4 +1,4 @@
-"""What can be exchanged has one form and one name; what cannot is refused with the reason."""
+"""Tests of the canonical layout and hash of an architecture, and of invalid input."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ ARRAYS = {'w': np.arange(6).reshape(2, 3), 'b': np.array([7, 8, 9]), 's': np.arr
 def test_tensors_stand_one_after_another_in_row_major_order():
     vector = ARCHITECTURE.flatten(ARRAYS)
     assert vector.tolist() == [0, 1, 2, 3, 4, 5, 7, 8, 9, 10.5]
-    # As memory lies does not matter.
+    # The memory layout does not matter.
     assert np.array_equal(
         ARCHITECTURE.flatten(ARRAYS | {'w': np.asfortranarray(ARRAYS['w'])}), vector
     )
@@ -98,7 +98,7 @@ def test_the_hash_tells_names_types_shapes_and_order_apart():
     ]
     assert len({Architecture(each).hash for each in variants}) == len(variants)
     assert Architecture(list(TENSORS)) == ARCHITECTURE
-    # Robots of different builds have to agree on it.
+    # Robots with different builds must agree on this hash.
     assert ARCHITECTURE.hash == ('6d97c57cf8f610cd8d2a962f382c8f1cde38c6bad588f18489f6cbebfca8f3c6')
 
 

@@ -1,4 +1,4 @@
-"""A blob is told by its root and size alone: each chunk is checked, and equal ones are one."""
+"""Tests of blobs: identity by root and size, chunk verification and deduplication."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from swarm_consensus.features.models.protocol.errors import ParametersError
 
 
 def pattern(size: int) -> bytes:
-    """Bytes of which no two chunks are alike."""
+    """Return bytes in which no two chunks are equal."""
     return np.arange(-(-size // 4), dtype='>u4').tobytes()[:size]
 
 
@@ -73,7 +73,7 @@ def test_a_chunk_that_is_missing_or_wrong_shows(size):
 def test_a_node_cannot_pass_for_a_leaf():
     data = pattern(2 * CHUNK_BYTES)
     blob, chunks = cut(data)
-    # Who said that the blob is the bytes of its node would name the same chunk.
+    # A blob that claims the node's bytes as its content would refer to the same chunk.
     assert join(Blob(len(chunks[blob.root]), blob.root), chunks.get) is None
 
 

@@ -1,4 +1,4 @@
-"""Manifests join in any order to one state, and what does not fit is refused with the reason."""
+"""Tests that manifests converge in any order and that invalid ones are refused."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def test_the_same_manifests_in_any_order_and_number_are_one_state(heard, order):
         second.join(each)
     assert first == second
     assert [each.robot for each in first] == sorted({each.robot for each in heard})
-    # The join of two states is the state of both histories.
+    # Joining two states gives the state of their combined histories.
     for each in first:
         assert not second.join(each)
 
@@ -166,7 +166,7 @@ def test_a_version_comes_back_from_its_bytes():
 def test_a_version_of_all_robots_that_there_may_be_fits_into_a_decision():
     robots = sorted(f'robot_{n}' for n in range(ROBOTS_MAX))
     many = version(contributions=tuple(manifest(name) for name in robots))
-    # value_bytes_max is 32,768 unless somebody says less.
+    # `value_bytes_max` defaults to 32,768.
     assert len(many.encoded()) < 20_000
     assert version_from(many.encoded()) == many
 

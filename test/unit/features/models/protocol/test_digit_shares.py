@@ -1,7 +1,7 @@
 """
-Real data: robots that each know two of ten digits end with a model that knows all of them.
+Tests on real data: robots that each train on two digits learn all ten together.
 
-Each run prints its seed and its figures; `make bench ONLY=models` takes them over several seeds.
+Each run prints its seed and results; `make bench ONLY=models` runs several seeds.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ from threadpoolctl import threadpool_limits
 from swarm_consensus.features.models.protocol.quantise import Encoding
 
 SEED = 1
-# A tenth of a point is less than half an example of the 400.
+# A tenth of a percentage point is less than half of one of the 400 examples.
 POINTS = 0.0201
 
 
 @pytest.fixture(autouse=True)
 def one_thread() -> Iterator[None]:
-    # On small matrices the threads of BLAS cost ten times what they bring on a busy machine.
+    # For small matrices on a busy machine, BLAS threads cost ten times more than they save.
     with threadpool_limits(1):
         yield
 
@@ -64,7 +64,7 @@ def test_five_robots_of_two_classes_learn_all_ten(
     )
     assert single < 0.25
     assert found.accuracy >= whole - POINTS
-    # Each chunk of each contribution went once to each of the four others.
+    # Each chunk of each contribution was sent once to each of the four peers.
     assert found.sent_bytes == 300 * 5 * 4 * found.update_bytes
 
 

@@ -1,4 +1,4 @@
-"""A swarm runs one model: the same in every bit, after losses, lies, reboots and absence."""
+"""Tests that all robots get a bit-identical model despite loss, bad data and downtime."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def swarm(count: int = 3, **options) -> ModelSwarm:
 
 
 def learnt(net: ModelSwarm, seed: int) -> dict[str, np.ndarray]:
-    """What each robot makes of the parameters that it runs."""
+    """Return the parameters of each robot after simulated training."""
     return {
         robot.name: robot.vector + vector(1000 * seed + n + 1, 0.01)
         for n, robot in enumerate(net.up)
@@ -56,7 +56,7 @@ def test_all_robots_run_the_same_bits_whatever_order_things_come_in(
     for number in range(3):
         net.round(learnt(net, seed % 999 + number), f'r{number:02}', 3)
         assert not np.array_equal(net.agreed(), INITIAL)
-    # Everyone but perhaps the late ones made the versions themselves.
+    # All robots, except perhaps late ones, computed the versions locally.
     assert sum(robot.made for robot in net.robots.values()) >= 3
     assert not any(robot.refused for robot in net.robots.values())
 
@@ -71,7 +71,7 @@ def test_the_result_is_the_mean_of_what_was_learnt():
 
 def test_error_feedback_goes_on_over_versions():
     net = swarm(3, encoding=Encoding.INT8)
-    # Every robot wants the same small step in each round; rounded alone, most of it would be lost.
+    # Every robot takes the same small step each round; rounding alone would lose most of it.
     step = np.full(ARCHITECTURE.count, 1e-4, np.float32)
     step[::256] = 0.1
     for _ in range(20):
@@ -91,7 +91,7 @@ def test_a_robot_that_was_away_gets_the_version_in_force():
     net.down.clear()
     net.run(lambda: net.follows(late))
     net.agreed()
-    # The base was never here, so the result itself was fetched.
+    # This robot never had the base, so it fetched the result.
     assert late.made == made
 
 
@@ -135,7 +135,7 @@ def test_contributions_that_do_not_come_in_time_are_not_waited_for():
         robot.contribute(robot.vector + vector(7, 0.01))
     net.run(lambda: len(net.robots['r00'].exchange.complete) == 3)
     version = net.robots['r00'].proposal(3)
-    # Of the updates nothing is left anywhere but at the proposer, which lost them as well.
+    # Delete the chunks of the updates from every robot, including the proposer.
     for robot in net.robots.values():
         for manifest in version.contributions:
             for chunk in cut_of(robot, manifest.update):
@@ -229,7 +229,7 @@ def test_what_is_decided_and_no_version_changes_nothing():
         net.run(lambda: all(map(net.follows, net.up)))
         assert np.array_equal(net.agreed(), before)
     assert all(robot.exchange.refused['DECISION'] >= 1 for robot in net.up)
-    # And the swarm goes on from what is in force.
+    # The swarm continues from the current version.
     net.round(learnt(net, 2), 'r01', 3)
     assert not np.array_equal(net.agreed(), before)
 
@@ -241,7 +241,7 @@ def test_a_result_that_is_not_what_the_merge_gives_is_fetched_as_it_was_decided(
     net.run(lambda: all(len(robot.exchange.complete) == 3 for robot in net.up))
     one = net.robots['r00']
     version = one.proposal(3)
-    # The proposer has other bits than its own merge has, on a damaged machine for instance.
+    # The proposed result differs from the merge result, e.g. because of faulty hardware.
     other = INITIAL + 1
     blob, chunks = cut(other.astype('<f4').tobytes())
     one.kept |= chunks

@@ -1,4 +1,4 @@
-"""Every robot makes the same parameters of the same contributions, and no liar moves them far."""
+"""Tests that merging is deterministic and limits the effect of malicious robots."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def updates(seed: int, robots: int, count: int) -> list[Update]:
     random = np.random.default_rng(seed)
     scale = 10.0 ** random.uniform(-8, 8, (robots, 1))
     values = (random.normal(size=(robots, count)) * scale).astype(np.float32)
-    # Some are equal, and some are zeros of both signs, which sort where they like.
+    # Include equal values and signed zeros, whose sort order is unspecified.
     values[random.random(values.shape) < 0.1] = 0.0
     values[random.random(values.shape) < 0.1] = -0.0
     weights = 10.0 ** random.uniform(-3, 5, robots)
@@ -58,7 +58,7 @@ def test_the_slices_in_which_it_is_made_change_no_bit(seed):
 
 
 def test_the_bits_are_these():
-    # A robot of another build, processor or NumPy has to make the same ones.
+    # Every build, processor and NumPy version must produce the same bits.
     base = np.linspace(-1, 1, 1000).astype(np.float32)
     came = [Update(f'r{n}', 1.0 + n / 3, _waves(n + 1)) for n in range(7)]
     assert _digest(merge(base, came, MEAN)) == 'c89bfa6ed3bde1eb'
@@ -66,7 +66,7 @@ def test_the_bits_are_these():
 
 
 def _waves(speed: int) -> np.ndarray:
-    # In halves, so that the last bit of a sine does not matter.
+    # Round to float16 so that the last bit of the sine does not matter.
     return np.sin(np.arange(1000) * speed).astype(np.float16).astype(np.float32)
 
 

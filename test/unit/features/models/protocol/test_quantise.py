@@ -1,4 +1,4 @@
-"""What goes over the radio is near what was meant, and the error is not lost but late."""
+"""Tests that quantization error is small and is carried over to later updates."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ FLOATS = st.floats(width=32, allow_nan=False, allow_infinity=False)
 
 
 def updates(seed: int, count: int, number: int) -> np.ndarray:
-    """Updates whose numbers are of very different sizes, with some steady part."""
+    """Return updates with widely varying magnitudes and a constant component."""
     random = np.random.default_rng(seed)
     scale = 10.0 ** random.uniform(-6, 1, count)
     steady = random.normal(size=count)
@@ -42,7 +42,7 @@ def test_any_update_can_be_encoded_and_has_the_size_that_is_said(values, encodin
         for at in range(0, vector.size, BLOCK):
             block = np.clip(vector[at : at + BLOCK].astype(float), -3e38, 3e38)
             step = np.abs(block).max() / LEVELS
-            # Below the smallest float32 there are no steps.
+            # A step cannot be smaller than the smallest float32.
             assert np.all(np.abs(again[at : at + BLOCK] - block) <= 0.501 * step + 1e-38)
     else:
         inside = np.clip(vector, -65504, 65504)
@@ -79,17 +79,17 @@ def test_the_sum_of_what_is_told_tracks_the_sum_of_what_was_meant(seed, encoding
         told += decode(feedback.compress(version, update, encoding), encoding, count)
         feedback.applied(version)
         errors.append(np.abs(told - meant[:version].sum(axis=0, dtype=float)))
-    # All that is missing is what waits for the next update (up to the rounding of float32).
+    # The total error equals the residual kept for the next update, up to float32 rounding.
     rounding = number * np.abs(meant).max(axis=0) * 2.0**-22 + 1e-9
     assert np.all(np.abs(errors[-1] - np.abs(feedback.residual)) <= rounding)
-    # So it does not grow with the number of updates, beyond the steps of a single one.
+    # The error stays within one quantization step, regardless of the number of updates.
     largest = np.abs(meant).max()
     step = largest / LEVELS if encoding is Encoding.INT8 else largest * 2.0**-10 + 2.0**-24
     assert max(error.max() for error in errors) <= step * 1.1 + rounding.max()
 
 
 def test_steps_too_small_for_the_encoding_arrive_all_the_same():
-    # One number of the block is large, so that the others are far below half a step of INT8.
+    # One value in the block is large, so the others are far below half an INT8 step.
     update = np.full(BLOCK, 0.001, np.float32)
     update[0] = 1.0
     feedback = ErrorFeedback(BLOCK)
@@ -109,13 +109,13 @@ def test_the_error_of_what_nobody_took_is_not_fed_back():
     feedback = ErrorFeedback(count)
     first = feedback.compress(1, update, Encoding.INT8)
     assert not feedback.residual.any()
-    # A newer one took its place: it starts from what the others really have.
+    # A newer update replaces the first and starts from the state that the peers really have.
     assert feedback.compress(2, update, Encoding.INT8) == first
     feedback.applied(1)
     assert not feedback.residual.any()
     feedback.applied(2)
     assert np.array_equal(feedback.residual, update - decode(first, Encoding.INT8, count))
-    # Told twice, it counts once.
+    # A duplicate `applied` call has no effect.
     before = feedback.residual.copy()
     feedback.applied(2)
     assert np.array_equal(feedback.residual, before)

@@ -1,7 +1,7 @@
 """
-Chunks get across a network that loses, repeats and reorders, past robots that lie and reboot.
+Tests of chunk transfer under loss, duplication, reordering, corruption and reboots.
 
-A robot here is a Transfer and the chunks that it keeps; what it keeps survives its reboots.
+A simulated robot is a `BlobTransfer` plus stored chunks, which survive reboots.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ def content(size: int, seed: int = 0) -> bytes:
 
 @dataclass
 class Robot:
-    """What one robot keeps, and what it was told."""
+    """Stored chunks and received notifications of one robot."""
 
     name: str
     seed: int
@@ -86,7 +86,7 @@ class Robot:
 
 @dataclass
 class Network:
-    """Virtual time; each message is lost, repeated or late by chance."""
+    """Network on virtual time that randomly drops, duplicates or delays messages."""
 
     robots: dict[str, Robot]
     random: Random
@@ -163,7 +163,8 @@ def test_a_blob_arrives_whatever_the_network_does(seed, size, loss, repeat, late
     def done() -> bool:
         nonlocal end
         if end is not None and net.now >= end:
-            # All is forgotten but what was kept, and that is not asked for again (`carry_out`).
+            # Only stored chunks survive a reboot; `carry_out` checks that they are not requested
+            # again.
             end = next(ends, None)
             reader.reboot()
             reader.transfer.want(blob, ['r0'])
@@ -176,7 +177,7 @@ def test_a_blob_arrives_whatever_the_network_does(seed, size, loss, repeat, late
 
 
 def test_without_loss_every_chunk_travels_once_to_each():
-    # Patience for the queue of the one robot that has it all, at first.
+    # Use a long timeout: at first, all requests queue at the only robot that has the blob.
     net = swarm(4, config=TransferConfig(answer_ticks=40))
     data = content(200 * CHUNK_BYTES)
     blob = give(net.robots['r0'], data)
@@ -185,7 +186,7 @@ def test_without_loss_every_chunk_travels_once_to_each():
     net.run(lambda: all(Arrived(blob) in net.robots[f'r{n}'].told for n in (1, 2, 3)))
     whole = sum(map(len, net.robots['r0'].kept.values()))
     assert net.bytes == 3 * whole
-    # Whoever has a chunk serves it, so the robot that made it does not carry all.
+    # Every robot serves the chunks that it has, so the source does not send them all.
     served = [robot.transfer.counters.served for robot in net.robots.values()]
     assert sum(served) == 3 * len(net.robots['r0'].kept) and served[0] < sum(served)
 
@@ -199,7 +200,7 @@ def test_what_another_blob_has_too_is_not_asked_for_again():
     for blob in (first, second):
         reader.transfer.want(blob, ['r0'])
     net.run(lambda: len(reader.told) == 2)
-    # 20 that are in both, and of each its own last leaf and root.
+    # 20 shared chunks, plus the last leaf and the root of each blob.
     assert sum(reader.asked_for.values()) == 24
     reader.transfer.want(first, [])
     reader.carry_out()
@@ -256,7 +257,7 @@ def test_chunks_that_nobody_asked_for_are_dropped_and_counted():
     chunk = content(100)
     robot.transfer.receive('r1', Chunk(chunk_hash(chunk, leaf=True), chunk))
     assert robot.transfer.counters.unasked == 1
-    # Also what is wanted, from somebody who was not asked.
+    # A wanted chunk is also dropped if it comes from a peer that was not asked for it.
     blob = cut(chunk)[0]
     robot.transfer.want(blob, ['r1'])
     robot.transfer.tick(1, {'r1'})
@@ -276,7 +277,7 @@ def test_a_blob_that_contradicts_itself_is_given_up_and_others_are_not():
     chunks = net.robots['r0'].kept
     leaf = next(name for name, data in chunks.items() if len(data) == CHUNK_BYTES)
     contradictions = [
-        # Another size than the root stands for.
+        # The size does not match the root.
         Blob(blob.size + CHUNK_BYTES, blob.root),
         Blob(5, blob.root),
         # A node where the honest blob has a leaf.
@@ -288,7 +289,7 @@ def test_a_blob_that_contradicts_itself_is_given_up_and_others_are_not():
     reader.transfer.want(blob, ['r0'])
     net.run(lambda: len(reader.told) >= 1 and Arrived(blob) in reader.told)
     net.run(lambda: not reader.transfer.wanted or net.now > 300)
-    # The last is of bytes that no robot can show; it is never there, whatever is held.
+    # No robot can supply the last blob, so it never arrives, whatever chunks are stored.
     assert join(blob, reader.kept.get) == honest
     for bad in contradictions:
         assert Arrived(bad) not in reader.told
@@ -298,7 +299,7 @@ def test_a_blob_that_contradicts_itself_is_given_up_and_others_are_not():
 
 
 def test_a_node_of_wrong_length_is_given_up():
-    # Two hashes where a blob of three chunks has three: it is what its name says, and no blob.
+    # The node matches its hash but lists two chunks, and the blob needs three.
     node = chunk_hash(b'a', leaf=True) + chunk_hash(b'b', leaf=True)
     root = chunk_hash(node, leaf=False)
     robot = Robot('r1', 0)
@@ -326,7 +327,7 @@ def test_windows_bound_what_is_under_way_and_shrink_when_chunks_are_late():
         robot.transfer.tick(1, {'r0'})
         sent = [m for _, m in robot.carry_out() if isinstance(m, ChunksWanted)]
         asked.append(sum(len(each.hashes) for each in sent))
-    # Nothing comes: four at first, then ever fewer, waited for ever longer.
+    # Without responses, the window shrinks from four and the timeout grows.
     assert max(asked) <= 4
     assert sum(asked[20:]) <= 8
     assert robot.transfer.counters.timeouts > 0
@@ -338,12 +339,12 @@ def test_an_answer_that_a_chunk_is_not_held_has_another_asked_at_once():
     robot.transfer.want(blob, ['r0'])
     robot.transfer.tick(1, {'r0', 'r2'})
     assert robot.carry_out() == [('r0', ChunksWanted((blob.root,)))]
-    # From somebody who was not asked it means nothing.
+    # A response from a peer that was not asked is ignored.
     robot.transfer.receive('r2', ChunksNotHeld((blob.root,)))
     robot.transfer.receive('r0', ChunksNotHeld((blob.root,)))
     robot.transfer.tick(1, {'r0', 'r2'})
     assert robot.carry_out() == [('r2', ChunksWanted((blob.root,)))]
-    # Nobody has it: it is asked for again after a while, and not in every tick.
+    # If no peer has the chunk, the request is retried after a delay, not on every tick.
     robot.transfer.receive('r2', ChunksNotHeld((blob.root,)))
     asked = 0
     for _ in range(4 * CONFIG.lacking_ticks):
@@ -363,7 +364,7 @@ def test_what_others_ask_for_is_queued_with_a_bound_and_a_turn_for_each():
     for sender in ('r1', 'r2', 'r3'):
         robot.transfer.receive(sender, ChunksWanted(names))
     assert robot.transfer.counters.not_served == 2 + 2 + 5
-    # Asked twice, sent once.
+    # A chunk that is requested twice is sent once.
     robot.transfer.receive('r1', ChunksWanted(names[:1]))
     order = []
     for _ in range(5):

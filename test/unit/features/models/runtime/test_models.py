@@ -1,4 +1,4 @@
-"""Models in the runtime: told, fetched, made and decided among robots on virtual time."""
+"""Tests of announcing, fetching, merging and deciding models on virtual time."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ FIRST, FIRST_CHUNKS = cut(to_bytes(INITIAL))
 
 
 class ModelSwarm(Swarm):
-    """A swarm whose workshops are done by hand, and a network of the simulation."""
+    """Swarm on a simulated network whose model jobs are run by the test."""
 
     def __init__(self, robots: int = 3, *, merge_at: int = 0, rule: Rule = Rule(), **more) -> None:  # noqa: B008
         setup = ModelSetup('net', ARCHITECTURE, FIRST, rule, merge_at)
@@ -87,10 +87,10 @@ class ModelSwarm(Swarm):
         return manifest
 
     def work(self, seconds: float) -> None:
-        """Let time pass and do the jobs of the robots, as their workshops would."""
+        """Advance time and run the robots' model jobs in place of their workers."""
         for _ in range(int(seconds * 10)):
             self.run(0.1)
-            # Work makes robots tell more.
+            # Running a job can produce more outputs.
             while self._done < len(self.told):
                 _, robot, output = self.told[self._done]
                 self._done += 1
@@ -179,7 +179,7 @@ def test_a_robot_that_reboots_and_one_that_was_away_catch_up():
 
 
 def test_decided_parameters_outlive_a_stop_of_the_whole_swarm():
-    """Also at a robot that waits for the others for long."""
+    """Decided parameters survive a full shutdown, even if a robot waits long for its peers."""
     swarm = ModelSwarm(merge_at=3)
     swarm.elect()
     for robot in swarm.robots:

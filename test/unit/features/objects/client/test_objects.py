@@ -1,4 +1,4 @@
-"""Changes of the map of objects: each is told once, and ids can be followed."""
+"""Tests that each object map change is reported once and that ids can be followed."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def test_objects_appear_move_and_go() -> None:
         ('appeared', 'object_1', 'object_1'),
         ('appeared', 'object_2', 'object_2'),
     ]
-    # However slowly it moves, it has moved in the end.
+    # Slow movement accumulates until it is reported as a change.
     assert told(changes, thing(1, 0.06), thing(2)) == []
     assert told(changes, thing(1, 0.12), thing(2)) == [('changed', 'object_1', 'object_1')]
     assert told(changes, thing(1, 0.12), thing(2, label='jug')) == [
@@ -41,7 +41,7 @@ def test_objects_appear_move_and_go() -> None:
 
 
 def test_who_follows_an_object_learns_its_new_id() -> None:
-    """Two parts of a swarm have named the same things, and meet again."""
+    """Renames are reported when two partitions that named the same objects rejoin."""
     changes = ObjectChanges(0.1)
     told(changes, thing(1), thing(5), thing(7))
     assert told(changes, thing(1, 0.0, 7), thing(3, 0.0, 5)) == [

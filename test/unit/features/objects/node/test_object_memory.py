@@ -1,4 +1,4 @@
-"""What a robot remembers of the map outlives it, and a file that is damaged does no harm."""
+"""Tests that the object map survives a restart and that a corrupt file is harmless."""
 
 from __future__ import annotations
 

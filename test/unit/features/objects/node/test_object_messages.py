@@ -1,4 +1,4 @@
-"""The map of objects as messages: what the generated code reads is what the map says."""
+"""Tests that the generated message code reads the serialized object map correctly."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def test_all_that_the_map_knows_is_in_the_message() -> None:
     assert list(first.covariance) == list(range(9))
     assert (first.velocity_x, first.velocity_y, first.velocity_z) == (0.5, -1.0, 0.0)
     assert (first.size_x, first.size_y, first.size_z) == (0.25, 0.25, 0.25)
-    # It is a cup if it is there at all, and that is not sure.
+    # The label is certain, but the object's existence is not.
     assert (second.labels, second.status) == (['cup'], Decision.STATUS_LOW_CONFIDENCE)
     assert (third.labels, list(third.probabilities), third.voters) == ([], [], [])
     assert (third.x, third.size_z) == (6.0, 0.25)

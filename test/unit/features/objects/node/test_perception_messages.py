@@ -1,4 +1,4 @@
-"""Detections, transforms and poses by their bytes: the same as the generated code has them."""
+"""Tests that detections, transforms and poses serialize as in the generated code."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ NAMES = ('', 'a', 'bo', 'cat', 'dora', 'robot_1/camera', 'küche', 'x' * 200)
 
 
 def place(message: Any, *numbers: float) -> None:
-    """Fill in x, y and z, and w where it is a quaternion."""
+    """Set x, y and z, and also w for a quaternion."""
     for name, number in zip(('x', 'y', 'z', 'w'), numbers, strict=False):
         setattr(message, name, number)
 

@@ -1,4 +1,4 @@
-"""How the frames of two robots lie to each other, by the objects that both have seen."""
+"""Tests of aligning two robots' frames using the objects that both have seen."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ Floats = NDArray[np.float64]
 
 
 class Room:
-    """Objects of three labels in a room, and what robots with frames of their own know of it."""
+    """Room with objects of three labels, observed by robots in their own frames."""
 
     def __init__(self, seed: int, count: int = 20) -> None:
         self.random = np.random.default_rng(seed)
@@ -30,7 +30,7 @@ class Room:
         self.beliefs[np.arange(count), labels] = 0.91
 
     def known(self, which: Floats, heading: float, shift: Floats) -> Landmarks:
-        """Return some objects in the frame that lies so in the room, off by 5 cm."""
+        """Return the selected objects in the given frame, with 5 cm of noise."""
         cosine, sine = math.cos(heading), math.sin(heading)
         turned = (self.places[which] - shift) @ np.array([[cosine, -sine], [sine, cosine]])
         off = self.random.normal(0.0, 0.05, turned.shape)
@@ -55,7 +55,7 @@ def test_it_finds_the_transform_by_the_objects_that_both_know(seed: int) -> None
     assert found is not None
     apart = np.linalg.norm(found.apply(one.places) - room.places[mine], axis=1)
     assert apart.max() < 0.3
-    # It says how sure it is.
+    # The reported uncertainty covers the actual error.
     assert math.sin(abs(found.heading - heading)) < 5.0 * found.turn_deviation
 
 
@@ -68,14 +68,14 @@ def test_it_refuses_to_match_two_rooms(seed: int) -> None:
 
 
 def test_it_refuses_a_place_that_looks_like_two_others() -> None:
-    """Three tables with the same things on them: which one is it?"""
+    """Alignment fails if three tables with identical objects make the match ambiguous."""
     table = np.array([[0.0, 0.0], [1.3, 0.0], [0.4, 1.1], [1.6, 0.9], [0.9, 2.0], [2.0, 2.2]])
     beliefs = np.full((6, 4), 0.03)
     beliefs[np.arange(6), np.arange(6) % 3] = 0.91
     tables = np.concatenate((table, table + [5.0, 0.0], table + [0.0, 6.0]))
     both = landmarks(tables, np.tile(beliefs, (3, 1)))
     assert find(landmarks(table, beliefs), both) is None
-    # With what stands around it, it is clear.
+    # The surrounding objects resolve the ambiguity.
     around = np.array([[-1.0, -1.0], [3.0, -1.4], [-1.5, 2.6]])
     known = np.full((3, 4), 0.03)
     known[:, 0] = 0.91

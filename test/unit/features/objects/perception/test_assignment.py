@@ -1,4 +1,4 @@
-"""The assignment is as good as that of scipy, with pairs left out where they are worth nothing."""
+"""Tests that the assignment is as good as scipy's and omits pairs with no positive value."""
 
 from __future__ import annotations
 

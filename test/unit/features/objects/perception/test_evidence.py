@@ -23,7 +23,7 @@ class Robots:
         self.random = np.random.default_rng(0)
 
     def look(self, scores, degrees=0.0, images=14, distance=3.0):
-        """Let each robot take images; `degrees=None` hides where the camera is."""
+        """Let each robot take images; `degrees=None` omits the camera position."""
         angle = math.radians(degrees or 0.0)
         origin = PLACE[0] + distance * np.array([math.cos(angle), math.sin(angle), 0.0])
         for _ in range(images):

@@ -1,4 +1,4 @@
-"""Maps in UTM or ECEF coordinates are as exact as maps near the origin, and nothing is clipped."""
+"""Tests that maps in UTM or ECEF coordinates lose no precision and are not clipped."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ TRACK = TrackReport(1, 0, (0, 0, 0), (50, 50, 50), (0, 0, 0), (), (), 20, ((0, 1
 
 
 def team_maps(origin, along_m):
-    """Return the maps of robots whose places are exact across their lines of sight only."""
+    """Return the maps of robots that measure precisely only across their line of sight."""
     noise = np.random.default_rng(1)
     maps = {name: ObjectMap(MapSettings(name, ROBOTS), 1) for name in ROBOTS}
     trackers = {name: Tracker(TrackerSettings(deviation_max=1e3)) for name in ROBOTS}

@@ -1,4 +1,4 @@
-"""Inverses, distances and densities beside those of numpy and scipy."""
+"""Tests of inverses, distances and densities against numpy and scipy."""
 
 from __future__ import annotations
 

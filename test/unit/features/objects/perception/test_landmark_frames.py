@@ -1,4 +1,4 @@
-"""Which common frame a robot finds by the objects of others, and when it finds none."""
+"""Tests of finding a common frame from the objects that other robots report."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def room(seed: int) -> Things:
 
 
 def team_of(count: int) -> Team:
-    """Return robots with frames of their own: that of the second one is turned and elsewhere."""
+    """Return robots with their own frames; the second frame is rotated and shifted."""
     team = Team(count)
     team.frames[1] = (2.0, np.array([3.0, -1.0, 0.0]))
     for robot in team.robots:
@@ -30,7 +30,7 @@ def team_of(count: int) -> Team:
 
 
 def frames_of(team: Team, place: int, now_us: int = NOW_US) -> Frames:
-    """Return what a robot finds by what it was told."""
+    """Return the frames that a robot derives from the data it has received."""
     frames = Frames(AlignmentSettings(), team.names[place])
     told = team.robots[place].map.told()
     assert told.tracks is not None
@@ -58,7 +58,7 @@ def test_the_first_robot_founds_a_frame_and_the_older_one_counts() -> None:
     assert founded is not None and frame_name(founded) == (NOW_US, 'robot_1')
     waiting = frames_of(team, 1)
     assert waiting.placed is None and 'robot_1 is about to' in waiting.reason
-    # Two groups have met: each of them has a frame.
+    # Two groups meet, each with its own frame.
     there = Alignment(0.5, np.array([1.0, 1.0]), (), 0.01, 0.001)
     team.robots[0].map.place(1, founded)
     team.robots[2].map.place(1, placement((7, 'robot_3'), 9, there))

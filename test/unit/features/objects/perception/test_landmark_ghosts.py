@@ -1,4 +1,4 @@
-"""The causes of false objects and of late alignment with `map_from_objects`, one test for each."""
+"""One test for each cause of false objects or late alignment with `map_from_objects`."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ ROOM: Things = [(LABELS[number % 3], place) for number, place in enumerate(PLACE
 
 
 class Robot:
-    """A landmark SLAM that gets two images a second, and the true pose of its robot."""
+    """Landmark SLAM fed with two images per second, plus the robot's true pose."""
 
     def __init__(self) -> None:
         self.slam = LandmarkSlam(SlamSettings())
@@ -65,12 +65,12 @@ class Robot:
         self.slam.borrow(Landmarks(places, beliefs, np.full(len(things), 0.05)), LABELS)
 
     def tracks(self) -> Tracks:
-        """Return the landmarks after all images so far are judged."""
+        """Return the landmarks after all pending images have been processed."""
         self.see([], 26)
         return self.slam.tracks(round(self.time_s * SECOND))
 
     def places(self) -> Floats:
-        """Return the places of the landmarks that other robots would be told."""
+        """Return the positions of the landmarks that would be shared with other robots."""
         tracks = self.tracks()
         return tracks.states[tracks.existence >= 0.5, :2]
 
@@ -136,7 +136,7 @@ def test_detections_with_a_wrong_label_do_not_become_a_second_object() -> None:
     robot = Robot()
     cup, wrong = ('cup', (4.0, 0.0)), ('box', (4.2, 0.0))
     robot.see([cup], 5, error=0.1)
-    # An outlier begins a second sighting, which then fits the wrong detections better.
+    # An outlier starts a second sighting, which then fits the wrong detections better.
     robot.see([('box', (4.55, 0.0))], 1, error=0.1)
     for _ in range(6):
         robot.see([cup], 4, error=0.1)
@@ -199,7 +199,7 @@ def test_landmarks_of_the_team_correct_the_drift_in_a_place_that_is_new_to_a_rob
 
 
 class Pair:
-    """Two robots with exact odometry, which localize and share a map as consensus_node does."""
+    """Two robots with exact odometry that localize and share a map like consensus_node."""
 
     def __init__(self) -> None:
         names = ('robot_1', 'robot_2')
@@ -261,7 +261,7 @@ def test_robots_align_by_objects_with_moderate_scores() -> None:
 def test_the_path_of_a_robot_outlasts_its_frame() -> None:
     robot, paths = Robot(), TeamPaths('robot_1')
     robot.see([('box', (2.0, 0.0)), ('cup', (5.0, 0.0))], 8)
-    # The other robot waits at the box, drives to the cup, turns left, and begins a new frame.
+    # The other robot waits at the box, drives to the cup, turns left and starts a new frame.
     poses = [(1, (0, 0, 0, 0))] * 5 + [(1, (3000, 0, 0, 1571))] * 3 + [(2, (0, 0, 0, 0))]
     for second, (frame, pose) in enumerate(poses):
         paths.update({'robot_2': MapPage((1_000 + second) * 1_000_000, pose=pose, frame=frame)}, {})

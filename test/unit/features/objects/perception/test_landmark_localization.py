@@ -1,4 +1,4 @@
-"""Robots with nothing but odometry find out where they are in one frame, and share a map there."""
+"""Tests that robots with only odometry localize in a common frame and share a map."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ Floats = NDArray[np.float64]
 
 
 def truth_of(team: OdometryTeam) -> Alignment:
-    """Return where the frame of the map is in truth, by where the robots are on it."""
+    """Return the true pose of the map frame, fitted from the robots' map positions."""
     places = [robot.place for robot in team.robots]
     assert all(place is not None for place in places), [
         robot.localizer.located and robot.localizer.located.reason for robot in team.robots
@@ -23,7 +23,7 @@ def truth_of(team: OdometryTeam) -> Alignment:
 
 
 def errors_of(team: OdometryTeam, way: Alignment) -> Floats:
-    """Return how far each robot is from where its transform says."""
+    """Return the distance between each robot's estimated and true position."""
     places = way.apply(np.array([robot.place for robot in team.robots]))
     return np.linalg.norm(places - [robot.pose[:2] for robot in team.robots], axis=1)
 
@@ -32,7 +32,7 @@ def test_robots_find_one_frame_which_outlasts_the_robot_that_founded_it() -> Non
     team = OdometryTeam(3, seed=1)
     team.go(6.0)
     for robot in team.robots:
-        # Nothing is claimed before it is known.
+        # No position or map is reported before a frame is found.
         assert robot.place is None and robot.map.objects() is None
         assert robot.localizer.located is not None and 'objects' in robot.localizer.located.reason
     team.go(54.0)
@@ -53,7 +53,7 @@ def test_robots_find_one_frame_which_outlasts_the_robot_that_founded_it() -> Non
     team.go(40.0)
     assert {robot.map.frame for robot in team.robots} == {team.robots[1].map.frame}
     assert team.robots[1].map.frame[1] == founder
-    # The frame is where it was, although odometry has drifted on.
+    # The frame has not moved, although odometry has drifted further.
     assert errors_of(team, way).max() < 0.5
 
 

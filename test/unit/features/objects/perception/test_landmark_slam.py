@@ -1,4 +1,4 @@
-"""A robot with odometry that is off finds out where it is by what it sees again."""
+"""Tests that a robot with inaccurate odometry localizes by re-observing landmarks."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ from swarm_consensus.features.objects.map.alignment import (
 Floats = NDArray[np.float64]
 LABELS = ('cup', 'chair', 'box')
 PERIOD_S, SPEED = 0.5, 0.2
-# The scales are off most, as of wheels smaller than they should be.
+# The scale error dominates, as with undersized wheels.
 ODOMETRY = OdometryError(turn=0.05, drift=0.03, scale=0.1)
 
 
 class Drive:
     """
-    A robot that drives in circles among things, and what it makes of it.
+    Robot that drives in circles among objects and runs SLAM.
 
-    :param mates: of its team, which drive there, too.
+    :param mates: number of teammates that drive in the same area.
     """
 
     def __init__(self, seed: int, mates: int = 0) -> None:
@@ -50,7 +50,7 @@ class Drive:
             self.time_s += PERIOD_S
             turn = PERIOD_S * SPEED / 2.0 * (1.0 + 0.6 * math.sin(self.time_s / 31.0))
             self.pose = _after(self.pose, SPEED * PERIOD_S, turn)
-            # Wheels that are smaller than they should be, and some slip.
+            # Simulate undersized wheels and some slip.
             told = SPEED * PERIOD_S * 1.06, turn * 1.08 + self.random.normal(0.0, 0.005)
             self.odometry = _after(self.odometry, *told)
             self.slam.move(told[0], 0.0, told[1])
@@ -73,7 +73,7 @@ class Drive:
         )
 
     def fit(self) -> Alignment:
-        """Return where the map of the robot is among the things."""
+        """Return the alignment of the robot's map with the true objects."""
         tracks = self.slam.tracks(0)
         columns = [tracks.labels.index(label) for label in LABELS]
         beliefs = np.exp(tracks.log_beliefs[:, columns])
@@ -85,7 +85,7 @@ class Drive:
         return way
 
     def errors(self) -> Floats:
-        """Return how far each landmark is from the nearest thing."""
+        """Return the distance from each landmark to the nearest true object."""
         places = self.fit().apply(self.slam.tracks(0).states[:, :2])
         return np.linalg.norm(places[:, None] - self.things, axis=2).min(axis=1)
 
@@ -113,7 +113,7 @@ def test_it_finds_its_way_again_when_its_wheels_have_slipped() -> None:
     drive.pose = drive.pose + (0.1, -0.1, 0.5)
     drive.go(50.0)
     errors = drive.errors()
-    # No thing is there twice.
+    # No object is duplicated.
     assert len(errors) <= len(drive.things)
     assert np.median(errors) < 0.15
     here = drive.fit().apply(drive.slam.pose[None, :2])[0]
@@ -148,7 +148,7 @@ def test_without_anything_to_see_it_follows_its_odometry() -> None:
 
 
 def test_things_that_stand_in_one_place_are_landmarks_all_the_same() -> None:
-    """As a cup in the middle of a table, where a simulation has no noise."""
+    """Objects at the same position, such as a cup on a table, are separate landmarks."""
     slam = LandmarkSlam(SlamSettings())
     for step in range(60):
         places, spread = np.array([[2.0, 0.5]] * 2), np.repeat(0.01 * np.eye(2)[None], 2, axis=0)

@@ -1,4 +1,4 @@
-"""One map of objects: the same on all robots, whatever happens to what they tell each other."""
+"""Tests that all robots get the same object map despite network faults."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def thing(label: str, *place: float) -> Thing:
 
 
 CUP, CHAIR = thing('cup', 1.0, 0.0, 0.5), thing('chair', -2.0, 1.0, 0.5)
-# 0.2 m from the cup, and something else.
+# A different object, 0.2 m from the cup.
 BOWL = thing('bowl', 1.2, 0.0, 0.5)
 
 
@@ -48,7 +48,7 @@ def assert_same(team: Team) -> LikelyObjects:
 
 
 def find(objects: LikelyObjects, wanted: Thing, reach: float = 0.15) -> int:
-    """Return the id of the one object that is a thing."""
+    """Return the id of the single map object that matches `wanted`."""
     label, place = wanted
     found = [
         each.id
@@ -95,7 +95,7 @@ def test_several_robots_are_nearer_to_the_truth_than_one() -> None:
 
 @pytest.mark.parametrize('along_m', [0.1, 10.0, 1_600.0])
 def test_a_place_that_is_known_only_across_a_line_counts_across_it(along_m: float) -> None:
-    """Two such lines meet in one point, however long they are."""
+    """Two elongated covariances fuse at their intersection, however long they are."""
     lines = np.array([(3.0, 1.0, 2.0), (-1.0, 2.0, 0.5)])
     lines /= np.linalg.norm(lines, axis=1, keepdims=True)
     covariances = along_m**2 * lines[:, :, None] * lines[:, None] + 1e-6 * np.eye(3)
@@ -134,7 +134,7 @@ def test_after_a_split_one_id_remains_and_the_other_is_its_alias() -> None:
 
 
 def test_a_robot_that_starts_again_finds_the_ids_that_it_knew() -> None:
-    """So does a whole swarm: nobody is there to tell them."""
+    """Object ids survive a restart of the whole swarm, when no peer can supply them."""
     team = Team(2)
     for _ in range(6):
         team.look([CUP, CHAIR])
@@ -216,7 +216,7 @@ def test_robots_that_say_where_their_frames_are_have_one_map_with_one_that_has_a
         team.robots[place].map.place(1, None)
     for _ in range(4):
         team.look(things)
-    # What is somewhere in a frame of its own is nowhere on the map.
+    # Tracks in an unaligned frame do not appear on the map.
     for robot in team.robots:
         assert set(robot.objects().voters) == {('robot_1',)}
     for place, (heading, origin) in frames.items():
@@ -256,7 +256,7 @@ def test_a_robot_that_is_gone_is_forgotten_and_one_at_rest_is_not() -> None:
         team.look([CUP], {1})
     assert len(assert_same(team)) == 1
     find(team.robots[0].objects(), CUP)
-    # Whoever still has its pages does not bring it back.
+    # Stale pages of the departed robot do not bring it back.
     now_ns = round(team.time_s * 1e9)
     for number in gone.told:
         assert not team.robots[0].receive(gone, number, now_ns)
@@ -268,7 +268,7 @@ def test_a_thing_that_moves_keeps_its_id() -> None:
     label, place = CUP
     for step in range(24):
         place = place + [0.1, 0.0, 0.0]
-        # Each of them sees it on a part of its way only.
+        # Each robot sees the object on only part of its path.
         team.look([(label, place), CHAIR], {step // 8, (step // 8 + 1) % 3})
     objects = assert_same(team)
     assert find(objects, (label, place), 0.3) == start
@@ -276,7 +276,7 @@ def test_a_thing_that_moves_keeps_its_id() -> None:
 
 
 def test_a_thing_that_one_robot_has_lost_keeps_its_id_with_whoever_sees_it() -> None:
-    """Nor does what the one last knew of it become another thing."""
+    """The stale track of a robot that lost an object does not become a second object."""
     team = Team(2)
     start = find_after(team, CUP)
     label, place = CUP
@@ -289,7 +289,7 @@ def test_a_thing_that_one_robot_has_lost_keeps_its_id_with_whoever_sees_it() -> 
 
 
 def lost_on_its_way(team: Team, seers: set[int]) -> tuple[int, NDArray[np.float64]]:
-    """Let the cup move off while all see it, then some, then nobody; returns its id and place."""
+    """Move the cup while all, then some, then no robots see it; return its id and position."""
     start, place = find_after(team, CUP), CUP[1]
     for step in range(16):
         place = place + [0.15, 0.0, 0.0]
@@ -329,7 +329,7 @@ def test_a_thing_that_has_stopped_beside_a_lost_one_keeps_its_id_between_glimpse
 
 
 def test_what_robots_agree_on_already_changes_nothing() -> None:
-    """Which tracks are one object is the same with and without their ids."""
+    """Tracks are grouped into the same objects with and without their ids."""
     team = Team(4)
     things = [thing('cup', x, y, 0.5) for x in (0.0, 0.25, 2.0) for y in (0.0, 0.4, 3.0)]
     for _ in range(4):

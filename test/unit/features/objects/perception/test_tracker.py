@@ -1,4 +1,4 @@
-"""Tracks against the truth of seeded scenes."""
+"""Tests of tracks against the ground truth of seeded scenes."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from swarm_consensus.features.objects.perception.detections import Detections, F
 from swarm_consensus.features.objects.perception.motion import MotionModel
 from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings, Tracks
 
-# Straight on: for scenes in which the test says how things move.
+# Straight-line motion, for scenes in which the test sets the velocities.
 STRAIGHT = MotionModel(steady_s=1e9)
 SURE = 0.9
 
 
 def tracker(lasting: float = 0.0, **settings: float) -> Tracker:
-    """Return a tracker that knows whether errors last."""
+    """Return a tracker configured for the given share of persistent error."""
     motion = MotionModel(lasting=lasting, lasting_s=1.0 if lasting else 1e-3)
     return Tracker(TrackerSettings(motion=motion, **settings))  # type: ignore[arg-type]
 
@@ -38,7 +38,7 @@ def places(*points: tuple[float, float, float]) -> NDArray[np.float64]:
     return np.array(points)
 
 
-# -- how sure it is -------------------------------------------------------------------------------
+# -- uncertainty -----------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(
@@ -56,11 +56,11 @@ def test_the_covariance_of_places_holds(moving: bool, lasting: float) -> None:
     degrees = 3 * len(squares)
     assert len(squares) >= 148
     low, high = chi2.ppf([0.0005, 0.9995], degrees) / degrees
-    # Some that move are slow enough to pass for resting, which the filter is a little too sure of.
+    # Slow objects can appear stationary, which makes the filter slightly overconfident.
     assert low <= sum(squares) / degrees <= high * (1.15 if moving else 1.0)
 
 
-# -- what is one thing ----------------------------------------------------------------------------
+# -- data association ------------------------------------------------------------------------------
 
 
 @seeds(12)
@@ -82,7 +82,7 @@ def test_it_beats_a_nearest_neighbour_among_false_and_missed_detections(seed: in
 
 
 def swaps_in_a_crossing(seed: int) -> bool:
-    """Return whether two things that pass four deviations of a detection apart swap numbers."""
+    """Return whether two objects that pass four standard deviations apart swap track numbers."""
     scene = Scene(seed, 2, 2, motion=STRAIGHT)
     scene.positions = places((-3.0, 0.1, 0.0), (3.0, -0.1, 0.0))
     scene.velocities = places((1.0, 0.0, 0.0), (-1.0, 0.0, 0.0))
@@ -94,7 +94,7 @@ def swaps_in_a_crossing(seed: int) -> bool:
 
     numbers = numbers_in(watch(scene, ours, 15))
     watch(scene, ours, 30)
-    # Who was not detected in the last looks is not sure, but must still be the same.
+    # An object missed in the last images is uncertain but must keep its track.
     later = numbers_in(ours.tracks(scene.stamp_ns, 0.0))
     assert scene.positions[0, 0] > 1.0
     assert len(numbers) == 2
@@ -104,7 +104,7 @@ def swaps_in_a_crossing(seed: int) -> bool:
 
 @seeds(1)
 def test_things_that_cross_keep_their_numbers(seed: int) -> None:
-    # Now and then both are detected where they would be had they turned back.
+    # Occasionally both objects are detected where they would be if they had turned back.
     assert sum(swaps_in_a_crossing(20 * seed + scene) for scene in range(20)) <= 1
 
 
@@ -119,18 +119,18 @@ def test_labels_that_are_wrong_one_time_in_ten_come_out_right(seed: int) -> None
         for thing, truth in pairs
         if tracks.labels[tracks.log_beliefs[thing].argmax()] != LABELS[scene.labels[truth]]
     ]
-    # Three wrong labels in a row at the end do change what is believed of a thing.
+    # Three consecutive wrong labels at the end can change an object's label.
     assert len(wrong) <= 1
 
 
-# -- what is not seen -----------------------------------------------------------------------------
+# -- missing and occluded objects ------------------------------------------------------------------
 
 AHEAD = FieldOfView(np.zeros(3), np.eye(3), math.radians(60.0), math.radians(45.0), 8.0)
 
 
 def test_what_is_taken_away_is_gone_and_what_is_hidden_is_not() -> None:
     scene = Scene(1, 3, view=AHEAD, size=0.4)
-    # The second stands alone; the third will step before the first.
+    # The second object is isolated; the third will move in front of the first.
     scene.positions = places((6.0, 0.0, 0.0), (4.0, 1.5, 0.0), (3.0, -1.5, 0.0))
     ours = tracker()
     tracks = watch(scene, ours, 20)
@@ -215,7 +215,7 @@ def test_after_it_has_forgotten_it_gives_no_number_twice() -> None:
 
 
 def tracking_error(seed: int, *, slow_sensor: bool) -> float:
-    """Return the mean error of the tracks, with or without a second sensor two looks late."""
+    """Return the mean track error, with or without a second sensor that lags by two images."""
     scene = Scene(seed, 10, 10, sensing=Sensing(deviation=0.2, detected=1.0))
     ours, waiting, errors = tracker(), list[Detections](), list[float]()
     for _ in range(100):
@@ -315,7 +315,7 @@ def test_a_flood_of_false_detections_does_not_push_out_what_is_known() -> None:
 
 
 def test_all_is_forgotten_where_the_clock_goes_back() -> None:
-    """As with a simulation that is started again; numbers are not used twice."""
+    """Tracks are reset when the clock jumps back, and their numbers are not reused."""
     scene = Scene(9, 4)
     ours = tracker()
     before = watch(scene, ours, 20)

@@ -1,4 +1,4 @@
-"""From detections in the frame of a sensor to tracks in the map: frames, waiting, bad input."""
+"""Tests of tracking sensor detections in the map: frames, late transforms, bad input."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class Robot:
         self.tracking.transforms.add('r/base_link', 'r/cam', 0, (0.0, 0.0, 0.5), OPTICAL, True)
 
     def move(self) -> None:
-        """Let a tenth of a second pass, and tell where the robot is."""
+        """Advance time by 0.1 s and add the robot's transforms."""
         self.now_ns += PERIOD_NS
         add = self.tracking.transforms.add
         add('r/odom', 'r/base_link', self.now_ns, (1.0, 0.0, 0.0), LEFT)
@@ -65,7 +65,7 @@ class Robot:
         return found
 
 
-AHEAD = (0.0, 0.5, 2.0)  # on the ground, 2 m before the camera
+AHEAD = (0.0, 0.5, 2.0)  # on the ground, 2 m in front of the camera
 
 
 def tracks_of(found: object) -> FrameTracks:
@@ -78,7 +78,7 @@ def test_what_is_ahead_of_the_camera_is_found_in_the_map() -> None:
     assert (found.frame, found.stamp_ns) == ('map', 100 * S + 5 * PERIOD_NS)
     assert found.tracks.labels == ('cup',)
     assert np.allclose(found.tracks.states[0, :3], [2.0, 3.0, 0.0], atol=1e-6)
-    # What is least certain along the view of the camera is so along y of the map.
+    # The largest uncertainty, along the camera axis, maps to the y axis of the map.
     deviations = np.sqrt(np.diagonal(found.tracks.covariances[0])[:3])
     assert deviations.argmax() == 1 and deviations.argmin() == 0
 
@@ -126,7 +126,7 @@ def test_two_things_with_one_label_stay_two_however_close_they_are() -> None:
     assert len(found.tracks.numbers) == 2
 
 
-# -- transforms that come late --------------------------------------------------------------------
+# -- late transforms -------------------------------------------------------------------------------
 
 
 def test_detections_wait_for_a_transform_that_is_on_its_way() -> None:
@@ -135,7 +135,7 @@ def test_detections_wait_for_a_transform_that_is_on_its_way() -> None:
     robot.now_ns += PERIOD_NS
     robot.tracking.add(robot.look(AHEAD), robot.now_ns)
     assert robot.tracking.step(robot.now_ns) is None
-    # The first that is missing on the way up.
+    # Only the first frame with a missing transform towards the root is awaited.
     assert robot.tracking.awaited == {'r/base_link'}
     late = robot.now_ns
     robot.move()
@@ -173,7 +173,7 @@ def test_it_goes_on_when_a_simulation_begins_anew() -> None:
     assert found.stamp_ns == robot.now_ns and len(found.tracks.numbers) == 1
 
 
-# -- how sure the robot is of itself --------------------------------------------------------------
+# -- pose uncertainty ------------------------------------------------------------------------------
 
 
 def test_an_uncertain_heading_moves_what_is_far_sideways() -> None:
@@ -192,10 +192,10 @@ def test_the_pose_of_the_robot_makes_places_less_certain() -> None:
         return np.sqrt(np.diagonal(found.tracks.covariances[0])[:3])
 
     plain = deviations(None)
-    # The camera looks along y of the map: a turn of the robot moves things along x.
+    # The camera faces along the map's y axis, so a heading error moves objects along x.
     turned = deviations(np.diag([0.0, 0.0, 0.0, 0.0, 0.0, 0.1**2]))
     assert turned[0] == pytest.approx(math.hypot(plain[0], 0.2)) and turned[1] == plain[1]
-    # Of a pose in another frame nothing follows here.
+    # A pose covariance in another frame has no effect.
     assert np.array_equal(deviations(np.eye(6) * 0.01, 'r/odom'), plain)
 
 
@@ -258,12 +258,14 @@ def test_a_robot_that_is_lost_puts_nothing_into_its_map() -> None:
     assert 'only to 10 m' in robot.tracking.problems.reasons['lost']
 
 
-# -- what is in view ------------------------------------------------------------------------------
+# -- field of view ---------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(('frame', 'left'), [('r/cam', 0), ('r/base_link', 0), ('', 1)])
 def test_what_is_gone_is_given_up_where_the_camera_is_known(frame: str, left: int) -> None:
-    """Also where the places are in the frame of the robot."""
+    """
+    A missing object is dropped if the camera is known, also with positions in the robot frame.
+    """
     robot = Robot()
     if frame:
         robot.tracking.know_camera('/r/cam', 1.0, 1.0)
@@ -276,7 +278,7 @@ def test_what_is_gone_is_given_up_where_the_camera_is_known(frame: str, left: in
 def test_a_thing_whose_foot_the_picture_cuts_off_is_not_given_up(height: float, left: int) -> None:
     robot = Robot()
     robot.tracking.know_camera('r/cam', 1.0, 1.0)
-    # The camera sees 0.48 m up and down there; height is along its y.
+    # At this distance the camera sees 0.48 m up and down; height is along its y axis.
     near = (0.0, 0.1, 1.0)
     robot.see(near, times=10, sizes=np.array([[0.2, height, 0.2]]))
     assert len(tracks_of(robot.see(times=60)).tracks.numbers) == left

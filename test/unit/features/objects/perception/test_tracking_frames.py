@@ -1,4 +1,4 @@
-"""Tracks from detections that come late, and while the tree of frames changes."""
+"""Tests of tracking with late detections and a changing transform tree."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def look(stamp_ns: int, ahead_m: float) -> Look:
 
 
 def test_the_detections_of_a_slow_model_are_tracked_where_the_robot_was() -> None:
-    """The model takes 28 s, and the robot drives at 0.05 m/s with odometry at 100 Hz."""
+    """Detections that are 28 s late are placed correctly while the robot drives at 0.05 m/s."""
     tracking, found = Tracking(TrackingSettings()), None
     for tick in range(1, 9_000):
         now_ns = tick * S // 100

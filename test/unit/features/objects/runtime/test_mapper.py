@@ -1,4 +1,4 @@
-"""The orchestration of the object map, with real runtimes on virtual time."""
+"""Tests of the object mapper with real runtimes on virtual time."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ THINGS = np.column_stack((XS, (0.5, 2.6, 3.4, 2.4, -0.4, -2.5, -3.1, -2.0, 1.1, 
 
 
 class Robot:
-    """One boot of a robot that stands still; it drives its mapper as the node part does."""
+    """One boot of a stationary robot that drives its mapper as the node does."""
 
     def __init__(self, name: str, seed: int, odometry_only: bool, subject: Policy = POLICY) -> None:
         self.name, self.noise = name, np.random.default_rng((seed, NAMES.index(name)))
@@ -84,7 +84,7 @@ class Team:
             robot.mapper.start()
 
     def run(self, seconds: float, **seen: range) -> None:
-        """Let time pass, while each named robot detects some of the objects."""
+        """Advance time while each named robot detects some of the objects."""
         for _ in range(round(seconds / STEP_S)):
             self.swarm.run(STEP_S)
             outputs, self._heard = self.swarm.told[self._heard :], len(self.swarm.told)

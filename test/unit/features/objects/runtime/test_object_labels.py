@@ -1,4 +1,4 @@
-"""What an object is: each robot says what it sees itself, and the map has what was decided."""
+"""Tests that robots report their own label beliefs and the map shows the decided label."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def decided(choice: str, status: Status = Status.DECIDED) -> Decision:
 def test_a_robot_says_what_it_sees_in_the_labels_of_the_subject_and_not_too_often() -> None:
     labels = ObjectLabels(THING)
     seen = tracks((0.2, 0.8, 0.0001), (0.1, 0.1, 0.8), (0.5, 0.5, 0.0001))
-    # The third track is none of the map yet, the second is most likely something else.
+    # The third track is not on the map yet; the second most likely has another label.
     (belief,) = labels.beliefs(seen, {1: 3, 2: 4}, SEEN_NS + 5)
     assert (belief.subject, belief.age_ns) == ('thing/object_3', 5)
     assert belief.log_likelihood == pytest.approx((0.0, math.log(0.25)), abs=0.05)
@@ -145,7 +145,7 @@ def test_what_is_decided_stands_in_the_map_whatever_the_object_is_called_by_now(
     assert (first.labels, first.level, first.status) == (['jug'], Level.COMMITTED, Status.DECIDED)
     assert list(first.probabilities) == pytest.approx([0.9 * 0.4])
     assert (second.labels[0], second.level) == ('cup', Level.FUSED)
-    # Nothing more is said of what is decided for good; a guess may still be replaced.
+    # A final decision stops further beliefs; a low-confidence one may still be replaced.
     assert labels.beliefs(tracks((0.2, 0.8, 0.0001)), {1: 7}, SEEN_NS) == []
     labels.hear('thing/object_7', replace(decided('jug'), status=Status.LOW_CONFIDENCE))
     assert len(labels.beliefs(tracks((0.2, 0.8, 0.0001)), {1: 7}, SEEN_NS)) == 1

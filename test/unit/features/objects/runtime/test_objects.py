@@ -1,4 +1,4 @@
-"""Pages of the shared map reach all robots that know them, and of each the newest counts."""
+"""Tests that the newest version of each map page reaches all robots that support it."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarm_consensus.simulation.network import Faults
 
 
 def pages(swarm: Swarm, robot: str) -> dict[tuple[str, int], bytes]:
-    """Return what a robot was told last, by robot and number."""
+    """Return the latest pages that a robot received, by sender and page number."""
     return {
         (told.robot, told.number): told.page
         for _, at, told in swarm.told

@@ -1,4 +1,4 @@
-"""Questions to the memories of a team: the best of all, through losses, and always an end."""
+"""Tests that team recall returns the best matches and terminates despite message loss."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ REPEAT = 5
 
 
 class Team:
-    """Robots with memories, each a text with its score and event, and a network that loses some."""
+    """Robots with `(score, text, event)` memories on a lossy network."""
 
     def __init__(
         self, memories: Mapping[str, list[tuple[int, str, int]]], loss: float = 0.0, seed: int = 1

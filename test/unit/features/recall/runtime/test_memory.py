@@ -1,4 +1,4 @@
-"""What robots keep is bounded: what has ended leaves nothing behind, however much there was."""
+"""Tests that memory use is bounded: finished requests leave no objects behind."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ NAMES = 40
 
 
 def work(swarm: Swarm, rounds: int) -> None:
-    """Have each robot change, propose, read and range, with an hour's patience, and be answered."""
+    """Have each robot complete changes, proposals, reads and ranges with a one-hour timeout."""
     for _ in range(rounds):
         changes, proposals, reads, ranges = [], [], [], []
         for robot in swarm.robots:
@@ -36,7 +36,7 @@ def work(swarm: Swarm, rounds: int) -> None:
 
 
 def objects() -> Counter[str]:
-    """How many objects there are, by their types."""
+    """Return the number of live objects by type."""
     gc.collect()
     return Counter(type(each).__qualname__ for each in gc.get_objects())
 
@@ -44,7 +44,7 @@ def objects() -> Counter[str]:
 def test_what_has_ended_is_forgotten_long_before_its_deadline(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """The tables that keep what was are small here, so that they are full when it begins."""
+    """Finished requests are freed early; the small history tables are full before counting."""
     monkeypatch.setattr(watch_module, 'EVENTS_MAX', 100)
     monkeypatch.setattr(ledger_module, 'HISTORY_MAX', 100)
     swarm = Swarm(3, snapshot_entries=50, trailing_entries=10)
@@ -53,5 +53,5 @@ def test_what_has_ended_is_forgotten_long_before_its_deadline(
     before = objects()
     work(swarm, 10)
     grown = objects() - before
-    # 2,400 changes and proposals and 60 reads have ended: not a tenth as many objects are there.
+    # After 2,400 changes and proposals and 60 reads, under a tenth as many objects remain.
     assert sum(grown.values()) < 240, grown.most_common(5)

@@ -1,4 +1,4 @@
-"""Robots ask those that may know, get over bad answers, and let nothing private into a frame."""
+"""Tests of team recall: choosing which robots to ask, bad responses and privacy."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def test_a_robot_that_is_gone_is_named(team: Team) -> None:
     answer = team.recall('r2', Query('red'))
     assert (texts(answer), answer.coverage.silent) == (['red door'], ('r1',))
     team.swarm.run(5.0)
-    # By now it is known that it is not there, and nobody waits for it.
+    # The crash of r1 has been detected by now, so the query does not wait for it.
     answer = team.recall('r2', Query('red'), timeout=0.2)
     assert (texts(answer), answer.coverage.silent) == (['red door'], ('r1',))
     answer = team.recall('r2', Query('red'), robots=('r1',))
@@ -102,7 +102,7 @@ def test_what_was_just_remembered_is_found_in_spite_of_sketches_and_losses() -> 
             assert texts(team.recall('r2', Query(word), timeout=8.0)) == [word]
 
 
-# -- bad answers ----------------------------------------------------------------------------------
+# -- bad responses ---------------------------------------------------------------------------------
 
 BEST = (Found(1, SCORE),)
 
@@ -134,7 +134,7 @@ def test_a_robot_with_a_bad_answer_is_named_and_pushes_out_no_good_one(
     assert (answer.coverage.answered, getattr(answer.coverage, named_as)) == (('r2', 'r3'), ('r1',))
 
 
-# -- what is private ------------------------------------------------------------------------------
+# -- private memories ------------------------------------------------------------------------------
 
 SECRET = replace(
     memory('the red key lies under the mat', 'key_1', (9.0, 9.0), 2, 'secret', in_='box_1'),
@@ -144,7 +144,7 @@ SECRETS = (SECRET, memory('the box was moved', 'box_1', (8.0, 8.0), 3, 'secret')
 
 
 def asked_everything(rules: KindRules, secrets: bool, askers: tuple[str, ...]) -> Team:
-    """Return a team after all kinds of questions; r1 may have secrets among its memories."""
+    """Return a team after running all kinds of queries; r1 may hold private memories."""
     with closing(Team({'secret': rules})) as team:
         hidden = SECRETS if secrets else ()
         team.remember('r1', *hidden[:1], memory('red box', 'box_1', (1.0, 1.0), on='shelf_1'))

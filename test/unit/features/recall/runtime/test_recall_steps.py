@@ -1,4 +1,4 @@
-"""Relations that several robots remember are one graph, and sightings of one object are joined."""
+"""Tests that relations from several robots form one graph and sightings are merged."""
 
 from __future__ import annotations
 

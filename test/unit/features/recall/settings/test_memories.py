@@ -1,4 +1,4 @@
-"""`memories` in swarm.yaml: the rules of each kind, and what is refused."""
+"""Tests of `memories` in swarm.yaml: per-kind rules and invalid settings."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A real language model finds memories by what they mean; other files are refused with a reason."""
+"""Tests of semantic search with a real language model, and of invalid model files."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The rules for a kind of memories cover any spelling of it."""
+"""Tests that the rules for a memory kind apply to every spelling of its name."""
 
 from __future__ import annotations
 

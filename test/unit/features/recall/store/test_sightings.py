@@ -1,4 +1,4 @@
-"""What a robot sees is remembered with the time of the sight, and what stands still is not."""
+"""Tests that sightings are stored with their observation time, and only on change."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarm_consensus.features.recall.store.sightings import (
 )
 
 SECOND = 10**9
-# The clock of the sensors is that of a simulation.
+# The sensors use simulation time.
 START_S = 1_000
 
 
@@ -47,7 +47,7 @@ def test_the_last_sight_is_remembered_and_keeps_its_time_when_others_know_better
     told(robot, 1, box(1))
     assert told(robot, 2, box(2)) == told(robot, 3, box(2)) == []
     assert told(robot, 5, box(2)) == [('red box, object_1', 1.0, 2)]
-    # Its own track has ended, and others see the box elsewhere.
+    # The robot's own track has ended, and other robots see the box elsewhere.
     assert told(robot, 8, box(0, 7.0)) == []
     assert told(robot, 9, box(0, 7.0, 'crate')) == [('crate, object_1', 1.0, 2)]
     assert told(robot, 20, box(20, 1.0, 'crate')) == [('crate, object_1', 1.0, 20)]

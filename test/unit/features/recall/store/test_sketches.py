@@ -1,4 +1,4 @@
-"""A sketch never hides a memory, rules out most of what a robot cannot answer, and expires."""
+"""Tests that a sketch has no false negatives, has few false positives, and expires."""
 
 from __future__ import annotations
 

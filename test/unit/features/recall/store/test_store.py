@@ -1,4 +1,4 @@
-"""The memories of a robot on its disk: found by words and rules, kept, forgotten, and damaged."""
+"""Tests of the on-disk memory store: search, sharing rules, retention and corruption."""
 
 from __future__ import annotations
 
@@ -145,11 +145,11 @@ def test_a_file_of_a_newer_version_is_left_alone(store: MemoryStore, tmp_path: P
         opened(tmp_path)
 
 
-# -- in a thread ----------------------------------------------------------------------------------
+# -- worker thread ---------------------------------------------------------------------------------
 
 
 class Asked:
-    """Waits for what a worker tells."""
+    """Callback that lets a test wait for a worker's result."""
 
     def __init__(self) -> None:
         self._told = threading.Event()

@@ -1,4 +1,4 @@
-"""Recall without a model finds short words and all scripts, also in the files of release 0.2."""
+"""Tests of keyword recall for short words and all scripts, including release 0.2 files."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`swarm state`: its arguments, and how keys and changes are printed."""
+"""Tests of `swarm state`: its arguments and how keys and changes are printed."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from swarm_consensus.features.shared_state import cli as state
 
 
 def parsed(*words: str) -> argparse.Namespace:
-    """The arguments of the verb."""
+    """Parse the arguments of `swarm state`."""
     parser = argparse.ArgumentParser()
     state.add_arguments(parser)
     return parser.parse_args(list(words))

@@ -1,4 +1,4 @@
-"""What the client makes of messages of the shared state."""
+"""Tests of the client's conversion of shared state messages."""
 
 from __future__ import annotations
 
@@ -92,7 +92,7 @@ def test_a_watch_passes_on_what_it_wants_and_says_where_something_is_missing() -
     chosen = SharedEventFilter('a/')
     told = SharedEvent('a/k', (SharedItem('a/k', SharedKind.REGISTER, (b'v',)),))
     missed = SharedEvent('', missed=True)
-    # Whoever begins to listen has missed nothing that was told after that.
+    # The first event of a new watch is not a gap, whatever its sequence number.
     assert chosen.take(event(7, 'a/k')) == [told]
     assert chosen.take(event(8, 'b/k')) == []
     assert chosen.take(event(9, 'a/k')) == [told]

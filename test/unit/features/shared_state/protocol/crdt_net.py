@@ -1,7 +1,7 @@
 """
-Replicas on a faulty network in virtual ticks, each with a disk that outlives it.
+Replicas with persistent disks on a faulty network, in virtual ticks.
 
-Messages travel as the bytes of the real codec. What is kept is what `Keep` says, all or nothing.
+Messages are serialized with the real codec. Each `Keep` is persisted atomically.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ TICK_MS = 20
 
 
 class Disk:
-    """What one robot has kept."""
+    """Persisted state of one robot."""
 
     def __init__(self) -> None:
         self.standing: ReplicaMetadata | None = None
@@ -48,14 +48,14 @@ class Disk:
                 self.writes[dot] = write
 
     def copy(self) -> Disk:
-        """Return what an old backup of it would be."""
+        """Return a copy of the disk, to serve as an old backup."""
         other = Disk()
         other.standing, other.writes = self.standing, dict(self.writes)
         return other
 
     @property
     def image(self) -> Image | None:
-        """Return what a replica begins with."""
+        """Return the state image that a replica starts from."""
         if self.standing is None:
             return None
         return Image(self.standing, tuple(self.writes[dot] for dot in sorted(self.writes)))
@@ -63,12 +63,12 @@ class Disk:
 
 class Net:
     """
-    The robots and what is on its way between them.
+    Simulated robots and the messages in flight between them.
 
-    :ivar loss: share of the messages to a robot that are lost.
-    :ivar again: share that arrive twice.
-    :ivar delay_max: ticks that a message may take.
-    :ivar sides: who hears whom; robots that are on no side hear nobody.
+    :ivar loss: fraction of messages that are lost.
+    :ivar again: fraction of messages that arrive twice.
+    :ivar delay_max: maximum message delay in ticks.
+    :ivar sides: network partitions; a robot in no partition receives nothing.
     """
 
     def __init__(self, seed: int, robots: int, **changes: int) -> None:
@@ -91,7 +91,7 @@ class Net:
             self.join(f'r{number + 1}')
 
     def join(self, robot: str) -> Replica:
-        """Start a robot, from its disk where it has one."""
+        """Start a robot, restoring from its disk if it has one."""
         disk = self.disks.setdefault(robot, Disk())
         self._boots[robot] = self._boots.get(robot, 0) + 1
         config = ReplicaConfig(robot, **self._changes)
@@ -104,16 +104,16 @@ class Net:
         return one
 
     def crash(self, robot: str) -> None:
-        """Take a robot down; its disk stays."""
+        """Crash a robot and keep its disk."""
         del self.replicas[robot]
         for side in self.sides:
             side.discard(robot)
 
     def visit(self, robot: str, act: Callable[[Replica], object]) -> None:
         """
-        Let a robot come for a moment, take in what the others have, do something and be gone.
+        Let a temporary robot join, synchronize, run `act` and leave.
 
-        Nothing of that is lost, and it takes no time.
+        The visit loses no messages and takes no time.
         """
         hosts = sorted(self.replicas)
         config = ReplicaConfig(robot, **self._changes)
@@ -138,16 +138,16 @@ class Net:
                 self.do(host, lambda one, m=message: one.receive(robot, m, self.now_ms))
 
     def leave(self, robot: str) -> None:
-        """Take a robot away for good, with its disk."""
+        """Remove a robot and its disk permanently."""
         self.crash(robot)
         del self.disks[robot]
 
     def split(self, *sides: set[str]) -> None:
-        """Let only robots of one side hear each other."""
+        """Partition the network into the given sides."""
         self.sides = [set(side) for side in sides]
 
     def heal(self) -> None:
-        """Let all hear each other, and lose nothing any more."""
+        """Remove all partitions and network faults."""
         self.sides = [set(self.replicas)]
         self.loss = self.again = 0.0
         self.delay_max = 1
@@ -155,16 +155,16 @@ class Net:
 
     @property
     def now_ms(self) -> int:
-        """Return what the robots' clocks show."""
+        """Return the time on the robots' clocks."""
         return self.ticks * TICK_MS
 
     def do(self, robot: str, act: Callable[[Replica], object]) -> None:
-        """Have something done at a robot, and carry out what comes of it."""
+        """Run `act` on a robot's replica and carry out the effects."""
         act(self.replicas[robot])
         self.carry_out(robot)
 
     def carry_out(self, robot: str) -> None:
-        """Keep, then send."""
+        """Persist a robot's pending writes, then send its messages."""
         effects = self.replicas[robot].take_effects()
         if effects is None:
             return
@@ -187,7 +187,7 @@ class Net:
         return any(robot in side and to in side for side in self.sides)
 
     def run(self, ticks: int) -> None:
-        """Let time pass."""
+        """Advance time by the given number of ticks."""
         for _ in range(ticks):
             self.ticks += 1
             due = sorted(mail for mail in self._mail if mail[0] <= self.ticks)
@@ -201,7 +201,7 @@ class Net:
                 self.carry_out(robot)
 
     def settle(self, proposer: str, gone: set[str]) -> bool:
-        """Have one record committed, as a log would, and told to all that hear the proposer."""
+        """Commit one settlement record and deliver it within the proposer's partition."""
         record = self.replicas[proposer].propose(gone.__contains__)
         level = 0 if self.record is None else self.record.level
         self.carry_out(proposer)
@@ -223,7 +223,7 @@ class Net:
         return {one.state.encode() for one in self.replicas.values()}
 
     def run_until_equal(self, ticks_max: int) -> int:
-        """Let time pass until all are equal; returns how many ticks it took."""
+        """Run until all states are equal and return the number of ticks taken."""
         for ticks in range(ticks_max):
             if len(self.states) == 1:
                 return ticks

@@ -1,4 +1,4 @@
-"""Random operations on replicas, and small helpers that all tests of the shared state use."""
+"""Random replica operations and helpers for the shared state tests."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class Op:
     now_ms: int = 0
 
     def do(self, replica: Replica) -> None:
-        """Carry it out."""
+        """Apply the operation to a replica."""
         if self.name == 'put':
             replica.put(self.key, self.item, self.now_ms)
         elif self.name == 'assign':
@@ -47,7 +47,7 @@ class Op:
 
 
 def random_op(random: Random, now_ms: int = 0) -> Op:
-    """Draw an operation; clocks of robots differ by up to 10 ms."""
+    """Return a random operation; the robots' clocks differ by up to 10 ms."""
     return Op(
         random.choice(NAMES),
         random.choice(KEYS),
@@ -63,7 +63,7 @@ def replica(name: str, seed: int = 0, **changes: int) -> Replica:
 
 
 def deltas(of: Replica) -> list[Delta]:
-    """Take what a replica tells everybody."""
+    """Take the deltas that a replica broadcasts."""
     effects = of.take_effects()
     return [] if effects is None else [s.message for s in effects.send if type(s.message) is Delta]
 
@@ -77,12 +77,12 @@ def joined(*parts: Delta | ReplicaState) -> ReplicaState:
 
 
 def merge(to: Replica, state: ReplicaState) -> None:
-    """Let a replica take in a whole state."""
+    """Merge a whole state into a replica."""
     to.receive('peer', whole(state), 0)
 
 
 def read(state: ReplicaState) -> dict[tuple[str, SharedKind], object]:
-    """Return what users read, key by key and type by type."""
+    """Return the user-visible values by key and type."""
     from swarm_consensus.features.shared_state.protocol import kinds
 
     found: dict[tuple[str, SharedKind], object] = {}

@@ -1,8 +1,8 @@
 """
-The slow and obvious twin: what the types mean, by the log of all operations and who had seen what.
+Slow reference model that defines the CRDT types by a causal log of all operations.
 
-An operation knows the operations that its robot had seen. A write is in force as long as nobody who
-had seen it wrote in its place or removed it. Nothing here knows of dots, contexts or joins.
+Each operation records the operations that its robot had seen. A write is live until an operation
+that has seen it overwrites or removes it. The model uses no dots, contexts or joins.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ class Logged:
     seen: frozenset[int]
 
     def removes(self, other: Logged) -> bool:
-        """Return whether this takes `other` out of force: it had seen it and is aimed at it."""
+        """Return whether this operation has seen `other` and overwrites or removes it."""
         if other.number not in self.seen or other.op.name not in WRITES:
             return False
         mine, its = self.op, other.op
@@ -50,7 +50,7 @@ class Logged:
         return False
 
     def goes_on(self, other: Logged) -> bool:
-        """Return whether this increment holds what `other` has added, and stands in its place."""
+        """Return whether this increment includes and supersedes `other`."""
         return (
             other.number in self.seen
             and self.op.name == other.op.name == 'increment'
@@ -59,22 +59,22 @@ class Logged:
 
 
 class Twin:
-    """The log."""
+    """Log of all operations, used as the reference model."""
 
     def __init__(self) -> None:
         self.log: list[Logged] = []
 
     def append(self, robot: str, op: Op, time: int, seen: set[int]) -> int:
-        """Take an operation down; returns its number."""
+        """Append an operation and return its number."""
         self.log.append(Logged(len(self.log), robot, op, time, frozenset(seen)))
         return len(self.log) - 1
 
     def is_closed(self, seen: set[int]) -> bool:
-        """Return whether all that the seen operations had seen was seen, too."""
+        """Return whether `seen` is causally closed."""
         return all(self.log[number].seen <= seen for number in seen)
 
     def read(self, seen: set[int]) -> dict[tuple[str, SharedKind], object]:
-        """Return what a robot reads that has seen these operations."""
+        """Return the values that a robot reads after seeing these operations."""
         ops = [self.log[number] for number in sorted(seen)]
         force: dict[tuple[str, SharedKind], list[Logged]] = {}
         for op in ops:
@@ -95,10 +95,10 @@ class Twin:
 
     def _count(self, key: str, ops: list[Logged]) -> int:
         """
-        Return a counter: of each robot its increments in force.
+        Return a counter's value: the sum of each robot's live increments.
 
-        With an increment that no removal has seen go those of the same robot before it, back to
-        the last one that the robot itself had seen removed.
+        An increment that no removal has seen also keeps the same robot's earlier increments, back
+        to the last one that this robot had seen removed.
         """
         total = 0
         for robot in {op.robot for op in ops}:

@@ -1,4 +1,4 @@
-"""What a peer may send: nothing of it crashes a replica, fills it, or carries its clock away."""
+"""Tests that no peer message can crash a replica, exhaust its memory or skew its clock."""
 
 from __future__ import annotations
 
@@ -102,7 +102,7 @@ def test_what_is_wrong_is_counted_and_changes_nothing(message: Message, problem:
     ],
 )
 def test_fields_out_of_bounds_never_reach_a_replica(write: tuple[object, ...]) -> None:
-    """The codec refuses them, before memory is taken."""
+    """The codec rejects out-of-range fields before allocating memory."""
     good = CODEC._encoder.encode((96, ((ID,), (('k', 1, b'', 0, 1, 5, b''),), ())))
     assert isinstance(CODEC.decode(good), Delta)
     with pytest.raises(MalformedError):
@@ -110,7 +110,7 @@ def test_fields_out_of_bounds_never_reach_a_replica(write: tuple[object, ...]) -
 
 
 def test_random_messages_do_no_harm_beyond_what_a_write_may_do() -> None:
-    """Thousands of them: no exception, and the bounds hold."""
+    """Thousands of random messages raise no exception and exceed no limit."""
     for seed in range(300):
         random = Random(seed)
         it = replica('r1', seed, listen_ticks=1, rows_max=50, bytes_max=50_000)
@@ -119,7 +119,7 @@ def test_random_messages_do_no_harm_beyond_what_a_write_may_do() -> None:
             try:
                 message = CODEC.decode(CODEC.encode(random_message(random, names)))
             except EncodeError:
-                # Out of the bounds of the fields, which the codec of every robot holds.
+                # A field is out of range, which every robot's codec would reject.
                 continue
             it.receive(random.choice(['r8', 'r9']), message, 0)
             it.tick()
@@ -170,7 +170,7 @@ def test_a_replica_that_is_full_takes_no_more_than_twice_its_bound() -> None:
     assert it.dropped['FULL'] > 50
     with pytest.raises(WriteRefusedError, match='remove keys'):
         it.put('mine', b'', 0)
-    # What takes away is taken, and then there is room.
+    # Removals are still accepted and free up space.
     it.receive('r9', delta(writes=(), spans=((0, 1, 99),)), 0)
     assert it.state.size == 0
     it.put('mine', b'', 0)
@@ -205,7 +205,7 @@ def test_a_clock_is_later_than_all_that_it_gave_or_took_over() -> None:
 
 
 def test_a_clock_that_is_insane_carries_nobody_with_it_and_does_not_win_for_ever() -> None:
-    """Its concurrent write wins; whoever has seen it writes in its place."""
+    """A far-future write beats concurrent writes, but a replica that saw it can overwrite it."""
     sane, other, insane = (replica(name, listen_ticks=1) for name in ('r1', 'r2', 'r3'))
     year = 365 * 24 * 3600 * 1000
     insane.put('k', b'insane', year)
@@ -223,7 +223,7 @@ def test_a_clock_that_is_insane_carries_nobody_with_it_and_does_not_win_for_ever
     for it in (insane, other):
         it.receive('r1', said, 1_010)
         assert [w[6] for w in it.state.slot('k', SharedKind.REGISTER)] == [b'mine']
-    # Nor do others write in its time from then on.
+    # Other replicas do not adopt the far-future time either.
     other.put('new', b'', 1_020)
     assert milliseconds(other.state.slot('new', SharedKind.REGISTER)[0][5]) == 1_020
 
@@ -243,7 +243,7 @@ def test_a_write_that_has_seen_a_later_one_is_later_within_bounds() -> None:
 
 
 def test_a_context_is_the_set_of_dots_that_were_added() -> None:
-    """Against sets of numbers: contains, covers, missing, and the way there and back."""
+    """A context matches a set of integers for contains, covers, missing and round trips."""
     for seed in range(500):
         random = Random(seed)
         one_, two = Context(), Context()
@@ -289,7 +289,7 @@ def test_names_say_robot_level_and_boot_and_nothing_else_is_one() -> None:
 
 
 def test_an_element_that_is_told_in_ranges_is_found_wherever_it_lies() -> None:
-    """Buckets whose hashes do not fit into a message are compared in parts; all have their turn."""
+    """Buckets whose hashes do not fit in one message are compared in parts, covering all."""
     net = Net(5, 2, listen_ticks=1, message_bytes_max=1_200, value_bytes_max=100)
     net.run(1)
     for number in range(800):
@@ -297,7 +297,7 @@ def test_an_element_that_is_told_in_ranges_is_found_wherever_it_lies() -> None:
         if number % 50 == 0:
             net.run(1)
     net.run_until_equal(3_000)
-    # Removals that nobody hears of.
+    # Remove elements while the other robot is unreachable.
     net.split({'r1'}, {'r2'})
     for number in range(0, 800, 2):
         net.do('r1', lambda it, n=number: it.discard('set', b'%d' % n))

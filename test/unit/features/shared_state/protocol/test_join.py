@@ -1,4 +1,4 @@
-"""Every type is a join semilattice, whatever the history; deltas are joins' own pieces."""
+"""Tests that every type is a join semilattice for any history, including its deltas."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ ROBOTS = ('r1', 'r2', 'r3')
 
 
 def history(random: Random, steps: int) -> tuple[list[Replica], list[Delta]]:
-    """Return replicas after operations, lost and late deltas and merges, and all deltas told."""
+    """Return replicas after random operations, deliveries and merges, and all deltas sent."""
     replicas = [replica(name, random.getrandbits(32)) for name in ROBOTS]
     told: list[Delta] = []
     for _ in range(steps):
@@ -37,7 +37,7 @@ def history(random: Random, steps: int) -> tuple[list[Replica], list[Delta]]:
 @settings(max_examples=1500)
 @given(st.integers(min_value=0, max_value=2**63), st.integers(min_value=1, max_value=25))
 def test_joins_are_commutative_associative_and_idempotent(seed: int, steps: int) -> None:
-    """Of whole states and of deltas alike, to the byte; and they only ever grow."""
+    """The join laws hold byte for byte for states and deltas, and joins are monotonic."""
     random = Random(seed)
     replicas, told = history(random, steps)
     parts: list[Delta | ReplicaState] = [each.state for each in replicas] + told
@@ -75,7 +75,7 @@ def test_equal_states_have_equal_bytes_and_hashes_and_others_do_not(seed: int, s
 def test_what_is_missing_is_just_that_in_pieces_in_any_order(
     seed: int, steps: int, bytes_max: int
 ) -> None:
-    """The optimal delta: no write that the other has seen; with it the other has seen all."""
+    """The optimal delta contains everything that the peer has not seen, and nothing else."""
     random = Random(seed)
     replicas, _ = history(random, steps)
     here, there = random.sample(replicas, 2)
@@ -86,7 +86,7 @@ def test_what_is_missing_is_just_that_in_pieces_in_any_order(
         for place, first, last in piece.spans:
             assert not there.state.context.covers(piece.writers[place], first, last)
     expected = joined(there.state, here.state)
-    # Applied in any order, some twice, they bring all but removals of what the other had.
+    # In any order, with duplicates, the pieces convey all but removals of the peer's writes.
     random.shuffle(pieces)
     got = joined(there.state, *pieces, *pieces[:1])
     assert got.context == expected.context
@@ -94,7 +94,7 @@ def test_what_is_missing_is_just_that_in_pieces_in_any_order(
     for dot in removed:
         assert there.state.write_at(*dot) is not None and here.state.write_at(*dot) is None
     assert {(w[3], w[4]) for w in expected.writes()} <= {(w[3], w[4]) for w in got.writes()}
-    # And the hashes of what is live find those.
+    # The hashes of the live writes reveal those removals.
     for bucket in range(256):
         hashes = b''.join(h.to_bytes(8, 'big') for h in here.state.hashes_in(bucket))
         got.remove(
@@ -108,7 +108,7 @@ def test_what_is_missing_is_just_that_in_pieces_in_any_order(
 
 
 def compare_with_twin(seed: int) -> int:
-    """Return how often a replica that is up to date was compared with the slow twin."""
+    """Compare up-to-date replicas with the reference model; return the number of comparisons."""
     compared = 0
     random = Random(seed)
     replicas = [replica(name, seed) for name in ROBOTS]
@@ -149,7 +149,7 @@ def compare_with_twin(seed: int) -> int:
 
 @seeds(500)
 def test_replicas_read_what_the_log_of_operations_says(seed: int) -> None:
-    """Add-wins, last-writer-wins, multi-value, counters and removals, against the slow twin."""
+    """Sets, registers, multi-values, counters and removals match the reference model."""
     compare_with_twin(seed)
 
 

@@ -1,4 +1,4 @@
-"""Each request to a counter counts once, whichever robots are asked, and however they meet."""
+"""Tests that each counter request counts once across robots, partitions and reboots."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ KEY = 'parcels'
 
 
 def count(one: Replica) -> int:
-    """The counter as users read it."""
+    """Return the user-visible value of the counter."""
     return sum(item.count for item in items_at(one.state, KEY))
 
 

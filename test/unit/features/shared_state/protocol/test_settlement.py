@@ -1,4 +1,4 @@
-"""Robots that are gone take no room in the context; who comes back loses nothing unsaid."""
+"""Tests that departed robots leave the context and returning ones lose nothing silently."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ def write_something(visitor: Replica, now_ms: int) -> None:
 
 
 def back_after(net: Net, robot: str, records: int) -> None:
-    """Let a robot that is cut off be settled, and as many further levels be reached."""
+    """Settle a disconnected robot, then commit further records until there are `records`."""
     assert net.settle('r1', {robot})
     net.run(30)
     for number in range(records - 1):
@@ -78,7 +78,7 @@ def back_after(net: Net, robot: str, records: int) -> None:
 def test_a_robot_that_was_settled_comes_back_under_a_new_name_and_nothing_is_lost(
     records: int,
 ) -> None:
-    """Nor doubled, nor resurrected: what it wrote unheard is written again, what is gone is not."""
+    """A returning robot rewrites its unsent writes, without duplicates or revived removals."""
     net = Net(2, 4, listen_ticks=1)
     net.run(1)
     net.do('r4', lambda one: one.put('kept', b'1', net.now_ms))
@@ -110,7 +110,7 @@ def test_a_robot_that_was_settled_comes_back_under_a_new_name_and_nothing_is_los
 
 
 def test_a_robot_that_was_away_for_too_long_says_what_it_gives_up() -> None:
-    """What others had heard of is not among it; what they removed meanwhile does not come back."""
+    """Only writes that no peer received are reported lost, and removed keys stay removed."""
     net = Net(3, 4, listen_ticks=1)
     net.run(1)
     net.do('r4', lambda one: one.put('heard', b'1', net.now_ms))
@@ -121,7 +121,7 @@ def test_a_robot_that_was_away_for_too_long_says_what_it_gives_up() -> None:
     net.do('r4', lambda one: one.put('unheard', b'1', net.now_ms))
     net.do('r1', lambda one: one.remove('removed'))
     assert net.settle('r1', {'r4'})
-    # So many others come and go that the record no longer names it.
+    # So many other robots come and go that the record no longer lists r4.
     for batch in range(3):
         visitors = {f'v{batch}-{number}' for number in range(100)}
         for visitor in sorted(visitors):
@@ -135,14 +135,14 @@ def test_a_robot_that_was_away_for_too_long_says_what_it_gives_up() -> None:
     net.run_until_equal(1_000)
     assert [write[0] for write in net.lost] == ['unheard']
     assert net.replicas['r4'].state.keys() == ['heard', 'v']
-    # It takes part again.
+    # The robot can write again.
     net.do('r4', lambda one: one.put('unheard', b'again', net.now_ms))
     net.run_until_equal(200)
     assert net.replicas['r1'].state.keys() == ['heard', 'unheard', 'v']
 
 
 def storm(seed: int) -> None:
-    """Settle at random who is there and who is not; count everything."""
+    """Settle random robots, present or not, and check that every write is accounted for."""
     random = Random(seed)
     net = Net(seed, random.randint(3, 5), listen_ticks=1, message_bytes_max=50_000)
     net.run(2)
@@ -194,13 +194,13 @@ def storm(seed: int) -> None:
     assert count_of(one.state.writes_of('count', SharedKind.COUNTER)) == total
     there = set(one.state.keys()) - {'count'}
     assert {key for key in put if key not in removed} <= there
-    # What is removed stays so. But a removal of a write that the swarm settled without, of which
-    # its author has not heard, does not hold: the author writes it again.
+    # Removed keys stay removed, with one exception: if the swarm settled without a write and its
+    # author never saw the removal, the author writes it again.
     for key in there & removed.keys():
         writer, sequence = removed[key]
         assert net.record is not None and net.record.settles(writer), key
         assert sequence > net.record.final(writer), key
-    # Nobody but those who are there, and those that nobody has proposed to settle yet.
+    # The context holds only present robots and those not yet proposed for settlement.
     for robot in everybody:
         net.do(robot, lambda one: one.put(f'{one.config.robot}/last', b'', net.now_ms))
     net.run_until_equal(200)
@@ -249,7 +249,9 @@ def test_a_record_is_checked(changes: dict[str, object], problem: str) -> None:
 
 
 def test_a_name_that_was_given_up_is_not_taken_again_when_its_successor_is_settled() -> None:
-    """The disk may be an older copy, which does not know all that was written under it."""
+    """
+    An abandoned name is not reused: the disk may be an old copy that lacks some of its writes.
+    """
     config = ReplicaConfig('r1', others=('r2',))
     before = Replica(config, 1, Random(1))
     before.put('a', b'1', 0)

@@ -1,4 +1,4 @@
-"""Delta sync ends where full-state sync would, whatever is lost, doubled, late, cut or rebooted."""
+"""Tests that delta sync matches full-state sync under network faults and reboots."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarm_consensus.features.shared_state.protocol.replica import Replica
 
 
 def storm(seed: int) -> None:
-    """Run random robots through random faults; then they must be the join of all that was said."""
+    """Inject random faults, then check that all replicas equal the join of all writes."""
     random = Random(seed)
     net = Net(
         seed,
@@ -25,7 +25,7 @@ def storm(seed: int) -> None:
     )
     net.run(2)
     everybody = sorted(net.replicas)
-    # All that ever was, joined as full states would be: what each step left behind.
+    # Expected result: the join of the full state after every operation.
     everything = joined()
     for _ in range(random.randint(5, 60)):
         robot = random.choice(everybody)
@@ -76,7 +76,7 @@ def test_a_quiet_swarm_compares_seldom_and_a_change_is_on_all_robots_at_once() -
     net.run(1_000)
     before = net.messages
     net.run(1_000)
-    # Five robots, a digest each 8 * 25 ticks on average; nothing else.
+    # Five robots each send one digest per 8 * 25 ticks on average, and nothing else.
     assert 5 <= net.messages - before <= 50
     net.do('r2', lambda one: one.put('k', b'2', net.now_ms))
     net.run(1)
@@ -84,7 +84,7 @@ def test_a_quiet_swarm_compares_seldom_and_a_change_is_on_all_robots_at_once() -
 
 
 def test_what_was_written_in_two_parts_is_everywhere_soon_after_they_meet() -> None:
-    """Within 2 s of 20 ms ticks, though a tenth is lost; removals and additions of both sides."""
+    """Both sides' additions and removals merge within 2 s (20 ms ticks) at 10 % loss."""
     net = Net(3, 6, listen_ticks=1)
     net.run(1)
     for number in range(50):
@@ -113,7 +113,7 @@ def test_what_was_written_in_two_parts_is_everywhere_soon_after_they_meet() -> N
 
 
 def test_a_large_state_travels_in_bounded_messages_that_are_each_of_use() -> None:
-    """A newcomer gets 2 MB in pieces, of which a third are lost, and nothing twice too often."""
+    """A new robot receives 2 MB in pieces at 33 % loss, with few retransmissions."""
     net = Net(4, 2, listen_ticks=1, message_bytes_max=20_000, value_bytes_max=10_000)
     net.run(1)
     for number in range(400):
@@ -123,12 +123,12 @@ def test_a_large_state_travels_in_bounded_messages_that_are_each_of_use() -> Non
     net.loss = 0.33
     before = net.bytes
     net.run_until_equal(3_000)
-    # 2 MB and half as much for what was lost, and the pulls.
+    # Allow for 2 MB, half as much again for retransmissions, and the pulls.
     assert net.bytes - before < 4_500_000
 
 
 def test_a_reboot_makes_no_dot_twice() -> None:
-    """A robot that was killed at any moment goes on behind what it had said."""
+    """A robot that is killed at any point never reuses a dot that it has published."""
     for seed in range(200):
         net = Net(seed, 2, listen_ticks=1)
         net.run(1)
@@ -138,7 +138,7 @@ def test_a_reboot_makes_no_dot_twice() -> None:
             one = net.replicas[robot]
             one.put(net.random.choice('ab'), b'%d' % step, net.now_ms)
             if net.random.random() < 0.2:
-                # It dies before the batch is durable: nobody hears of it.
+                # Crash before the batch is durable, so no peer receives it.
                 net.crash(robot)
                 net.join(robot)
                 continue
@@ -148,7 +148,7 @@ def test_a_reboot_makes_no_dot_twice() -> None:
                 assert write is None or made.setdefault(dot, write) == write
             net.disks[robot].keep(effects)
             if net.random.random() < 0.2:
-                # It dies behind the disk: the batch is told later, by the digests.
+                # Crash after the disk write; the digests propagate the batch later.
                 net.crash(robot)
                 net.join(robot)
             net.run(net.random.randint(0, 3))
@@ -156,7 +156,7 @@ def test_a_reboot_makes_no_dot_twice() -> None:
 
 
 def test_a_store_that_was_lost_or_put_back_goes_on_under_another_name() -> None:
-    """So no dot is ever made twice, and nothing that others hold is overwritten by chance."""
+    """A lost or restored store gets a new name, so no dot is reused and no write clobbered."""
     net = Net(7, 3, listen_ticks=1)
     net.run(1)
     net.do('r1', lambda one: one.put('a', b'1', net.now_ms))
@@ -164,7 +164,7 @@ def test_a_store_that_was_lost_or_put_back_goes_on_under_another_name() -> None:
     first = net.replicas['r1'].name
     net.do('r1', lambda one: one.put('b', b'2', net.now_ms))
     net.run_until_equal(100)
-    # Put back: it believes that it has made one dot.
+    # Restore the backup, which contains only the first dot.
     net.crash('r1')
     net.disks['r1'] = backup
     net.join('r1')
@@ -172,7 +172,7 @@ def test_a_store_that_was_lost_or_put_back_goes_on_under_another_name() -> None:
     net.do('r1', lambda one: one.put('c', b'3', net.now_ms))
     second = net.replicas['r1'].name
     assert second != first
-    # Lost.
+    # Lose the disk.
     net.leave('r1')
     net.join('r1')
     net.run_until_equal(300)
@@ -183,7 +183,7 @@ def test_a_store_that_was_lost_or_put_back_goes_on_under_another_name() -> None:
 
 
 def test_what_a_lost_disk_left_behind_is_counted_once() -> None:
-    """The change that said that a write takes the place of an older one went with the disk."""
+    """A write counts once even if the delta that superseded it was lost with the disk."""
     one, other = replica('r1', listen_ticks=1), replica('r2', listen_ticks=1)
     told = []
     for number in range(3):

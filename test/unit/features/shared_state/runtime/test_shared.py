@@ -1,4 +1,4 @@
-"""The shared state at real runtimes on virtual time: durable, cut off, rebooted, full, settled."""
+"""Tests of the shared state on real runtimes: durability, partitions, limits, settlement."""
 
 from __future__ import annotations
 
@@ -38,14 +38,14 @@ from swarm_consensus.simulation.network import Faults
 
 
 class SharedSwarm(Swarm):
-    """A swarm whose users share state."""
+    """Swarm with helpers for reading and writing the shared state."""
 
     count = 0
 
     def do(
         self, robot: str, action: Action, key: str, content: bytes = b'', amount: int = 0
     ) -> int:
-        """Ask a robot for a change; returns the key of the answer."""
+        """Request a change at a robot and return the key of the response."""
         self.count += 1
         asked = SharedRequest(self.count, SharedOperation(action, key, content, amount), 2 * SECOND)
         self.world.put(robot, asked)
@@ -90,7 +90,7 @@ class SharedSwarm(Swarm):
         return found
 
     def run_until(self, condition: Callable[[], bool], seconds: float = 10.0) -> float:
-        """Let time pass until something holds; returns how long it took."""
+        """Run until `condition` holds and return the elapsed seconds."""
         for step in range(int(seconds * 20)):
             if condition():
                 return step / 20
@@ -109,7 +109,7 @@ def swarm() -> SharedSwarm:
 
 
 def test_what_one_robot_writes_all_read_in_every_type(swarm: SharedSwarm) -> None:
-    """Within one flight of a frame; nobody is asked, so a robot alone is answered at once, too."""
+    """Writes are acknowledged locally and reach all robots within one frame delay."""
     keys = [
         swarm.put('r1', 'map/dock', b'east'),
         swarm.do('r2', Action.ASSIGN, 'map/dock', b'm'),
@@ -161,7 +161,7 @@ def test_a_robot_cut_off_goes_on_and_nothing_is_lost_when_it_is_back(swarm: Shar
 def test_what_was_acknowledged_survives_a_kill_at_any_point_of_a_write(
     point: DurabilityPoint,
 ) -> None:
-    """And what was not, is there as a whole or not at all; no dot is made twice."""
+    """Acknowledged writes survive a crash, others are atomic, and no dot is reused."""
     swarm = SharedSwarm(3, seed=5)
     swarm.run(2.0)
     assert swarm.done(swarm.put('r1', 'k', b'1'))
@@ -175,7 +175,7 @@ def test_what_was_acknowledged_survives_a_kill_at_any_point_of_a_write(
     disk.crash_at = crash
     assert swarm.world.runtime('r1') is None and swarm.answer(asked) is None
     swarm.world.start('r1')
-    # Until the others are known to have seen no more of it than it has itself.
+    # Wait until r1 knows that no peer has seen more of its writes than it has stored.
     swarm.run(5.0)
     swarm.until_equal()
     expected = b'2' if point is DurabilityPoint.AFTER_WRITE else b'1'
@@ -188,7 +188,7 @@ def test_what_was_acknowledged_survives_a_kill_at_any_point_of_a_write(
 
 @pytest.mark.parametrize('way', ['damaged', 'emptied'])
 def test_a_robot_whose_store_is_gone_comes_back_under_another_name(way: str) -> None:
-    """It gets back what others had heard of; its old name is settled, and takes no room."""
+    """A robot that lost its store recovers its replicated writes; its old name is settled."""
     swarm = SharedSwarm(3, seed=6)
     swarm.run(2.0)
     for number in range(5):
@@ -209,10 +209,10 @@ def test_a_robot_whose_store_is_gone_comes_back_under_another_name(way: str) -> 
     replica = swarm.world.runtime('r3').feature(SharedFeature).replica
     assert replica.name != name
     assert name in replica.state.context.rows
-    # The leader settles it by the log.
+    # The leader settles the old name through the log.
     swarm.run_until(lambda: all(self_level(swarm, robot) == 1 for robot in swarm.robots), 60.0)
     swarm.until_equal()
-    # The leader, who has proposed it, has a name by that.
+    # Proposing the settlement gave the leader a replica name too.
     assert name not in replica.state.context.rows and len(replica.state.context.rows) <= 2
     assert len(swarm.values('r1')) == 5
     assert not [o for _, _, o in swarm.told if isinstance(o, Notice) and 'discarded' in o.text]
@@ -291,7 +291,7 @@ def test_a_request_that_is_repeated_is_done_once_also_after_a_reboot(swarm: Shar
     assert ask(f'id{REMEMBERED_MAX + 9}').status is Status.DECIDED
     assert ask('id10').status is Status.DECIDED
     assert swarm.read('r1')['count'][0].count == REMEMBERED_MAX + 10
-    # What is older than those that are remembered is done again.
+    # A request id that has been evicted is applied again.
     ask('id9')
     assert swarm.read('r1')['count'][0].count == REMEMBERED_MAX + 11
     records = [k for k in swarm.world.disk('r1').record_keys if k.startswith('shared_request/')]
@@ -345,13 +345,13 @@ def test_a_watch_is_told_the_newest_of_each_key_and_one_that_is_slow_never_misse
         SharedKeyChange('a/k', (SharedItem('a/k', SharedKind.REGISTER, (b'1',)),)),
         SharedKeyChange('a/k', ()),
     ]
-    # Nothing is taken: it is told of a thousand, and the rest waits, each key once.
+    # Without acknowledgements, 1,000 events are sent and the rest are queued, one per key.
     for number in range(1_500):
         swarm.put('r1', f'a/{number % 1_200}', b'%d' % number)
     assert len(told(7)) == 1_000
     swarm.world.put('r1', SharedWatchAck(7, 1_000))
     late = told(7)[1_000:]
-    # Keys that changed again after they were told wait a second time.
+    # Keys that changed again after being reported are queued a second time.
     newest = {event.key: event.items[0].values[0] for event in late}
     assert newest['a/1199'] == b'1199' and newest['a/10'] == b'1210'
     swarm.world.put('r1', SharedWatchCancelled(7))
@@ -394,7 +394,7 @@ def test_a_swarm_that_shares_nothing_says_nothing_about_it(swarm: SharedSwarm) -
 
 
 def test_an_older_copy_of_a_disk_takes_nothing_from_others() -> None:
-    """What is written after it was put back stands under dots that nobody has seen."""
+    """Writes made after restoring an old disk copy use dots that no peer has seen."""
     swarm = SharedSwarm(3)
     swarm.run(1.0)
     keys = [swarm.put('r1', 'a', b'1')]
@@ -412,7 +412,7 @@ def test_an_older_copy_of_a_disk_takes_nothing_from_others() -> None:
 
 
 def test_a_robot_that_only_rebooted_goes_on_under_its_name() -> None:
-    """A new one at each boot would leave a line behind for each in every counter."""
+    """A reboot keeps the replica name; otherwise each boot would add a row to every counter."""
     swarm = SharedSwarm(3)
     swarm.run(1.0)
     for _ in range(3):
@@ -427,7 +427,7 @@ def test_a_robot_that_only_rebooted_goes_on_under_its_name() -> None:
 
 
 def test_an_increment_that_is_repeated_to_another_robot_counts_once() -> None:
-    """Once all robots know of it; also where both were asked while they did not hear each other."""
+    """Once all robots support it, a repeated increment counts once, even across a partition."""
     swarm = SharedSwarm(3)
     swarm.run(8.0)
     assert swarm.status('r1').status.format >= REQUESTS_FORMAT

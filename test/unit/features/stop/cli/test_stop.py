@@ -1,4 +1,4 @@
-"""What `swarm stop` does with several robots, on a swarm that is made up."""
+"""Tests of `swarm stop` with several robots, on a fake swarm."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ from swarm_consensus.features.stop import cli as stop
 
 
 class MadeUp:
-    """Its robots know the same stops; somebody presses a button during the first release."""
+    """Fake swarm with shared stops; a button is pressed during the first release."""
 
     def __init__(self, late: int) -> None:
         self.stops = {'r1:5#1'}
         self.pressed = False
-        # How many questions are answered too late.
+        # Number of requests that time out.
         self.late = late
 
     async def motion(self, *, timeout: float) -> FleetMotion:
@@ -53,7 +53,7 @@ class MadeUp:
 def test_a_release_leaves_a_stop_that_is_called_meanwhile(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], late: int
 ) -> None:
-    """Also where no robot says in time which stops hold, when it is asked first."""
+    """A stop raised during a release stays active, even if the first status queries time out."""
     made_up = MadeUp(late)
     monkeypatch.setattr(SwarmClient, 'connect', lambda robot: made_up)
     parser = argparse.ArgumentParser()

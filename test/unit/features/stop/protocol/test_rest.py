@@ -1,4 +1,4 @@
-"""A robot is at rest only if the twist and the pose of live odometry both say so."""
+"""Tests that a robot is at rest only if both twist and pose of live odometry show it."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def pose(x: float = 0.0, y: float = 0.0, yaw: float = 0.0) -> OdometryPose:
 def motions(
     path: Callable[[float], OdometryPose], stamp: Callable[[int], int] = STAMPS['wall']
 ) -> list[Motion]:
-    """Return what a shut gate reports during 20 s of odometry at 20 Hz whose twist is zero."""
+    """Return what a closed gate reports during 20 s of zero-twist odometry at 20 Hz."""
     gate, found = VelocityGate(0, 0.01, 0.02), []
     for now_ms in range(0, 20_000, 50):
         gate.measure(0.0, 0.0, now_ms, path(now_ms / 1000), stamp(now_ms))

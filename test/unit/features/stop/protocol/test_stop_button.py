@@ -1,4 +1,4 @@
-"""When a stop button demands that a stop holds."""
+"""Tests of the conditions under which a stop button demands a stop."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the log remembers of released stops: the last ones, and the same after a snapshot."""
+"""Tests that the log keeps the latest stop releases, also across a snapshot."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The gate is shut until it is told otherwise, and says that the robot is at rest only if it is."""
+"""Tests that the gate stays closed until ordered open and reports rest correctly."""
 
 from __future__ import annotations
 

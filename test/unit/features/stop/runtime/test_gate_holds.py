@@ -1,4 +1,4 @@
-"""The holds that a gate decides alone reach the worker and the other robots, and end again."""
+"""Tests that a gate's own holds reach the worker and other robots, and are cleared."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ class GatedSwarm:
                 self.gate.obey(self.state.order, self.now_ms)
 
     def reason_at(self, robot: str) -> str:
-        """Return what a robot says of r1."""
+        """Return the reason that `robot` reports for r1."""
         self.run(1.1)
         self.swarm.world.put(robot, StopRequest(1, False, SECOND // 2))
         self.run(0.6)

@@ -1,4 +1,4 @@
-"""A stop holds everywhere until it is released, and nobody is said to be at rest who may move."""
+"""Tests that a stop holds until released and no robot is wrongly reported at rest."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from swarm_consensus.simulation.network import Faults
 
 
 class Fleet:
-    """Robots whose gates are at rest as soon as they are told to hold."""
+    """Robots whose gates report rest as soon as they are ordered to hold."""
 
     def __init__(self, robots: int = 3, loss: float = 0.0, **changes: object) -> None:
         self.swarm = Swarm(robots, faults=Faults(loss=loss), **changes)
@@ -95,7 +95,7 @@ def test_a_robot_that_is_cut_off_is_not_heard_and_holds_by_itself() -> None:
     key = fleet.ask('r1')
     fleet.run(2.1)
     assert fleet.answer(key) == {'r1': Motion.AT_REST, 'r2': Motion.AT_REST, 'r3': None}
-    # It hears of the stop before it may go on.
+    # r3 learns of the stop before it is allowed to move.
     fleet.swarm.world.network.heal()
     before = len(fleet.swarm.outputs('r3', StopNotification))
     fleet.run(3.0)
@@ -141,7 +141,7 @@ def test_without_a_majority_only_a_person_at_the_robot_releases_it() -> None:
     assert fleet.held() == [True] * 3
     assert fleet.release('r3', alone=True).status is Status.DECIDED
     assert fleet.held() == [True, True, False]
-    # The stop of all was not released, so it holds again among the others.
+    # The fleet-wide stop was not released, so it applies again once r3 rejoins.
     fleet.swarm.world.network.heal()
     fleet.run(3.0)
     assert fleet.held() == [True] * 3
@@ -149,7 +149,7 @@ def test_without_a_majority_only_a_person_at_the_robot_releases_it() -> None:
 
 @pytest.mark.parametrize('valid_s', [1, 30])
 def test_an_answer_is_too_old_before_the_robot_may_move(valid_s: int, monkeypatch) -> None:
-    """With answers that count for longer than a robot stays at rest, the test finds it out."""
+    """An at-rest report expires before the robot may move; a 30 s validity would be unsafe."""
     monkeypatch.setattr('swarm_consensus.features.stop.runtime.feature.VALID_NS', valid_s * SECOND)
     fleet = Fleet()
     fleet.ask('r1')
@@ -184,7 +184,7 @@ def test_in_a_swarm_of_several_releases_it_holds_where_it_was_called() -> None:
 
 @pytest.mark.parametrize('up_s', [0.0, 10.0])
 def test_a_question_holds_no_robot_that_has_no_gate(up_s: float) -> None:
-    """Who drives by what is told here, as nav_worker does, would stop although no stop holds."""
+    """A status query does not hold a gateless robot, which would stop clients like nav_worker."""
     swarm = Swarm(3)
     swarm.elect()
     swarm.run(up_s)
@@ -193,7 +193,7 @@ def test_a_question_holds_no_robot_that_has_no_gate(up_s: float) -> None:
     assert swarm.outputs('r1', StopResponse)
     for robot in swarm.robots:
         told = [each.order.held for each in swarm.outputs(robot, StopNotification)]
-        # A robot that has only just started cannot know yet.
+        # A robot that has just started cannot know yet whether a stop is active.
         assert not any(told[-1:] if up_s < 3.0 else told), robot
 
 
@@ -212,7 +212,7 @@ def test_a_gate_that_starts_later_opens_only_once_a_majority_was_heard(before: b
     swarm.run(5.0)
     gate = VelocityGate(1000, 0.01, 0.01)
     for frame in range(50):
-        # DDS gives the gate what was said before it was there; then it reports.
+        # DDS delivers the order published before the gate started; then the gate reports.
         told = swarm.outputs('r3', StopNotification)[-1].order
         gate.obey(told, frame * 100)
         assert not gate.is_open(frame * 100)
@@ -250,7 +250,7 @@ def test_a_guest_is_never_said_to_be_at_rest_and_its_gate_opens() -> None:
 def test_a_new_stop_reaches_the_gate_before_the_disk() -> None:
     fleet = Fleet()
     runtime = fleet.swarm.world.runtime('r1')
-    # With a tick due, which is when a stop is written.
+    # Make a tick due, since stops are written to disk on a tick.
     fleet.swarm.world.now_ns += SECOND // 20
     outputs = runtime.step([StopRequest(1, True, SECOND)])
     assert [each.order.held for each in outputs if isinstance(each, StopNotification)] == [True]

@@ -1,4 +1,4 @@
-"""`velocity_gate` in swarm.yaml: who has a gate, and with which settings."""
+"""Tests of `velocity_gate` in swarm.yaml: which robots have a gate, and its settings."""
 
 from __future__ import annotations
 

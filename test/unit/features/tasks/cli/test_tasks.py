@@ -1,4 +1,4 @@
-"""`swarm tasks`: its arguments, and how tasks are printed."""
+"""Tests of `swarm tasks`: its arguments and how tasks are printed."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from swarm_consensus.features.tasks import cli as tasks
 
 
 def parsed(*words: str) -> argparse.Namespace:
-    """The arguments of the verb."""
+    """Parse the arguments of `swarm tasks`."""
     parser = argparse.ArgumentParser()
     tasks.add_arguments(parser)
     return parser.parse_args(list(words))
@@ -43,13 +43,13 @@ def test_wrong_usage_is_exit_code_2(
 
 @pytest.mark.parametrize('place', [(), ('1',), ('1', '2', '--at', 'object_1')])
 def test_a_task_has_one_place(place: tuple[str, ...], capsys: pytest.CaptureFixture[str]) -> None:
-    """Said before any robot is looked for."""
+    """A missing or ambiguous position is reported before connecting to a robot."""
     assert tasks.run(parsed('add', 't', *place, '--robot', 'r')) == 2
     assert '--at' in capsys.readouterr().err
 
 
 class PagedClient:
-    """Answers as a robot with these tasks does."""
+    """Fake client that lists the given tasks in pages."""
 
     def __init__(self, names: list[str], page: int) -> None:
         self.names = sorted(names)

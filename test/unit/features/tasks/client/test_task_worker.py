@@ -1,4 +1,4 @@
-"""A robot's worker: what it does on each order, and what it reports; the robot is played."""
+"""Tests of how the task worker handles orders and reports, against a fake robot."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ GO, STOP = TaskOrder.GO, TaskOrder.STOP
 
 
 class Robot:
-    """The robot as its worker sees it; `untaken` reports are refused first."""
+    """Fake robot for a worker; it refuses the first `untaken` reports."""
 
     def __init__(self) -> None:
         self.told: list[bool] = []
@@ -83,7 +83,7 @@ def play(
     act: Callable[[Robot], Any],
     moved: Callable[[AssignedTask], Any] | None = None,
 ) -> tuple[Robot, list[tuple[str, int, int, str]]]:
-    """Serve while `act` gives orders; returns the robot and what was reported before the end."""
+    """Run a worker while `act` sends orders; return the robot and the reports before shutdown."""
     robot: Any = Robot()
 
     async def main() -> list[Any]:
@@ -123,7 +123,7 @@ def test_a_task_is_done_once_however_often_the_robot_says_go() -> None:
 
     robot, reports = play(work, act)
     assert [(task.task, task.award, task.x) for task in seen] == [('t7', 7, 3.0), ('t9', 9, 3.0)]
-    # The first one was said until the robot took it.
+    # The first report was retried until the robot accepted it.
     assert reports == [('t7', 7, DONE, '')] * 3 + [('t9', 9, DONE, '')]
     assert robot.told[0] is True and robot.told[-1] is False and robot.told.count(False) == 1
 
@@ -145,7 +145,7 @@ def test_a_task_begins_with_its_data_as_soon_as_the_robot_gives_it() -> None:
 
 
 def test_a_stop_that_comes_after_the_work_was_done_changes_nothing() -> None:
-    """Else another robot would do it again."""
+    """A task that finishes before the stop is reported done, so no other robot repeats it."""
 
     async def act(robot: Robot) -> None:
         async def work(task: AssignedTask) -> None:
@@ -177,7 +177,7 @@ def test_an_error_is_a_failure_with_its_reason() -> None:
 def test_the_handler_is_cancelled_on_stop_and_in_silence(
     order: int, valid: float, reason: str
 ) -> None:
-    """What it returns after that is the end of its clean-up, and the task is not done."""
+    """A handler that returns after being cancelled reports the task as stopped, not done."""
     ends: list[str] = []
     begun = asyncio.Event()
 
@@ -202,7 +202,7 @@ def test_the_handler_is_cancelled_on_stop_and_in_silence(
 
 
 def test_a_report_that_was_not_taken_in_time_is_repeated_until_it_is() -> None:
-    """The robot still holds the task where its clock stood still, as that of a simulation does."""
+    """Reports are retried because a robot with a paused (simulation) clock keeps the task."""
 
     async def work(task: AssignedTask) -> None:
         await asyncio.sleep(WAIT_S)
@@ -287,7 +287,7 @@ def test_what_a_program_before_has_begun_is_reported_as_stopped() -> None:
 
 
 def test_a_robot_that_asks_again_hears_the_same_again() -> None:
-    """Its consensus_node has died with the report, and its next boot tells the program to stop."""
+    """A report is repeated if consensus_node crashed with it and sends STOP after restarting."""
 
     async def work(task: AssignedTask) -> None:
         assert task.award == 7
@@ -341,7 +341,7 @@ def test_the_end_of_the_worker_hands_back_what_is_under_way() -> None:
 
 
 def test_a_robot_that_cannot_be_ends_it_with_the_reason() -> None:
-    """What says where the robot is may fail, and nobody is left waiting."""
+    """If the state callback raises, the worker goes off duty and propagates the error."""
     robot: Any = Robot()
 
     def lost() -> WorkerState:
@@ -359,7 +359,7 @@ def test_a_robot_that_cannot_be_ends_it_with_the_reason() -> None:
 
 
 def test_a_stop_that_comes_as_the_handler_begins_stops_it() -> None:
-    """In a MultiThreadedExecutor another thread may hear of it just then."""
+    """A stop that another executor thread receives just as the handler starts is honored."""
     robot: Any = Robot()
     begun: list[int] = []
 
@@ -389,7 +389,7 @@ def test_a_stop_that_comes_as_the_handler_begins_stops_it() -> None:
 
 @pytest.mark.parametrize('ending', [False, True])
 def test_python_can_close_a_worker_whose_loop_has_ended(ending: bool) -> None:
-    """It closes what still waits then, and where that awaits anything it complains."""
+    """A pending worker can be closed: it awaits nothing on close, which Python would reject."""
     robot: Any = Robot()
     robot.deaf_to_the_end = True
 
@@ -412,7 +412,7 @@ def test_python_can_close_a_worker_whose_loop_has_ended(ending: bool) -> None:
                 while robot.told[-1]:
                     await asyncio.sleep(0)
         worker.close()
-        # Its loop has not ended here, and finds that it has.
+        # The loop is still running in this test and finds the coroutine already closed.
         with pytest.raises((RuntimeError, asyncio.CancelledError)):
             serving.cancel()
             await serving
@@ -421,7 +421,7 @@ def test_python_can_close_a_worker_whose_loop_has_ended(ending: bool) -> None:
 
 
 def test_a_program_hears_where_its_task_has_gone() -> None:
-    """With its data, and only when it is elsewhere."""
+    """The `moved` callback gets the task with its data, and only when its position changes."""
     moved: list[AssignedTask] = []
     there = asyncio.Event()
 

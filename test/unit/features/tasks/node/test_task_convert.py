@@ -1,4 +1,4 @@
-"""Tasks between ROS messages and protocol values."""
+"""Tests of conversion between task values and ROS messages."""
 
 from __future__ import annotations
 
@@ -96,13 +96,13 @@ def test_how_a_task_stands() -> None:
 def test_orders() -> None:
     go = task_convert.go_to_message(TaskRenewal(record(), 2, 1_000), 2.5)
     assert (go.order, go.award, go.valid) == (TaskOrder.GO, 9, 2.5)
-    # Times of the task clock mean nothing to a user's node: they count from now.
+    # A user's node does not know the task clock, so times are relative to now.
     closes_s, deadline_s = ((ms - 1_000) / 1_000 for ms in (TASK.closes_ms, TASK.deadline_ms))
     assert go.task == request(closes_in=closes_s, deadline_in=deadline_s).task
     opens = record(task=replace(TASK, opens_ms=1_200))
     assert task_convert.go_to_message(TaskRenewal(opens, 2, 1_000), 2.5).task.opens_in == 0.2
     late = task_convert.go_to_message(TaskRenewal(opens, 2, 10**6), 2.5).task
-    # What is over is not unbounded.
+    # A limit in the past must not become 0, which means unbounded.
     assert (late.opens_in, late.closes_in, late.deadline_in) == (0.0, 0.001, 0.001)
     stop = task_convert.stop_to_message(TaskStop('t', 9, 'why'))
     assert (stop.order, stop.award, stop.task.task, stop.reason) == (TaskOrder.STOP, 9, 't', 'why')

@@ -1,4 +1,4 @@
-"""How long consensus_node waits for its tasks at shutdown."""
+"""Tests of how long consensus_node waits for its tasks at shutdown."""
 
 from unittest.mock import Mock
 

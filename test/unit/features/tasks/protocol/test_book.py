@@ -1,4 +1,4 @@
-"""The book of tasks: who may have which, how duties end, and that every task ends with a reason."""
+"""Tests of the task book: awards, duty expiry, and the reason why each task ends."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ TTL = 1_000
 
 
 class Log:
-    """A book, with the log that drives it."""
+    """Task book with a simulated log that drives it."""
 
     def __init__(self) -> None:
         self.book = TaskBook()
@@ -124,7 +124,7 @@ def test_a_duty_ends_between_its_ttl_and_two_moves_of_time_more(log: Log) -> Non
     assert log.stands('t')[:2] == ('AWARDED', ('a',))
     log.pass_ms(500)
     assert log.stands('t') == ('OPEN', (), "robot 'a' has not renewed its duty in time")
-    # What it says afterwards is of the past.
+    # A later report from the robot is stale and is rejected.
     log.report('t', 'a', ReportKind.DONE, award=3, expected=TaskResultStatus.CONFLICT)
 
 
@@ -144,7 +144,7 @@ def test_a_later_boot_gives_back_what_an_earlier_one_had(log: Log) -> None:
     log.award('t', 'a')
     log.duty('a', incarnation=2)
     assert log.stands('t') == ('OPEN', (), "robot 'a' was booted anew")
-    # The earlier boot is not heard any more.
+    # Requests from the earlier boot are now rejected.
     log.do(Renew('a', 1, TTL), TaskResultStatus.NOT_ON_DUTY)
     log.do(Renew('a', 1, 0), TaskResultStatus.NOT_ON_DUTY)
     assert log.book.on_duty('a', 2)
@@ -246,7 +246,7 @@ def test_a_task_that_nobody_begins_in_time_expires(log: Log) -> None:
     assert log.stands('closes')[0] == 'OPEN' and log.stands('ends')[0] == 'EXPIRED'
     log.pass_ms(500)
     assert log.stands('closes') == ('EXPIRED', (), 'nobody could begin it in time')
-    # Its robot knows the deadline; but it cannot be begun anew.
+    # A running task is left to its robot, but it cannot be restarted after the deadline.
     log.report('runs', 'a', ReportKind.FAILED, 'stuck')
     assert log.stands('runs') == ('EXPIRED', (), 'stuck; it is too late to begin it again')
 
@@ -332,7 +332,7 @@ def test_random_operations_never_give_a_task_twice_and_images_are_whole() -> Non
                 seen.add(record.status.name)
                 award, holders = at_work.get(record.name, (0, set()))
                 if record.award and record.award != award:
-                    # A new award: nobody is at work by the one before.
+                    # At a new award, no robot may still be working under the previous one.
                     assert not holders, f'seed {seed}: {record}'
                     holders = set(record.holders)
                 assert set(record.holders) <= holders, f'seed {seed}: {record}'

@@ -1,4 +1,4 @@
-"""The data of tasks: there with the task, at every robot, until that has ended."""
+"""Tests that task data is available at every robot until the task ends."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _keys = itertools.count(1)
 
 
 def ask(swarm: Swarm, operation: AddTask | AddTaskWithData | CancelTask) -> TaskResponse:
-    """Ask r2, and return its answer."""
+    """Send a request to r2 and return the response."""
     key = next(_keys)
     swarm.world.put('r2', TaskRequest(key, operation, '', SECOND))
     swarm.run(1.0)
@@ -31,7 +31,7 @@ def with_data(name: str, data: bytes, closes_ms: int = 0) -> AddTaskWithData:
 
 
 def data_of(swarm: Swarm, name: str) -> set[bytes | None]:
-    """Return what the robots have; one element where they agree."""
+    """Return the set of task data across all robots, which has one element if they agree."""
     found = set()
     for robot in swarm.robots:
         runtime = swarm.world.runtime(robot)
@@ -42,7 +42,7 @@ def data_of(swarm: Swarm, name: str) -> set[bytes | None]:
 
 
 def test_a_task_has_its_data_at_every_robot_until_it_has_ended() -> None:
-    """By whatever it ends; and a second task of the same name changes nothing."""
+    """Task data is deleted however the task ends, and a duplicate task does not replace it."""
     swarm = Swarm(3, value_bytes_max=100)
     swarm.elect()
     swarm.run(8.0)
@@ -58,7 +58,7 @@ def test_a_task_has_its_data_at_every_robot_until_it_has_ended() -> None:
 
 
 def test_a_task_with_data_is_refused_until_all_robots_know_of_it() -> None:
-    """One without data is not."""
+    """A task with data is refused until all robots support it; one without data is accepted."""
     swarm = Swarm(3, own={'r3': {'format_max': 7}})
     swarm.elect()
     swarm.run(8.0)

@@ -1,4 +1,4 @@
-"""Tasks at objects of the map: at the same place at all robots, wherever the object goes."""
+"""Tests that a task attached to a map object follows that object at all robots."""
 
 from __future__ import annotations
 
@@ -33,14 +33,14 @@ def begin(**own: object) -> Swarm:
 
 
 def see(swarm: Swarm, **objects: tuple[float, *tuple[str, ...]]) -> None:
-    """Let the maps of all robots have these objects: x, and ids from before."""
+    """Set the objects in every robot's map, each given as its x followed by its former ids."""
     seen = tuple(ObjectPlace(name, tuple(old), x, 0, 0) for name, (x, *old) in objects.items())
     for robot in swarm.robots:
         swarm.world.put(robot, ObjectPlacesUpdate(seen))
 
 
 def add(swarm: Swarm, name: str, at: str, request_id: str = '', data: bytes = b'') -> TaskResponse:
-    """Ask r2 for a task, and return its answer."""
+    """Request a task at r2 and return the response."""
     key = next(_keys)
     operation = AddTaskAtObject(AddTask(Task(name, 0, 0)), at, data)
     swarm.world.put('r2', TaskAtObjectRequest(key, operation, request_id, SECOND))
@@ -50,7 +50,7 @@ def add(swarm: Swarm, name: str, at: str, request_id: str = '', data: bytes = b'
 
 
 def record(swarm: Swarm, name: str) -> TaskRecord:
-    """Return a task as all robots have it."""
+    """Return a task's record, which must be the same at all robots."""
     runtimes = [swarm.world.runtime(robot) for robot in swarm.robots]
     found = {runtime.state.tasks.record(name) for runtime in runtimes if runtime is not None}
     (one,) = found
@@ -59,16 +59,16 @@ def record(swarm: Swarm, name: str) -> TaskRecord:
 
 
 def object_of(swarm: Swarm, name: str) -> str:
-    """Return the id of the object that a task is at, as r1 has it."""
+    """Return the id of the object that a task is attached to, according to r1."""
     item = swarm.world.runtime('r1')._state.keyvalue.get(object_key(name))  # type: ignore[union-attr]
     return '' if item is None else item.value.decode()
 
 
 def test_a_task_follows_its_object_to_whoever_is_there() -> None:
-    """Open, it goes to the robot that is near by now; who has it hears where it goes."""
+    """An open task goes to the robot nearest its object; a holder gets position updates."""
     swarm = begin()
     for place, robot in enumerate(swarm.robots):
-        # Too slow to be anywhere else in time.
+        # The robots are too slow to reach another position in time.
         worker = Worker(robot, 100.0 * place, 0, speed_mps=1.0)
         swarm.world.put(robot, WorkerUpdate(worker))
     see(swarm, object_1=(0.0,), object_2=(100.0,))
@@ -79,11 +79,11 @@ def test_a_task_follows_its_object_to_whoever_is_there() -> None:
     swarm.run(2.0)
     assert record(swarm, 'blocked').task.x_m == 3.0
     assert swarm.outputs('r1', TaskRenewal)[-1].record.task.x_m == 3.0
-    # A step that is not worth a word.
+    # This move is too small to be reported.
     see(swarm, object_1=(3.1,), object_2=(100.0,))
     swarm.run(2.0)
     assert record(swarm, 'blocked').task.x_m == 3.0
-    # The next task waits, as its robot is at work, and by then its object is at another one.
+    # The next task waits for a free robot, and meanwhile its object moves to another one.
     for robot in ('r2', 'r3'):
         swarm.world.put(robot, WorkerUpdate(None))
     swarm.run(1.0)
@@ -109,17 +109,17 @@ def test_an_object_that_is_not_there_is_named_and_an_old_id_means_the_same_one()
     )
     assert add(swarm, 't', 'object_7', 'mine').status is Status.DECIDED
     assert (record(swarm, 't').task.x_m, object_of(swarm, 't')) == (5.0, 'object_2')
-    # Two parts of the swarm meet that had named it, and the task knows its new id, too.
+    # Two partitions that both named the object merge, and the task gets the new id.
     see(swarm, object_1=(5.0, 'object_2', 'object_7'))
     swarm.run(2.0)
     assert object_of(swarm, 't') == 'object_1'
-    # Who asks again hears that it was done, although the object is gone.
+    # A repeated request still succeeds, although the object is gone.
     see(swarm, object_3=(6.0,))
     assert add(swarm, 't', 'object_7', 'mine').status is Status.DECIDED
 
 
 def test_a_task_ends_with_its_object_unless_a_robot_has_it() -> None:
-    """That one may have taken the object away, as it was told to; data and object go with it."""
+    """A task is cancelled with its object, unless it has a holder, which may have removed it."""
     swarm = begin(value_bytes_max=10)
     see(swarm, object_1=(0.0,), object_2=(1.0,))
     assert 'value_bytes_max allows 10' in add(swarm, 'open', 'object_1', data=bytes(11)).reason

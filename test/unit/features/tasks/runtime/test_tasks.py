@@ -1,4 +1,4 @@
-"""Tasks at robots: awarded by the log, stopped in time, open again, and ended with a reason."""
+"""Tests of tasks in the runtime: awarding, stopping in time, reopening and ending."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTa
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.features.tasks.settings import TaskSettings
 
-# The user's nodes of these tests say but once where they are.
+# The user's nodes in these tests report their position only once.
 PATIENT = TaskSettings(silence_ns=3600 * SECOND)
 _keys = itertools.count(1)
 
@@ -147,7 +147,7 @@ def test_the_task_of_a_robot_that_is_gone_goes_to_another_after_it_stopped(how: 
     assert len(who_goes(swarm, 't')) == 2
     times = [(at, o) for at, r, o in swarm.told if isinstance(o, (TaskGo, TaskStop))]
     (went_on_ns,) = [at for at, o in times[1:] if isinstance(o, TaskGo)]
-    # Duty 5 s, two moves of time of 0.5 s, a claim.
+    # Allow for the 5 s duty, two 0.5 s steps of committed time and a claim.
     assert went_on_ns - began_ns < 7 * SECOND
     if how == 'cut off':
         (stop_ns,) = [at for at, o in times if isinstance(o, TaskStop)]
@@ -171,7 +171,7 @@ def test_a_robot_that_goes_off_duty_stops_first_and_gives_its_task_back() -> Non
     assert who_goes(swarm, 't') == ['r1']
     report(swarm, 'r1', 't', ReportKind.STOPPED, 'parked')
     swarm.run(1.5)
-    # At once: nobody waited for the duty to end.
+    # The task is reassigned immediately, without waiting for the duty to expire.
     assert who_goes(swarm, 't') == ['r1', 'r2']
 
 
@@ -190,10 +190,10 @@ def test_a_robot_that_shuts_down_hands_its_task_back_once_its_node_has_stopped()
     swarm.run(0.5)
     (stop,) = swarm.outputs('r1', TaskStop)
     assert stop.reason == 'the robot goes off duty'
-    # That a STOP was sent is no sign that anything has stopped.
+    # Sending STOP does not prove that the robot has stopped.
     assert handed_back(swarm, 'r1') == [] and who_goes(swarm, 't') == ['r1']
     report(swarm, 'r1', 't', ReportKind.STOPPED, 'parked')
-    # What its node says meanwhile does not put it on duty again.
+    # A worker update during the shutdown does not put the robot back on duty.
     on_duty(swarm, 'r1')
     swarm.run(0.3)
     assert handed_back(swarm, 'r1') == [True]
@@ -255,7 +255,7 @@ def test_a_robot_that_shuts_down_does_not_wait_for_ever(why: str) -> None:
     swarm.run(0.4)
     assert handed_back(swarm, 'r1') == [False]
     if why == 'no report':
-        # Then its duty runs out, as that of a robot that was killed.
+        # The duty then expires, as for a robot that was killed.
         swarm.world.crash('r1')
         swarm.run(7.0)
         assert who_goes(swarm, 't') == ['r1', 'r2']
@@ -274,7 +274,7 @@ def test_a_report_that_cannot_come_is_not_waited_for() -> None:
     assert handed_back(swarm, 'r1') == [False]
     assert len(swarm.outputs('r1', TaskStop)) == 1
     swarm.run(0.3)
-    # The others have nothing that anybody could be at.
+    # The other robots hold no tasks that could still be running.
     assert handed_back(swarm, 'r2') == handed_back(swarm, 'r3') == [True]
 
 
@@ -328,11 +328,11 @@ def test_a_task_that_opens_later_is_left_open_until_it_is_time_to_set_off() -> N
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
-    # 5 s away from r1, as it goes 1 m a second.
+    # The task is 5 s away from r1, which moves at 1 m/s.
     asked_ns = swarm.world.now_ns
     add(swarm, leader, 'later', -5.0, opens_ms=20_000)
     swarm.run(3.0)
-    # Meanwhile its robot does something else.
+    # Meanwhile r1 does another task.
     add(swarm, leader, 'now', -1.0)
     swarm.run(2.0)
     assert goes(swarm, 'r1') == ['now']
@@ -345,7 +345,7 @@ def test_a_task_that_opens_later_is_left_open_until_it_is_time_to_set_off() -> N
     told = [(at, o) for at, _, o in swarm.told if isinstance(o, TaskRenewal)]
     for at_ns, going in told:
         if going.record.name == 'later':
-            # To a move of committed time.
+            # The tolerance is one step of committed time.
             opens_s = (going.record.task.opens_ms - going.clock_ms) / 1000
             assert opens_s >= 20 - (at_ns - asked_ns) / SECOND - 0.6
 
@@ -401,7 +401,7 @@ def test_every_method_gives_a_deadline_to_who_can_meet_it_and_ends_what_nobody_c
     report(swarm, 'r2', 'near')
     swarm.run(12.0)
     assert stands(swarm, leader, 'far') == ('EXPIRED', (), 'nobody could begin it in time')
-    # Four robots are not there; that keeps the three from nothing.
+    # The task for four robots cannot be staffed, but it does not block the three.
     assert len(who_goes(swarm, 'team')) == 2 and who_goes(swarm, 'crowd') == []
 
 
@@ -413,7 +413,7 @@ def test_a_whole_swarm_that_is_rebooted_takes_its_tasks_up_again(answers: bool) 
     swarm.run(1.5)
     for number in range(3):
         add(swarm, leader, f't{number}', 100.0 * number)
-    # In the middle of it: some are awarded, and some are not.
+    # Crash while only some of the tasks have been awarded.
     swarm.run(0.4)
     for robot in swarm.robots:
         swarm.world.crash(robot)
@@ -423,7 +423,7 @@ def test_a_whole_swarm_that_is_rebooted_takes_its_tasks_up_again(answers: bool) 
     before = len(swarm.told)
     swarm.elect()
     on_duty(swarm)
-    # New programs know nothing of what the ones before were at, and may say nothing at all.
+    # Restarted programs do not know the earlier tasks and may not respond at all.
     stops = [(r, o) for _, r, o in swarm.told[before:] if isinstance(o, TaskStop)]
     assert stops
     for robot, stop in stops if answers else ():
@@ -477,7 +477,7 @@ def test_a_robot_whose_user_is_silent_loses_its_task_and_gets_no_other() -> None
 
 
 def test_a_program_that_comes_back_is_told_again_to_stop() -> None:
-    """It has died while it was told, and the robot would hold the task for ever."""
+    """STOP is resent to a restarted program; otherwise the robot would hold the task forever."""
     swarm = Swarm(3, tasks=PATIENT)
     swarm.elect()
     on_duty(swarm, 'r1')
@@ -506,7 +506,7 @@ def test_who_has_a_task_hears_so_often_enough_to_trust_in_it() -> None:
     told = [(at, o) for at, r, o in swarm.told if isinstance(o, TaskRenewal) and r == 'r1']
     assert len(told) >= 6
     (stop_ns,) = [at for at, _, o in swarm.told if isinstance(o, TaskStop)]
-    # All name the same end, or a later one after a renewal, and none is told after the stop.
+    # The end of validity never moves earlier, and no renewal is sent after the stop.
     ends = [at + going.valid_ns for at, going in told]
     assert ends == sorted(ends) and told[-1][0] <= stop_ns < ends[-1]
     (again_ns,) = [at for at, r, o in swarm.told if isinstance(o, TaskGo) and r != 'r1']
@@ -565,7 +565,7 @@ def test_thousands_of_tasks_are_listed_by_pages_whatever_becomes_of_them() -> No
     listed: list[str] = []
     more = True
     while more:
-        # Some that were listed already end, and some that were not.
+        # Cancel one task that has already been listed and one that has not.
         for name in (names[len(listed) // 2], names[-1 - len(listed) // 4]):
             ask(swarm, leader, CancelTask(name))
         swarm.run(0.3)
@@ -576,7 +576,7 @@ def test_thousands_of_tasks_are_listed_by_pages_whatever_becomes_of_them() -> No
     assert listed == names
     few = page(prefix='t20', count_max=3)
     assert [record.name for record in few.records] == ['t2000', 't2001', 't2002'] and few.more
-    # Those that have ended stand in it only where they are wanted, or asked for by name.
+    # Ended tasks are listed only with `ended=True` or when requested by name.
     ended = {r.name for r in page(ended=True).records} - {r.name for r in page().records}
     assert names[0] in ended
     assert [r.status.name for r in page(name=names[0]).records] == ['CANCELLED']
@@ -606,7 +606,7 @@ def test_robots_that_bid_by_different_settings_name_each_other_and_the_setting()
     other = TaskSettings(
         silence_ns=3600 * SECOND,
         discount=0.9,
-        # Of no account where robots bid for themselves.
+        # This setting is irrelevant when robots bid for themselves.
         bundle_max=2,
     )
     swarm = Swarm(3, tasks=PATIENT, own={'r3': {'tasks': other}})
@@ -632,7 +632,7 @@ def test_robots_that_bid_by_different_settings_name_each_other_and_the_setting()
         'there and 0.9'
         for robot in ('r1', 'r2')
     ]
-    # It is only told: the log gives each task to one robot whatever they bid.
+    # The mismatch is only a warning: the log awards each task to one robot regardless.
     assert who_goes(swarm, 't') == ['r1']
 
 

@@ -1,4 +1,4 @@
-"""`worker` in swarm.yaml: who has a nav_worker, with which settings, and what cannot be."""
+"""Tests of `worker` in swarm.yaml: which robots get a nav_worker, and its settings."""
 
 from __future__ import annotations
 

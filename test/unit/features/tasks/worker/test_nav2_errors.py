@@ -1,4 +1,4 @@
-"""Which aborted goals are faults of the robot."""
+"""Tests of which aborted goals count as robot faults."""
 
 from swarm_consensus.features.tasks.worker.navigator import robot_fault
 

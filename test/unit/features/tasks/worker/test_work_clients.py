@@ -1,4 +1,4 @@
-"""What is called for a task, and what becomes of a task that does not fit."""
+"""Tests of the ROS calls made for a task, including tasks that do not fit the message."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarm_consensus.features.tasks.worker.works import ARGUMENTS, works_from
 def test_a_task_that_does_not_fit_into_the_message_of_a_work_is_rejected(
     ros_environment: dict[str, str],
 ) -> None:
-    """It must not end the worker, which would get the same task again."""
+    """An out-of-range task is rejected; a crashed worker would get the same task again."""
     context = make_context()
     node = ManagedNode('worker', context=context, enable_rosout=False)
     works = works_from(['shelf=topic:shelf:std_msgs/msg/UInt8 {data: $order}'])

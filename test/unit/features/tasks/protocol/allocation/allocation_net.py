@@ -1,4 +1,4 @@
-"""Random instances, and robots that allocate them: in rounds, or over a network with faults."""
+"""Random allocation problems, and bidders that run in rounds or on a faulty network."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ def distances(graph: dict[str, set[str]], start: str) -> dict[str, int]:
 
 
 class Rounds:
-    """Robots that step in rounds, and hear their neighbours in each: the setting of the paper."""
+    """Robots that exchange bids with their neighbours in synchronous rounds, as in the paper."""
 
     def __init__(self, tasks, workers, graph, scoring=DISCOUNTED, bundle_max=5, seed=0, **settings):
         base = {'relay_ticks': 0, 'relay_heard': 0, 'compare_ticks': 0, 'patience_ticks': 0}
@@ -94,10 +94,9 @@ class Rounds:
 
     def run(self, rounds_max: int) -> int:
         """
-        Go on until nobody has anything to say.
+        Run rounds until no robot has anything to send.
 
-        :returns: after how many exchanges nothing changed any more in what anybody holds, or
-            believes of who wins.
+        :returns: number of exchanges after which no bundle and no belief about winners changed.
         """
         settled, before = 0, None
         for number in itertools.count():
@@ -126,9 +125,10 @@ class Rounds:
 
 class Net:
     """
-    Robots over a network that loses, doubles and delays; the graph may change.
+    Robots on a network that drops, duplicates and delays messages; the graph may change.
 
-    :param delay_max: in ticks; each message takes from 1 to so many, so they overtake each other.
+    :param delay_max: maximum delay in ticks; each message takes 1 to `delay_max`, so messages can
+        be reordered.
     """
 
     def __init__(
@@ -195,7 +195,7 @@ def greedy_bundles(assignment) -> dict[str, list[tuple[str, float]]]:
 
 
 def assert_conflict_free(bidders, tasks: list[Task]) -> None:
-    """Check that no task has more robots than it takes, and that all see the same winners."""
+    """Check that no task has more robots than it needs and that all agree on the winners."""
     holders: dict[str, list[str]] = {}
     for name, bidder in bidders.items():
         assert len(set(bidder.bundle.names)) == len(bidder.bundle.names)

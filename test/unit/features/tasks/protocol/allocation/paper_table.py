@@ -1,7 +1,8 @@
 """
-Table I of Choi, Brunet, How (2009): what a robot does with another one's belief of who wins a task.
+Table I of Choi, Brunet, How (2009): the rules for merging beliefs about a task's winner.
 
-As published: `s` says how new a robot's news of each robot is, `y` how high the winning bid is.
+In the paper, `s` is the timestamp of the latest information on each robot and `y` is the winning
+bid.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ class Action(Enum):
 
 @dataclass(frozen=True)
 class Belief:
-    """Who wins (None: nobody), with which bid, and how new the news of each robot is."""
+    """A task's winner (None if there is none), the winning bid and a timestamp per robot."""
 
     winner: str | None
     bid: float
@@ -27,7 +28,7 @@ class Belief:
 
 
 def row_of(sender: str, receiver: str, told: Belief, held: Belief) -> tuple[str, str]:
-    """Return the row of the table, in its letters: what the sender and the receiver believe."""
+    """Return the table row: the sender's and receiver's beliefs in the paper's notation."""
 
     def letter(winner: str | None) -> str:
         return {None: 'none', sender: 'k', receiver: 'i'}.get(winner, 'm')
@@ -39,10 +40,10 @@ def row_of(sender: str, receiver: str, told: Belief, held: Belief) -> tuple[str,
 
 
 def action(sender: str, receiver: str, told: Belief, held: Belief) -> Action:
-    """Return what the receiver does."""
+    """Return the action that the receiver takes."""
     update, reset, leave = Action.UPDATE, Action.RESET, Action.LEAVE
     row = row_of(sender, receiver, told, held)
-    # Of equal bids that of the lesser name is the higher one.
+    # On equal bids, the robot with the smaller name wins.
     higher = (told.bid, _down(told.winner)) > (held.bid, _down(held.winner))
 
     def newer(robot: str | None) -> bool:
@@ -84,5 +85,5 @@ def action(sender: str, receiver: str, told: Belief, held: Belief) -> Action:
 
 
 def _down(name: str | None) -> tuple[int, ...]:
-    """Return what is the greater the lesser a name is."""
+    """Return a key that sorts names in descending order."""
     return () if name is None else tuple(-ord(letter) for letter in name)

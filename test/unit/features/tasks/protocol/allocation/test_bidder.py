@@ -1,4 +1,4 @@
-"""One robot: what it takes, gives up and says."""
+"""Tests of a single bidder: the tasks it claims and releases, and the messages it sends."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def hear(me: Bidder, robot: str, version: int, *bids: tuple[str, float], sender:
     me.step(0.0)
 
 
-# Of robots that `bidder` makes.
+# Hash of the terms used by the bidders that `bidder` creates.
 TERMS = TermsBook(BidderConfig('you', 1), DISCOUNTED).hash
 ROW = [Task('a', 10, 0), Task('b', 20, 0), Task('c', 30, 0), Task('d', 40, 0)]
 
@@ -91,7 +91,7 @@ def test_a_task_that_finds_too_few_robots_rests() -> None:
     me.step(0.0)
     me.step(0.0)
     assert me.bundle.names == ['b']
-    # Where it is found out that the other one is there after all, it is not for ever.
+    # The task is retried later, in case a second robot has become available.
     me.pass_time(100)
     me.step(0.0)
     assert me.bundle.names == ['a']
@@ -118,7 +118,7 @@ def test_what_enough_others_have_passed_on_is_not() -> None:
         me.pass_time(1)
         me.step(0.0)
         passed_on += len(me.take_sends())
-    # Only those whose random delay was none.
+    # Only statements whose random delay was zero are relayed.
     assert 5 < passed_on < 35
 
 
@@ -170,7 +170,7 @@ def test_two_with_other_settings_tell_each_other_which_and_then_are_quiet() -> N
 
 
 def test_it_speaks_up_against_what_is_said_to_be_its_own() -> None:
-    """As when its disk was lost, and its numbers begin anew."""
+    """A bidder overrides a stale statement in its own name, e.g. after losing its disk."""
     me = bidder(ROW)
     me.take_sends()
     hear(me, 'me', 40, ('d', 9.0), sender='you')
@@ -194,7 +194,7 @@ def test_a_task_that_is_cancelled_takes_with_it_what_was_taken_afterwards() -> N
     me.drop_tasks(['b'])
     me.step(0.0)
     assert me.bundle.names == ['a', 'c', 'd'] and me.bundle.rows()[0] == before[0]
-    # Nearer without it being on the way; its bid was made anew.
+    # Without the cancelled task on the route, 'c' is reached sooner, so its bid was recomputed.
     assert me.bundle.bids[1] >= dict(before)['c']
 
 

@@ -1,4 +1,4 @@
-"""CBBA without rounds: messages lost, doubled and overtaken, and everything that may change."""
+"""Tests of asynchronous CBBA under message faults and changing tasks, robots and links."""
 
 from __future__ import annotations
 
@@ -22,8 +22,7 @@ from swarm_consensus.features.tasks.protocol.allocation.config import BidderConf
 from swarm_consensus.features.tasks.protocol.allocation.field import OpenTasks
 from swarm_consensus.features.tasks.protocol.allocation.greedy import sequential_greedy
 
-# Of a message a tick the longest chain of losses that this many ticks do not outlast is far rarer
-# than once in all the seeds.
+# At one message per tick, a run of losses longer than this is very unlikely in any of the seeds.
 LONG_ENOUGH = 400
 FAST = {'compare_ticks': 6, 'relay_ticks': 2, 'patience_ticks': 0}
 
@@ -55,7 +54,7 @@ def test_the_result_is_the_same_whatever_the_network_does(loss: float) -> None:
 
 
 def test_without_comparisons_a_lossy_network_ends_in_conflicts() -> None:
-    """What makes up for losses is needed, so the test above can fail."""
+    """Hash comparisons are needed to repair losses, which shows that the loss test can fail."""
     wrong = 0
     for seed in range(15):
         net, tasks, workers, _ = swarm(seed, loss=0.4, compare_ticks=0)
@@ -70,7 +69,7 @@ def test_after_the_last_bid_robots_only_compare() -> None:
     net.run(200)
     before = net.messages
     net.run(200)
-    # A hash from each of 7 robots each 20 ticks.
+    # Each of the 7 robots sends one hash every 20 ticks.
     assert 0 < net.messages - before <= 7 * 200 / 20 * 1.5
 
 
@@ -81,7 +80,7 @@ def test_a_graph_that_changes_all_the_time() -> None:
 
         def rewire(net, random=random, names=names):
             if net.tick % 7 == 0:
-                # Hardly ever connected.
+                # The graph is rarely connected.
                 net.graph = {name: set() for name in names}
                 for _ in range(4):
                     connect(net.graph, *random.sample(names, 2))
@@ -111,7 +110,7 @@ def test_tasks_that_come_and_go_while_robots_bid() -> None:
         more = [replace(t, task=f'late{t.task}', x_m=t.y_m) for t in random_tasks(random, 12)]
         gone = {task.task for task in random.sample(tasks, 5)}
         for name in sorted(net.bidders):
-            # Each robot hears of them at another time.
+            # Each robot learns of the changes at a different time.
             net.run(random.randint(0, 6))
             net.bidders[name].add_tasks(more)
             net.bidders[name].drop_tasks(gone)
@@ -144,7 +143,7 @@ def test_a_robot_that_boots_anew_begins_anew() -> None:
     config = BidderConfig(worker.robot, 2, bundle_max=3, **FAST)
     net.bidders[worker.robot] = Bidder(config, DISCOUNTED, Random(5), worker)
     net.run(60)
-    # It knows no tasks yet, so what it held before is held by others.
+    # The rebooted robot knows no tasks yet, so other robots take over its old ones.
     for bidder in net.bidders.values():
         statement = bidder.board.statement(worker.robot)
         assert statement is not None and statement.incarnation == 2 and not statement.bids

@@ -1,4 +1,4 @@
-"""What a robot gains by a task, against the score of the whole path written out one by one."""
+"""Tests of marginal gains against a straightforward score of the whole path."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ DISCOUNT, COST = 0.995, 0.001
 
 
 def plain_score(rule: str, tasks, worker: Worker, now_s: float) -> float:
-    """Return the score of a path, task by task; -inf where it is impossible."""
+    """Return the score of a path, summed task by task, or -inf if it is infeasible."""
     x, y, z = worker.x_m, worker.y_m, worker.z_m
     time_s, way_m, score = now_s + worker.free_in_s, 0.0, 0.0
     for task in tasks:
@@ -86,7 +86,7 @@ def test_gains_are_differences_of_the_scores_of_whole_paths(rule: str) -> None:
 
 
 def test_bids_of_days_ago_are_not_nothing() -> None:
-    """What is discounted from the start of the clock would be 0 after some days."""
+    """Bids stay positive after days; discounting from the start of the clock would give 0."""
     scoring = RuleScoring(ScoringSetting(discount=0.9))
     way = PlannedRoute(OpenTasks([Task('t', 3, 4)]), Worker('r', 0, 0), 1e7, ())
     assert scoring.gains(way)[0, 0] > 0
@@ -125,7 +125,7 @@ def test_a_users_scoring_that_raises() -> None:
 
 
 def test_a_scoring_whose_gains_rise_is_bent_back_and_counted() -> None:
-    """Each task makes the next worth more: without the bend, bids would rise."""
+    """If each task makes the next one worth more, bids are capped so that they never rise."""
     scoring = UserPathScoring('mine:score', lambda robot, path: float(len(path) ** 2))
     field = [Task(name, number, 0) for number, name in enumerate('abcd')]
     bidder = Bidder(BidderConfig('r', 1, bundle_max=4), scoring, Random(1), Worker('r', 0, 0))
@@ -146,7 +146,7 @@ def test_an_example_is_kept_of_each_kind_of_task_whose_bid_was_bent_back(method:
     bidder = Bidder(BidderConfig('r', 1, method=method), scoring, Random(1), skilled)
     bidder.add_tasks([Task(n, 0, 0, capabilities=('lift',) * (n > 'c')) for n in 'abcdef'])
     bidder.step(0.0)
-    # Where a robot takes one task only, nothing can be gained by the ones before.
+    # With only one task per robot, no earlier task can raise a gain.
     kinds = [] if method is Method.OPTIMAL else [(), ('lift',)]
     assert sorted(bidder.bends) == kinds and bidder.bent == 2 * len(kinds)
 

@@ -1,9 +1,10 @@
 """
-The decision table of the paper, row by row, against what a board makes of the same news.
+Tests of the board against each row of the paper's decision table.
 
-The table infers from beliefs and from how new they are what a board knows, since it keeps what
-each robot said. So the board must come to the same belief, unless one of the two robots knows what
-the table has no word for: a bid that is not the best that it knows, or that a bid still stands.
+The table infers from beliefs and timestamps what a board knows directly, because the board stores
+each robot's statement. Both must reach the same belief, unless one of the two robots knows
+something that the table cannot express: a bid other than its best known one, or that a bid is still
+valid.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ ROWS = {
 
 
 def history(random: Random, robot: str) -> list[BidStatement]:
-    """Return what a robot says, one after the other; it bids for the task, or does not."""
+    """Return a robot's successive statements, each with or without a bid for the task."""
     said = []
     for version in range(1, random.randint(1, 4) + 1):
         bids = (('t', float(random.randint(1, 4))),) if random.random() < 0.6 else ()
@@ -67,9 +68,9 @@ def belief(board: Board, statements: dict[str, BidStatement]) -> Belief:
 
 def know(random: Random, robot: str, histories: dict) -> dict[str, BidStatement]:
     """
-    Return what a robot knows: all of itself, and something older of the others.
+    Return a robot's knowledge: its own latest statement and older ones of its peers.
 
-    It has given up its bid where it knows a higher one, as the algorithm has it.
+    As in the algorithm, the robot has withdrawn its bid if it knows a higher one.
     """
     known = {robot: histories[robot][-1]}
     for other in ROBOTS:
@@ -88,7 +89,7 @@ def test_the_board_does_what_the_table_says_in_every_row() -> None:
         histories = {robot: history(random, robot) for robot in ROBOTS}
         sender, receiver = random.sample(ROBOTS, 2)
         known_there, known_here = (know(random, each, histories) for each in (sender, receiver))
-        # Nobody knows more of a robot than itself.
+        # Each robot has the newest information about itself.
         there, here = board_of(sender, known_there), board_of(receiver, known_here)
         told, held = belief(there, known_there), belief(here, known_here)
         row, what = row_of(sender, receiver, told, held), action(sender, receiver, told, held)
@@ -98,7 +99,7 @@ def test_the_board_does_what_the_table_says_in_every_row() -> None:
         after = belief(here, merged)
         seen[row, what] += 1
         where = f'seed {seed}, row {row}: {what}, {told} {held} -> {after}'
-        # Does the new belief rest on what only one of the two knew, or knew newer?
+        # Check whether only one of the two robots had the latest information on the new winner.
         bidder = after.winner
         from_here = bidder is not None and held.news[bidder] > told.news[bidder]
         from_there = bidder is not None and told.news[bidder] > held.news[bidder]
@@ -123,7 +124,7 @@ def test_what_a_board_believes_does_not_hang_on_the_order_of_news() -> None:
         said = [each for robot in ROBOTS for each in history(random, robot)]
         beliefs = set()
         for _ in range(5):
-            # Doubled, and in any order.
+            # Deliver the statements in random order, with duplicates.
             random.shuffle(said)
             board = Board('z')
             board.set_field(OpenTasks([TASK]))

@@ -1,4 +1,4 @@
-"""CBBA against what is proven of it, on random instances; a failure prints the seed."""
+"""Tests of CBBA's proven properties on random instances; a failure prints the seed."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from swarm_consensus.features.tasks.protocol.allocation.scoring import PlannedRo
 
 
 def instance(seed: int):
-    """Return random tasks, workers, scoring and bundle length; every third with teams."""
+    """Return random tasks, workers, scoring and bundle length; every third seed has teams."""
     random = Random(seed)
     robots, count, bundle_max = random.randint(1, 9), random.randint(1, 22), random.randint(1, 5)
     tasks, workers = random_tasks(random, count), random_workers(random, robots)
@@ -43,7 +43,7 @@ def instance(seed: int):
         tasks = [replace(t, capabilities=tuple(random.sample(skills, 1))) for t in tasks]
         workers = [replace(w, capabilities=tuple(random.sample(skills, 2))) for w in workers]
     if seed % 7 == 4:
-        # Windows break the diminishing gains that the theory asks for; the bids are bent back.
+        # Time windows violate the diminishing gains that the theory requires, so bids are capped.
         tasks = [replace(t, closes_ms=random.choice([0, 60_000, 300_000])) for t in tasks]
         workers = [replace(w, range_m=random.uniform(500, 4000)) for w in workers]
     graph = random_graph(random, [worker.robot for worker in workers])
@@ -60,8 +60,8 @@ def test_rounds_end_in_time_without_conflict_and_as_greedily_as_can_be(seed: int
     assert net.bundles() == greedy_bundles(assignment)
     places = sum(task.robots for task in tasks)
     given_max = min(places, len(workers) * bundle_max)
-    # The proof has the bound without the one more. But bids that a robot has given up go around for
-    # a while, and hold up the robot that they outbid: in 7 of 4,000 instances, by one round.
+    # The proven bound has no `+ 1`. But withdrawn bids circulate for a while and delay the robot
+    # that they outbid: by one round, in 7 of 4,000 instances.
     assert rounds <= (given_max + 1) * diameter(graph)
 
 
@@ -75,7 +75,7 @@ def test_scorings_that_break_the_diminishing_gains_are_among_them() -> None:
 
 
 def path_score(field, worker, path) -> float:
-    """Return what a path is worth: the gains of its tasks, each put last."""
+    """Return the score of a path: the sum of the gains of appending each task."""
     total = 0.0
     for number, place in enumerate(path):
         total += float(DISCOUNTED.gains(PlannedRoute(field, worker, 0.0, path[:number]))[-1, place])
@@ -83,9 +83,9 @@ def path_score(field, worker, path) -> float:
 
 
 def best_by_brute_force(field, workers, bundle_max: int) -> float:
-    """Return the best that any allocation and any order of tasks brings."""
+    """Return the best total score over all allocations and task orders."""
     count = len(field)
-    # Of every robot, for every set of tasks: the best order.
+    # Score of the best task order, for each robot and each set of tasks.
     tables = []
     for worker in workers:
         table = {}
@@ -124,12 +124,12 @@ def test_at_least_half_of_the_optimum_by_brute_force() -> None:
         assert got <= best * (1 + 1e-9), f'seed {seed}: better than the best'
         shares.append(got / best)
         assert shares[-1] >= 0.5, f'seed {seed}: {shares[-1]:.3f} of the optimum'
-    # It is no better than greedy, or the brute force would be none.
+    # Greedy must miss the optimum at least once, or the brute force search is broken.
     assert min(shares) < 1 - 1e-6
 
 
 def best_by_milp(scores: np.ndarray) -> float:
-    """Return the best total where every robot takes one task and every task one robot."""
+    """Return the best total score of a one-to-one assignment of robots to tasks."""
     robots, tasks = scores.shape
     once = np.zeros((robots + tasks, robots * tasks))
     for row, column in itertools.product(range(robots), range(tasks)):

@@ -1,4 +1,4 @@
-"""Tasks, robots and settings that cannot be are refused with what to change."""
+"""Tests that invalid tasks, robots and settings are refused with a helpful message."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Whether a robot takes tasks, and whether it moves."""
+"""Tests of when a robot accepts tasks and when it counts as moving."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def test_batteries_in_per_cent_or_in_ampere_hours_are_understood() -> None:
     for percentage in (80.0, 40.0, 5.0, 0.9):
         duty.battery(0, percentage, math.nan, math.nan)
     assert 'its battery is at 1%' in duty.refusal(0)
-    # After a silence it may be another driver.
+    # After a gap in the readings, they may come from a different driver.
     duty.battery(61 * SECOND, 0.9, math.nan, math.nan)
     assert duty.refusal(61 * SECOND) == ''
     other = Duty(DutySettings())
@@ -69,7 +69,7 @@ def test_a_robot_rests_only_where_it_was_seen_to() -> None:
     assert not seen(0.1, 1.0) and not seen(0.0, 1.0, turn=0.5)
     assert now_ns - motion.turned_ns < SECOND
     assert seen(0.0, 0.5)
-    # The same transform again, or none, is no news of the robot.
+    # A repeated or missing transform is no evidence that the robot is at rest.
     motion.see(now_ns + SECOND, now_ns, 0.0, 0.0, 0.0)
     assert not motion.resting(now_ns + SECOND)
     before_ns = motion.moved_ns

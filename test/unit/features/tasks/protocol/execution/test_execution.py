@@ -1,4 +1,4 @@
-"""One task at one robot: what is called when, and what is reported of each way that it can go."""
+"""Tests of executing one task: the order of calls and the result of each outcome."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ WORKS = ExecutionPlan(works=('scan', 'pick'))
 
 
 class Play:
-    """Carries out a plan, a tenth of a second a step."""
+    """Driver that executes a plan in steps of 0.1 s."""
 
     def __init__(self, plan: ExecutionPlan) -> None:
         self.now_ns = 7 * SECOND
         self.execution = TaskExecution(plan, self.now_ns)
 
     def go(self, sight: ExecutionInput, seconds: float = 0.1) -> list[Effect]:
-        """Let time pass while the robot is seen so."""
+        """Advance time with `sight` as the robot's observed state."""
         effects = []
         for _ in range(max(1, round(seconds * 10))):
             self.now_ns += SECOND // 10
@@ -54,7 +54,7 @@ def test_it_drives_and_then_does_each_work_once() -> None:
     assert play.go(THERE, 1.0) == [StartCall(DRIVE)]
     for call in (0, 1):
         play.end(call, CallEnd.SUCCEEDED)
-        # What is said twice, or late, changes nothing.
+        # A duplicate or late result is ignored.
         play.end(call, CallEnd.ABORTED)
         assert play.go(THERE, 1.0) == [StartCall(call + 1)]
         assert play.result is None
@@ -68,7 +68,7 @@ def test_it_drives_after_a_task_that_moves_until_its_work_has_begun() -> None:
     assert play.go(ON_ITS_WAY) == [StartCall(DRIVE)]
     play.execution.follow()
     assert play.go(ON_ITS_WAY, 1.0) == [StartCall(DRIVE)]
-    # It has got there, and the task has moved on just then.
+    # The task moves just as the robot arrives.
     play.end(DRIVE, CallEnd.SUCCEEDED)
     play.execution.follow()
     assert play.go(ON_ITS_WAY) == [StartCall(DRIVE)]
@@ -76,7 +76,7 @@ def test_it_drives_after_a_task_that_moves_until_its_work_has_begun() -> None:
     assert play.go(THERE) == [StartCall(1)]
     play.execution.follow()
     assert play.go(THERE, 1.0) == []
-    # Who is to stop follows nothing.
+    # A robot that is stopping does not follow the task.
     play = Play(WORKS)
     play.go(ON_ITS_WAY)
     play.execution.follow()
@@ -101,7 +101,7 @@ def test_no_work_is_begun_where_the_navigator_did_not_get_there(
     play.go(ON_ITS_WAY)
     play.end(DRIVE, end, 'a wall')
     assert play.go(ON_ITS_WAY) == []
-    # The robot still rolls.
+    # The robot is still moving.
     assert play.result is None
     play.go(THERE)
     assert play.result == ExecutionResult(outcome, f'the navigator {end.value}: a wall')
@@ -156,7 +156,7 @@ def test_a_robot_that_is_told_to_stop_has_stopped_when_it_is_at_rest() -> None:
     play = Play(WORKS)
     play.go(ON_ITS_WAY)
     play.execution.stop(play.now_ns)
-    # It is asked again and again, however long nothing is heard, for as long as it moves.
+    # The cancellation is repeated for as long as the robot moves, even without a response.
     assert play.go(ON_ITS_WAY, 10.0).count(CancelCall(DRIVE)) == 20
     play.end(DRIVE, CallEnd.CANCELLED)
     play.go(ON_ITS_WAY)
