@@ -119,7 +119,7 @@ if(SWARM_CONSENSUS_MODULES)
   install(CODE "
     execute_process(
       COMMAND \"${Python3_EXECUTABLE}\" -I
-        \"${CMAKE_CURRENT_SOURCE_DIR}/${PROJECT_NAME}/composition/commit.py\"
+        \"${CMAKE_CURRENT_SOURCE_DIR}/${PROJECT_NAME}/core/base/commit.py\"
       OUTPUT_VARIABLE commit
       COMMAND_ERROR_IS_FATAL ANY
     )

@@ -181,7 +181,7 @@ class BuildPython(build_py):
         else:
             shutil.copytree(ROOT / PACKAGE, target / PACKAGE, ignore=leave_out, dirs_exist_ok=True)
             # For `swarm --version`. Not in the staging folder, which is reused across commits.
-            script = ROOT / PACKAGE / 'composition' / 'commit.py'
+            script = ROOT / PACKAGE / 'core' / 'base' / 'commit.py'
             commit = subprocess.check_output([sys.executable, '-I', script])
             (target / PACKAGE / 'commit.txt').write_bytes(commit)
 

@@ -120,7 +120,7 @@ def test_generated_interfaces_and_our_modules_are_one_package(
 ) -> None:
     program = (
         'import swarm_consensus.msg, swarm_consensus.srv, swarm_consensus.action\n'
-        'import swarm_consensus.decision, swarm_consensus.core.ros.convert as convert\n'
+        'import swarm_consensus.client, swarm_consensus.core.ros.convert as convert\n'
         'import pathlib, swarm_consensus\n'
         'home = pathlib.Path(swarm_consensus.__file__).parent\n'
         'for module in (swarm_consensus.msg, swarm_consensus.action, convert):\n'
