@@ -118,6 +118,7 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
             records_lost=begun.records_lost,
             before=begun.before,
             keys=keys,
+            release_format=known,
             **arguments,
         )
 

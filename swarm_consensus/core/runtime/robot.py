@@ -106,6 +106,8 @@ class RobotRuntime:
     :param records_lost: whether some of the records were lost.
     :param keys: this robot's keys; None if the swarm has no keys, so nothing is signed.
     :param codec: codec for the message batches in frames.
+    :param release_format: newest format whose frames are read; a replay passes that of the release
+        that made the recording.
     :param arguments: arguments for features, as their manifests declare them.
     :ivar features: the robot's features.
     :ivar disk: the storage, which signals when it is writing.
@@ -126,6 +128,7 @@ class RobotRuntime:
         before: int | None = None,
         keys: Keys | None = None,
         codec: Codec[Any] = MESSAGES,
+        release_format: int = NEWEST_FORMAT,
         **arguments: Any,
     ) -> None:
         now_ns = clock.now_ns()
@@ -149,7 +152,7 @@ class RobotRuntime:
             verifier=verifier,
             counters=counters,
             guests_max=config.members_max if config.open_membership else 0,
-            format_max=NEWEST_FORMAT,
+            format_max=release_format,
         )
         new = restored.snapshot is None and not restored.entries
         restored = begin(config, storage, incarnation, restored)

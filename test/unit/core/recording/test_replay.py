@@ -10,6 +10,7 @@ from random import Random
 import struct
 import subprocess
 import sys
+from types import SimpleNamespace
 from typing import Any
 
 from mcap.writer import Writer
@@ -21,7 +22,7 @@ from swarm_testing.virtual_swarm import Swarm, names, policy
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.decisions.messages import DecisionMade
 from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.node.recording import runtime_maker
+from swarm_consensus.core.node.recording import KNOWN_FORMAT, runtime_maker
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.recording.former_names import FORMER_NAMES, FORMER_QUALIFIED_NAMES
@@ -41,11 +42,22 @@ from swarm_consensus.core.recording.recorder import (
 from swarm_consensus.core.recording.replay import Begun, Replayed, _compare_outputs, replay
 from swarm_consensus.core.recording.values import ValueFormError, Values
 from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
-from swarm_consensus.core.runtime.events import Input, NameTaken, Notice, Output
+from swarm_consensus.core.runtime.events import (
+    FrameArrived,
+    Input,
+    NameTaken,
+    Notice,
+    Output,
+    StatusReport,
+)
 from swarm_consensus.core.runtime.robot import RobotRuntime
-from swarm_consensus.core.storage.memory import DurabilityPoint
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
+from swarm_consensus.core.storage.memory import DurabilityPoint, MemoryStorage
 from swarm_consensus.core.storage.recovery import Opened
 from swarm_consensus.core.transport.dealing import deal
+from swarm_consensus.core.transport.frame import FORMAT_MARK, VERSION, FrameHeader
+from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.missions.node.recording import CODES, code_of, registry_from
@@ -415,6 +427,20 @@ def test_a_recording_of_another_release_is_read_and_not_run(tmp_path, monkeypatc
     assert read == replace(again, other_release=True)
     assert main(['replay', str(path)]) == 1
     assert 'READ, NOT RUN AGAIN' in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(('recorded', 'ignored'), [({}, 1), ({KNOWN_FORMAT: 14}, 0)])
+def test_a_replay_ignores_the_frames_that_the_recorded_release_ignored(recorded, ignored) -> None:
+    """Release 0.2, whose recordings name no format, drops the frames of format 14 unread."""
+    settings = {each.name: each.default for each in CONSENSUS_PARAMETERS}
+    settings |= {'swarm': 'zoo', 'robot': 'r1', 'robots': ['r1', 'r2'], **recorded}
+    make = runtime_maker(Begun('r1', settings, 1, Restored(), (), False, 0, None))
+    clock = SimpleNamespace(now_ns=lambda: 0)
+    runtime = make(clock, SimpleNamespace(send=lambda frames: None), MemoryStorage(), Random(0))
+    header = FrameHeader(VERSION, 0, swarm_hash('zoo'), 'r2', f'{FORMAT_MARK}14', 1, 1, 1)
+    outputs = runtime.step([FrameArrived(header, MESSAGES.join([]))])
+    (report,) = [each for each in outputs if isinstance(each, StatusReport)]
+    assert (report.status.frames.received, report.status.frames.not_for_us) == (1, ignored)
 
 
 def test_a_recording_with_earlier_names_of_requests_is_replayed(studio: Studio) -> None:
