@@ -8,6 +8,6 @@ on loopback. Ratios compare figures of the same run, because machines are noisy.
 from pathlib import Path
 import sys
 
-# Benchmarks share simulations and process helpers with the tests.
-SUPPORT = Path(__file__).resolve().parents[1] / 'test' / 'support'
-sys.path.append(str(SUPPORT))
+# Benchmarks use the simulations and process helpers of the tests, and the training's views.
+_ROOT = Path(__file__).resolve().parents[1]
+sys.path += [str(_ROOT / 'test' / 'support'), str(_ROOT / 'tools')]

@@ -5,12 +5,11 @@ from __future__ import annotations
 import sys
 from typing import Any
 
+from bench import gazebo_views
+from bench.rows import row
 from detector_training.scoring import score
 from detector_training.train import MODEL
 from detector_training.views import render
-
-from bench import gazebo_views
-from bench.rows import row
 from swarm_consensus.simulation.gazebo import installation
 
 IMAGES, GOAL = 300, 85.0

@@ -19,9 +19,9 @@ import tempfile
 from typing import Any
 from xml.etree.ElementTree import Element, SubElement
 
-from detector_training.views import FROM_M, TO_M, Views
 import numpy as np
 
+from detector_training.views import FROM_M, TO_M, Views
 from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.supervisor import Supervisor
 from swarm_consensus.simulation.embedded.arena import Arena, Thing, draw

@@ -291,8 +291,6 @@ def test_wheels_of_one_distribution_never_mix_with_another(
 
 def test_make_knows_every_target_that_the_readme_names() -> None:
     readme = ROOT / 'README.md'
-    if not readme.exists():
-        pytest.skip('there is no README.md yet')
     targets = set(re.findall(r'^([a-z-]+):', (ROOT / 'Makefile').read_text(), re.MULTILINE))
     named = set(re.findall(r'\bmake ([a-z-]+)', '\n'.join(code_of(readme.read_text()))))
     assert named, 'the README names no make target'

@@ -21,9 +21,9 @@ WEIGHTS = np.random.default_rng(0).normal(size=(12, 3)).astype(np.float32)
 PROGRAM = """
 import json, sys
 sys.path.insert(0, sys.argv[1])
-from swarm_consensus.inference.model import Model
+from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.spec import spec_from
-model = Model(spec_from(json.loads(sys.argv[2])))
+model = LoadedModel(spec_from(json.loads(sys.argv[2])))
 model.preprocessor.buffer[...] = 1
 print(json.dumps([model.info.providers[0], model.info.fallback, model.run().tolist()]))
 """

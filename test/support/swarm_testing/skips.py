@@ -14,6 +14,7 @@ ALLOWED = re.compile(
             'needs root',
             'no (radio|network namespaces|tmpfs can be mounted) here',
             'comes only with a ROS 2 installation',
+            'only what was generated from the list',
         )
     )
 )

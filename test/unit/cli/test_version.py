@@ -9,6 +9,7 @@ import subprocess
 import sys
 
 import pytest
+import rclpy
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.base.commit import commit
@@ -23,7 +24,6 @@ def printed(capsys: pytest.CaptureFixture[str]) -> list[str]:
 def test_it_names_package_commit_format_distribution_and_middleware(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    rclpy = pytest.importorskip('rclpy')
     monkeypatch.delenv('ROS_DISTRO', raising=False)
     package, source, newest, ros, middleware = printed(capsys)
     manifest = (Path(__file__).resolve().parents[3] / 'package.xml').read_text()

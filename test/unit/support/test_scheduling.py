@@ -61,4 +61,6 @@ def test_the_files_of_a_lane_go_to_one_worker(tmp_path: Path) -> None:
 
 
 def test_the_files_are_there() -> None:
-    assert all((ROOT / file).is_file() for files in (TOGETHER, *LANES) for file in files)
+    assert all((ROOT / file).is_file() for file in TOGETHER)
+    names = [path.name for path in (ROOT / 'test' / 'node').rglob('test_*.py')]
+    assert all(names.count(name) == 1 for lane in LANES for name in lane)

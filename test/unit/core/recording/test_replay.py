@@ -490,7 +490,7 @@ def test_requests_can_be_imported_by_earlier_names() -> None:
         assert getattr(events, name).__name__ == now
     assert events.ModelJob.__name__ == 'ModelJob'  # type: ignore[attr-defined]
     with pytest.raises(ImportError):
-        from swarm_consensus.core.runtime.events import Nothing  # type: ignore[attr-defined]  # noqa: F401
+        from swarm_consensus.runtime.events import Nothing  # type: ignore[attr-defined]  # noqa: F401
 
 
 def messages(path: Path) -> tuple[list[Any], str]:

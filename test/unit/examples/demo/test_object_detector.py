@@ -6,13 +6,13 @@ import hashlib
 from pathlib import Path
 import re
 
-from detector_training.scoring import score
-from detector_training.train import MODEL, RANGES_M
-from detector_training.views import HEIGHT, IGNORED, WIDTH, render
 import numpy as np
 import onnx
 import pytest
 
+from detector_training.scoring import score
+from detector_training.train import MODEL, RANGES_M
+from detector_training.views import HEIGHT, IGNORED, WIDTH, render
 from swarm_consensus.simulation.embedded.arena import LABELS
 from swarm_consensus.simulation.embedded.physics import missing
 

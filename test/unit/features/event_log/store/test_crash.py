@@ -203,7 +203,7 @@ from test_crash import *
 stream = Stream(Folder(pathlib.Path(sys.argv[1])), 'notes', StreamSettings(bytes_max=1 << 20))
 number = stream.end
 while True:
-    stream.append([Append((NewRecord(data_of(number), NOTES),), 'p', number + 1)], SECOND)
+    stream.append([RecordAppend((NewRecord(data_of(number), NOTES),), 'p', number + 1)], SECOND)
     number += 1
     os.write(1, b'%d\\n' % number)
 """

@@ -157,7 +157,7 @@ def test_what_cannot_be_made_is_told_with_the_reason(place: Place) -> None:
 
 
 def test_files_and_chunks_that_nothing_needs_go(place: Place, monkeypatch) -> None:
-    from swarm_consensus.core.storage import chunks
+    from swarm_consensus.features.models import chunks
 
     monkeypatch.setattr(chunks, 'YOUNG_S', 0.0)
     first = place.ready(0, place.initial)
