@@ -1,7 +1,6 @@
-"""Released import path."""
+"""Released import path, which copies of the launch files use."""
 
-import sys
+from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.views.view_spec import compose_view
 
-from swarm_consensus.core.settings import compose
-
-sys.modules[__name__] = compose
+__all__ = ['compose', 'compose_view']

@@ -1,7 +1,6 @@
 """Released import path."""
 
-import sys
+from swarm_consensus.features.shared_state.messages import *  # noqa: F403
+from swarm_consensus.features.shared_state.messages import SharedKeyChange
 
-from swarm_consensus.features.shared_state import messages
-
-sys.modules[__name__] = messages
+SharedEvent = SharedKeyChange

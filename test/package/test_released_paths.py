@@ -1,0 +1,28 @@
+"""Import paths and entry points that a release documents still work."""
+
+from pkgutil import resolve_name
+
+import pytest
+
+PATHS = """
+    agents.agent_node:main live.view_node:main nodes.consensus_node:main nodes.inference_node:main
+    nodes.velocity_gate:main sim.sim_node:main workers.nav_worker:main client.reference
+    composition.compose:compose composition.compose:compose_view composition.simulated:simulated
+    composition.middleware:PROFILE composition.parameter_file:prepare composition.topics:NAMES
+    composition.supervision:EXIT_CONFIGURATION composition.swarm_file:load_swarm
+    composition.view_parameters:VIEW_PARAMETERS
+    agents.server:make_server agents.tools:SwarmTools live.access:Access live.server:Settings
+    client.event_log_values:StreamInfo protocols.event_log.records:Missing
+    event_log.files:Folder event_log.reading:StreamReader
+    nodes.mission_activities:ActivityContext nodes.mission_activities:OutcomeUnknown
+    nodes.robot_settings:settings_of runtime.events:KeyValueAsked
+    runtime.keyvalue_events:KeyValueRequest runtime.membership_events:TransferRequest
+    runtime.mission_events:MissionRequest runtime.model_events:ModelMergeRequest
+    runtime.shared_events:SharedRequest runtime.shared_events:SharedEvent
+    runtime.subject_events:ProposeRequest runtime.task_events:TaskRequest
+""".split()
+
+
+@pytest.mark.parametrize('path', PATHS)
+def test_a_released_path_resolves(path):
+    assert resolve_name(f'swarm_consensus.{path}') is not None
