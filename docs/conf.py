@@ -17,5 +17,5 @@ myst_heading_anchors = 4
 highlight_language = 'text'
 
 html_theme = 'furo'
-html_title = project
+html_title = 'Swarm consensus'
 html_show_copyright = False

@@ -400,17 +400,17 @@ class MemoryStorage:
 
     @property
     def last_boot(self) -> int:
-        """Return the number of the last boot; see the port."""
+        """Return the number of the last boot; see `Storage`."""
         return self._disk.current(self).incarnation
 
     def boot(self, now_ms: int) -> int:
-        """Start a boot; see the port."""
+        """Start a boot; see `Storage`."""
         incarnation = max(self.last_boot + 1, now_ms)
         self._disk.commit(_Boot(incarnation))
         return incarnation
 
     def load(self) -> Recovered:
-        """Return the durable state; see the port."""
+        """Return the durable state; see `Storage`."""
         image = self._disk.current(self)
         for place in (self._disk.damaged, *sorted(image.rotten)):
             if place:
@@ -427,11 +427,11 @@ class MemoryStorage:
         )
 
     def write_records(self, records: Sequence[Record]) -> None:
-        """Write and remove records only; see the port."""
+        """Write and remove records only; see `Storage`."""
         self.write(_NOTHING, records)
 
     def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:
-        """Make a batch durable; see the port."""
+        """Make a batch durable; see `Storage`."""
         image = self._disk.current(self)
         if persist == _NOTHING and not records:
             return
@@ -442,9 +442,9 @@ class MemoryStorage:
         self._disk.commit(_Batch(persist, tuple(records), self._committed))
 
     def note_committed(self, index: int) -> None:
-        """Record the commit index; see the port."""
+        """Record the commit index; see `Storage`."""
         self._committed = index
 
     def close(self) -> None:
-        """Release the disk; see the port."""
+        """Release the disk; see `Storage`."""
         self._disk.detach(self, self._committed)

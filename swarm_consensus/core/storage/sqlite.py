@@ -116,12 +116,12 @@ class SqliteStorage:
 
     @property
     def last_boot(self) -> int:
-        """Return the number of the last boot; see the port."""
+        """Return the number of the last boot; see `Storage`."""
         with self._typed_errors():
             return self._read_boot()
 
     def boot(self, now_ms: int) -> int:
-        """Start a boot; see the port."""
+        """Start a boot; see `Storage`."""
         with self._transaction() as connection:
             incarnation = max(self._read_boot() + 1, now_ms)
             connection.execute(
@@ -131,7 +131,7 @@ class SqliteStorage:
         return incarnation
 
     def load(self) -> Recovered:
-        """Return the durable state; see the port."""
+        """Return the durable state; see `Storage`."""
         self._alive()
         with self._typed_errors():
             with self._damage_in('the snapshot'):
@@ -149,15 +149,15 @@ class SqliteStorage:
             )
 
     def note_committed(self, index: int) -> None:
-        """Record the commit index; see the port."""
+        """Record the commit index; see `Storage`."""
         self._committed = index
 
     def write_records(self, records: Sequence[Record]) -> None:
-        """Write and remove records only; see the port."""
+        """Write and remove records only; see `Storage`."""
         self.write(_NOTHING, records)
 
     def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:
-        """Make a batch durable; see the port."""
+        """Make a batch durable; see `Storage`."""
         if persist == _NOTHING and not records:
             return
         state, mark = self._state, self._mark
@@ -189,7 +189,7 @@ class SqliteStorage:
             self._records.carry_out(change)
 
     def close(self) -> None:
-        """Release the directory; see the port."""
+        """Release the directory; see `Storage`."""
         connection, self._connection = self._connection, None
         try:
             if connection is not None:
