@@ -89,7 +89,7 @@ class SqlitePlace:
         return salvage_incarnation(self.folder)
 
     def replace(self, incarnation: int, lost: str) -> str:
-        """Move the current files into `damaged-<incarnation>`; see `Storage`."""
+        """Move the current files into `damaged-<incarnation>`; see `StorageLocation`."""
         aside = replace_damaged(
             self.folder, swarm=self.swarm, robot=self.robot, incarnation=incarnation, lost=lost
         )
