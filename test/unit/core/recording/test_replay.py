@@ -335,7 +335,7 @@ def test_it_is_the_same_again_under_another_hash_seed(studio: Studio) -> None:
         'print(len(found.decisions))\n'
     )
     here = Path(__file__).parent
-    support = here.parents[1] / 'support'
+    support = here.parents[2] / 'support'
     for seed in ('1', '2'):
         done = subprocess.run(
             [sys.executable, '-c', program, str(path), str(here), str(support)],
