@@ -81,7 +81,7 @@ def named_nodes(labels: Sequence[str]) -> str:
 
 
 def _problems(spec: NodeSpec) -> Iterator[tuple[bool, str]]:
-    """Yield each problem of a node, after whether it depends on this machine."""
+    """Yield (whether it depends on this machine, message) for each problem of a node."""
     given = dict(spec.parameters)
     if spec.executable == CONSENSUS_NODE:
         values = with_defaults(given)

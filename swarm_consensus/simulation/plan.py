@@ -149,7 +149,7 @@ def _draw_older(seed: int, configs: tuple[RuntimeConfig, ...]) -> tuple[RuntimeC
 
 def _draw_shared(seed: int, common: RuntimeConfig) -> tuple[int, RuntimeConfig]:
     """
-    Choose the shared state users of every seventh seed; other seeds are unaffected.
+    Add clients of the shared state to one run in seven; the other runs are unaffected.
 
     :returns: the number of users, and the configuration.
     """

@@ -47,7 +47,7 @@ def outcome_of(seed: int) -> SeedOutcome:
 
 
 def agreed_outcome_of(seed: int) -> SeedOutcome:
-    """Run a seed of the agreement against its adversary."""
+    """Simulate the agreement protocol against the adversary, with one seed."""
     report, error, _ = arena.run_seed(seed)
     if report is None:
         return SeedOutcome(seed, f'{type(error).__name__}: {error}')

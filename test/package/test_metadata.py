@@ -164,7 +164,7 @@ def test_every_import_of_the_package_is_a_requirement_of_the_wheel(
     optional += extras['agents'] + extras['feed'] + extras['recall']
     declared = names(requirements.runtime(ros) + optional + extras['kafka'])
     declared |= GENERATED
-    # Only available in a ROS 2 installation, as the importing modules state.
+    # These packages come only with a ROS 2 installation, not as wheels.
     declared |= {'launch', 'launch-ros'}
     missing = {
         name: place

@@ -30,7 +30,7 @@ def bounded(log_likelihood: Sequence[float]) -> Row:
 
 
 def one_hot(index: int, labels: int) -> Row:
-    """Return the row of a robot that proposes a label."""
+    """Return the log-likelihoods of a robot that is certain of one label."""
     return tuple([0.0 if each == index else LOG_RATIO_MIN for each in range(labels)])
 
 

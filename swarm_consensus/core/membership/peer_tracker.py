@@ -378,7 +378,7 @@ class PeerTracker:
         """
         Record a report that our name is in use.
 
-        :param teller: the reporting robot; our own name if it is the holder of the name.
+        :param teller: the robot that reported it; the other holder of our name reports under it.
         :returns: whether this robot must withdraw.
         """
         if self.probing and (told.robot, told.nonce) == (self._config.robot, self._boot[1]):

@@ -361,7 +361,7 @@ class RobotRuntime:
         return outputs
 
     def _step_features(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Step each feature, and repeat after executing its proposals."""
+        """Step each feature. If it proposes commands, pass them to Raft and step it again."""
         proposals = self._proposals
         for feature in self._stepping:
             if feature.dormant:

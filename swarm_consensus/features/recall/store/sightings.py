@@ -143,8 +143,8 @@ class ObjectSightings:
         """Process updates to an object that was not seen again."""
         last = replace(known.last, text=_text(seen), confidence=seen.confidence)
         if known.kept.gone:
-            # Other robots have found it. Only a newer memory overrides the one that marks it as
-            # gone.
+            # The object was marked as gone, but other robots have found it. Only a newer memory
+            # overrides that mark.
             last = replace(last, time_ns=now_ns, place=seen.position[:2], relations=(), picture=b'')
         known.last = last
         lost = known.in_sight and abs(clock_ns - known.seen_ns) >= LOST_NS

@@ -61,8 +61,8 @@ class Sketcher:
         groups: dict[Sequence[str], list[str]] = {}
         for robot in store.peers:
             kinds = tuple(kind for kind, each in store.rules.items() if each.allows({robot}))
-            # Skip robots with delayed sharing: a sketch must neither leak a memory early nor miss
-            # it later.
+            # Send no sketch if a rule delays sharing: it would either reveal a memory too early, or
+            # lack that memory once it may be shared.
             if not any(store.rules[kind].shared_after_ns for kind in kinds):
                 groups.setdefault(kinds, []).append(robot)
         self._audiences = [_Audience(tuple(robots)) for robots in groups.values()]

@@ -84,9 +84,9 @@ class Replica(LocalWrites):
         """
         Return whether the replica is ready for writes.
 
-        An unnamed replica first adopts the peers' state and level, because a write that has seen
-        nothing would be concurrent with everything. It waits at most `listen_ticks`; the caller
-        enforces the wait.
+        A replica without an ID first synchronizes with its peers; otherwise its first write would
+        be concurrent with all earlier writes. It waits at most `listen_ticks`; the caller enforces
+        the wait.
         """
         return bool(self._own) or self._peers.in_step or self._ticks >= self.config.listen_ticks
 

@@ -275,7 +275,7 @@ class StopFeature(Feature):
 
     def _announce(self, text: str, outputs: list[Output]) -> None:
         outputs.append(Notice(text, warning=True))
-        # Older formats write in the same step, so that their recordings replay unchanged.
+        # A robot of an older format persists the stop in this step, so its recordings replay.
         self._new_stop = known_format(self._config) >= DIRECT_FORMAT
 
     def look_around(self) -> None:

@@ -28,7 +28,7 @@ KEY = 'sk-very-secret'
 def server(
     talk: Callable[[socket.socket], object], requests: list[bytes] | None = None
 ) -> Iterator[str]:
-    """Serve connections in sequence, calling `talk` after each request."""
+    """Accept one connection at a time, read its request, and let `talk` send the response."""
     listener = socket.create_server(('127.0.0.1', 0))
 
     def serve() -> None:

@@ -179,7 +179,7 @@ class RuleScoring(Scoring):
         return gains
 
     def settings(self) -> dict[str, str]:
-        """Return the rule and its parameter."""
+        """Return the name of the scoring rule and its parameter, as text."""
         setting = self._setting
         if setting.rule == TIME_DISCOUNTED:
             return {'scoring': setting.rule, 'discount': repr(setting.discount)}
