@@ -12,6 +12,7 @@ FEATURES = (
     'recall',
     'event_log',
     'agents',
+    'stations',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

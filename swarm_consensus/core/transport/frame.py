@@ -19,6 +19,8 @@ DIRECT_MARK = '>'
 DIRECT_FORMAT = 14
 # Set in the nonce of a robot that supports direct frames. Older releases use 63 random bits.
 DIRECT_BIT = 1 << 63
+# The incarnation in a station's frames. A station has no storage, and so no boot numbers.
+STATION_INCARNATION = 0
 # Maximum size of an AGREEMENT batch: two contradictory frames of one robot are forwarded as proof,
 # which must fit in one frame of another class.
 AGREEMENT_BYTES_MAX = 20_000

@@ -13,7 +13,7 @@ from swarm_consensus.core.manifest import (
 )
 
 # One more than the newest format (`swarm --version`). The swarm uses it once all robots know it.
-FORMAT = 16
+FORMAT = 17
 
 MANIFEST = Manifest(
     name='tally',

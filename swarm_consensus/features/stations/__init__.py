@@ -1,0 +1,1 @@
+"""Stations; see README.md."""

@@ -1,0 +1,28 @@
+"""Manifest of the stations."""
+
+from swarm_consensus.core.manifest import Manifest, MessageKind, RuntimePart
+from swarm_consensus.core.transport.frame import TrafficClass
+
+FORMAT = 16
+
+MANIFEST = Manifest(
+    name='stations',
+    runtime=(
+        RuntimePart(
+            'runtime.feature:StationsFeature',
+            order=900,
+            requests_at_boot=('messages:CallItem', 'messages:CallEnd'),
+            # `RobotRuntime(stations=True)` accepts calls; the gateway must then answer them.
+            needed=lambda core: bool(core.arguments.get('stations')),
+            on_demand=False,
+            arguments=('stations',),
+        ),
+    ),
+    messages=(
+        MessageKind(91, 'protocol.messages:SessionRequest', TrafficClass.ELECTION, FORMAT),
+        MessageKind(92, 'protocol.messages:SessionOffer', TrafficClass.ELECTION, FORMAT),
+        MessageKind(93, 'protocol.messages:SessionData', TrafficClass.BULK, FORMAT),
+        MessageKind(94, 'protocol.messages:SessionEnd', TrafficClass.ELECTION, FORMAT),
+        MessageKind(95, 'protocol.messages:KeyRejected', TrafficClass.ELECTION, FORMAT),
+    ),
+)

@@ -1,0 +1,1 @@
+"""Calls over frames, in a robot and in a station. Imports no ROS."""
