@@ -14,6 +14,7 @@ from importlib import import_module
 from typing import Any
 
 from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.graph.access import Right
 from swarm_consensus.core.graph.name import Name
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.features import FEATURES, PACKAGES
@@ -209,6 +210,7 @@ class Manifest:
     :param name: name of its directory in `features/`.
     :param requires: features whose modules it may import.
     :param schema: its `YamlSchema`: sections and checks of swarm.yaml.
+    :param rights: further rights that stations need at names of other features, by `Name.key`.
     """
 
     name: str
@@ -225,6 +227,7 @@ class Manifest:
     schema: str = ''
     executables: tuple[Executable, ...] = ()
     names: tuple[Name, ...] = ()
+    rights: tuple[tuple[str, Right], ...] = ()
 
     def own_records(self, records: Iterable[Record]) -> list[Record]:
         """Return the records that belong to this feature."""

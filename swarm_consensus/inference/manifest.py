@@ -1,5 +1,6 @@
 """Manifest of inference_node."""
 
+from swarm_consensus.core.graph.access import LOCAL, LOOK, READ_OBJECTS, newest
 from swarm_consensus.core.graph.name import service, topic
 from swarm_consensus.core.manifest import Executable, Manifest
 
@@ -33,12 +34,14 @@ MANIFEST = Manifest(
             'vision_msgs/msg/Detection2DArray',
             'Detections in the pictures of this robot.',
             rank=2,
+            stations=newest(READ_OBJECTS),
         ),
         topic(
             'detections_image',
             'sensor_msgs/msg/Image',
             'The pictures with the boxes of the detections, while somebody subscribes.',
             rank=3,
+            stations=newest(LOOK),
         ),
         service(
             'adopt_model',
@@ -48,6 +51,7 @@ MANIFEST = Manifest(
             ends=(),
             name='~/adopt_model',
             rank=27,
+            stations=LOCAL,
         ),
     ),
 )

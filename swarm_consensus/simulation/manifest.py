@@ -1,5 +1,6 @@
 """Manifest of the simulated worlds."""
 
+from swarm_consensus.core.graph.access import READ_STATUS, newest
 from swarm_consensus.core.graph.name import topic
 from swarm_consensus.core.manifest import Executable, Manifest
 
@@ -28,6 +29,7 @@ MANIFEST = Manifest(
             'Position of robots that take no tasks, for the markers.',
             overridable=False,
             rank=39,
+            stations=newest(READ_STATUS),
         ),
     ),
 )

@@ -1,5 +1,6 @@
 """Manifest of view_node."""
 
+from swarm_consensus.core.graph.access import LOCAL
 from swarm_consensus.core.graph.name import topic
 from swarm_consensus.core.manifest import Executable, Manifest
 
@@ -18,6 +19,7 @@ MANIFEST = Manifest(
             'Markers of the swarm for RViz and Foxglove.',
             name='/swarm_markers',
             rank=38,
+            stations=LOCAL,
         ),
     ),
 )

@@ -6,6 +6,8 @@ from dataclasses import dataclass
 from enum import Enum
 from functools import partial
 
+from swarm_consensus.core.graph.access import Offer
+
 CONSENSUS_NODE = 'consensus_node'
 
 # A node's endpoints at a name. Those of topics are the terms of `qos_overrides`.
@@ -37,6 +39,7 @@ class Name:
     :param overridable: whether its QoS can be set.
     :param shared: whether all robots use the same name to communicate.
     :param rank: position among the names of its kind in the default swarm.yaml.
+    :param stations: how stations may use it, or `LOCAL`. Without it, the name is not offered.
     """
 
     kind: InterfaceKind
@@ -48,6 +51,7 @@ class Name:
     overridable: bool
     shared: bool
     rank: int
+    stations: Offer | None
 
 
 def _name(
@@ -62,6 +66,7 @@ def _name(
     overridable: bool = True,
     shared: bool = False,
     rank: int = LAST,
+    stations: Offer | None = None,
 ) -> Name:
     """By default the type is one of this package, and consensus_node serves what is no topic."""
     is_topic = kind is InterfaceKind.TOPIC
@@ -70,7 +75,9 @@ def _name(
     if ends is None:
         ends = () if is_topic else SERVICE
     overridable &= is_topic
-    return Name(kind, key, type_name, description, ends, name or key, overridable, shared, rank)
+    return Name(
+        kind, key, type_name, description, ends, name or key, overridable, shared, rank, stations
+    )
 
 
 topic = partial(_name, InterfaceKind.TOPIC, 'msg')

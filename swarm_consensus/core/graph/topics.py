@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.graph.access import LOCAL, READ_STATUS, Right, Use, newest, offer
 from swarm_consensus.core.graph.name import BOTH, IN, OUT, InterfaceKind, action, service, topic
 from swarm_consensus.core.manifest import all_manifests
+
+_READ_DECISIONS = Right('read_decisions', Use.PUBLIC, 'See beliefs and decisions.', 'subject')
 
 _CORE = (
     topic(
@@ -12,17 +15,31 @@ _CORE = (
         'What the model of this robot sees, from inference_node or agent_node to consensus_node.',
         IN,
         rank=1,
+        stations=newest(_READ_DECISIONS, depth=100, by=lambda belief: belief.subject),
     ),
     topic(
-        'decision', 'Decision', 'Decisions of the swarm, as this robot learns of them.', OUT, rank=4
+        'decision',
+        'Decision',
+        'Decisions of the swarm, as this robot learns of them.',
+        OUT,
+        rank=4,
+        stations=offer(_READ_DECISIONS, latched=True),
     ),
-    topic('swarm_status', 'SwarmStatus', 'State of the swarm, as this robot sees it.', OUT, rank=5),
+    topic(
+        'swarm_status',
+        'SwarmStatus',
+        'State of the swarm, as this robot sees it.',
+        OUT,
+        rank=5,
+        stations=newest(READ_STATUS, latched=True),
+    ),
     topic(
         'radio_status',
         'RadioStatus',
         'Traffic of this robot, and the loss, round-trip time and lag of its links.',
         OUT,
         rank=6,
+        stations=newest(READ_STATUS, latched=True),
     ),
     topic(
         'inference_status',
@@ -30,6 +47,7 @@ _CORE = (
         'Why inference_node or agent_node publishes no beliefs.',
         IN,
         rank=7,
+        stations=LOCAL,
     ),
     topic(
         'flow',
@@ -37,14 +55,23 @@ _CORE = (
         'How many beliefs a second are useful while the byte budget is short.',
         OUT,
         rank=8,
+        stations=newest(READ_STATUS, latched=True),
     ),
-    topic('member_events', 'MemberEvent', 'Robots that join, leave, die and return.', OUT, rank=11),
+    topic(
+        'member_events',
+        'MemberEvent',
+        'Robots that join, leave, die and return.',
+        OUT,
+        rank=11,
+        stations=offer(READ_STATUS, depth=100, latched=True),
+    ),
     topic(
         'misbehaviour',
         'Misbehaviour',
         'Robots that are proved to have lied, with the proof.',
         OUT,
         rank=12,
+        stations=offer(READ_STATUS, latched=True),
     ),
     topic(
         'frames_control',
@@ -54,6 +81,7 @@ _CORE = (
         name='/swarm/frames/control',
         shared=True,
         rank=34,
+        stations=LOCAL,
     ),
     topic(
         'frames_belief',
@@ -63,6 +91,7 @@ _CORE = (
         name='/swarm/frames/belief',
         shared=True,
         rank=35,
+        stations=LOCAL,
     ),
     topic(
         'frames_bulk',
@@ -72,6 +101,7 @@ _CORE = (
         name='/swarm/frames/bulk',
         shared=True,
         rank=36,
+        stations=LOCAL,
     ),
     topic(
         'diagnostics',
@@ -81,6 +111,7 @@ _CORE = (
         name='/diagnostics',
         overridable=False,
         rank=37,
+        stations=newest(READ_STATUS, depth=100, by=lambda m: ' '.join(x.name for x in m.status)),
     ),
     topic(
         'radio_links',
@@ -91,17 +122,37 @@ _CORE = (
         overridable=False,
         shared=True,
         rank=40,
+        stations=LOCAL,
     ),
-    service('propose', 'Propose', 'Propose a value.', rank=1),
-    service('read', 'Read', 'Read a subject or the log.', rank=2),
-    service('transfer_leadership', 'TransferLeadership', 'Make another robot the leader.', rank=3),
+    service(
+        'propose',
+        'Propose',
+        'Propose a value.',
+        rank=1,
+        stations=offer(Right('propose', Use.CHANGE, 'Propose a value.', 'subject')),
+    ),
+    service('read', 'Read', 'Read a subject or the log.', rank=2, stations=offer(_READ_DECISIONS)),
+    service(
+        'transfer_leadership',
+        'TransferLeadership',
+        'Make another robot the leader.',
+        rank=3,
+        stations=offer(Right('transfer_leadership', Use.CHANGE, 'Choose the leader.')),
+    ),
     service(
         'change_membership',
         'ChangeMembership',
         'Choose which robots vote and which only hold the log.',
         rank=4,
+        stations=offer(Right('change_members', Use.CHANGE, 'Add and remove voters and learners.')),
     ),
-    action('decide', 'Decide', 'Wait for the decision on a subject.', rank=1),
+    action(
+        'decide',
+        'Decide',
+        'Wait for the decision on a subject.',
+        rank=1,
+        stations=offer(_READ_DECISIONS),
+    ),
 )
 
 NAMES = tuple(

@@ -2,6 +2,7 @@
 
 from functools import partial
 
+from swarm_consensus.core.graph.access import Right, Use, offer
 from swarm_consensus.core.graph.name import service
 from swarm_consensus.core.manifest import (
     ClientAttribute,
@@ -49,8 +50,20 @@ MANIFEST = Manifest(
     schema='checks:SCHEMA',
     names=(
         service(
-            'append_records', 'AppendRecords', 'Write records into a stream of this robot.', rank=10
+            'append_records',
+            'AppendRecords',
+            'Write records into a stream of this robot.',
+            rank=10,
+            stations=offer(
+                Right('append_events', Use.CHANGE, 'Write into the event log.', 'stream')
+            ),
         ),
-        service('read_records', 'ReadRecords', 'Read records of a stream of this robot.', rank=11),
+        service(
+            'read_records',
+            'ReadRecords',
+            'Read records of a stream of this robot.',
+            rank=11,
+            stations=offer(Right('read_events', Use.PRIVATE, 'Read the event log.', 'stream')),
+        ),
     ),
 )

@@ -1,7 +1,27 @@
 """Manifest of the key-value store."""
 
+from typing import Any
+
+from swarm_consensus.core.graph.access import Right, Use, offer
 from swarm_consensus.core.graph.name import OUT, service, topic
 from swarm_consensus.core.manifest import Manifest, NodeSettings, Part, RuntimePart, Verb
+
+_READ = Right('read_keys', Use.PRIVATE, 'Read the key-value store.', 'key')
+_WRITE = Right('write_keys', Use.CHANGE, 'Change the key-value store.', 'key')
+_LEASE = Right('hold_leases', Use.CHANGE, 'Create leases and keep them alive.')
+
+
+def _written(request: Any) -> tuple[str, ...]:
+    if request.operation in (request.GRANT, request.KEEP_ALIVE):
+        return ()
+    # Revoking a lease deletes its keys, which can have any name.
+    return ('' if request.operation == request.REVOKE else request.key,)
+
+
+def _read(request: Any) -> tuple[str, ...]:
+    # The prefix `a/b` also finds `a/bc`, so it needs the right for `a`.
+    return (request.key or request.prefix.rpartition('/')[0],)
+
 
 MANIFEST = Manifest(
     name='keyvalue',
@@ -24,11 +44,29 @@ MANIFEST = Manifest(
             'Changes of the key-value store, as this robot applies them.',
             OUT,
             rank=9,
+            stations=offer(_READ, latched=True),
         ),
-        service('key_value', 'KeyValue', 'Change the key-value store.', rank=7),
         service(
-            'transaction', 'Transaction', 'Change several keys at once, or none of them.', rank=8
+            'key_value',
+            'KeyValue',
+            'Change the key-value store.',
+            rank=7,
+            stations=offer(
+                _WRITE.on(_written), _LEASE.when(lambda r: r.operation in (r.GRANT, r.KEEP_ALIVE))
+            ),
         ),
-        service('range', 'Range', 'Read the key-value store.', rank=9),
+        service(
+            'transaction',
+            'Transaction',
+            'Change several keys at once, or none of them.',
+            rank=8,
+            stations=offer(
+                _WRITE.on(lambda r: (op.key for op in r.operations if op.operation != op.CHECK)),
+                _READ.on(lambda r: (op.key for op in r.operations if op.operation == op.CHECK)),
+            ),
+        ),
+        service(
+            'range', 'Range', 'Read the key-value store.', rank=9, stations=offer(_READ.on(_read))
+        ),
     ),
 )

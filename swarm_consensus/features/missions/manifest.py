@@ -1,7 +1,14 @@
 """Manifest of missions."""
 
+from swarm_consensus.core.graph.access import Right, Use, offer
 from swarm_consensus.core.graph.name import OUT, action, service, topic
 from swarm_consensus.core.manifest import Manifest, NodeSettings, Part, RuntimePart, Verb
+
+_READ = Right('read_missions', Use.PUBLIC, 'See missions and their history.')
+_QUERY = Right('query_mission', Use.PRIVATE, 'Ask the code of a mission a question.', 'mission')
+_BEGIN = Right('begin_mission', Use.CHANGE, 'Begin a mission, by the name of its code.', 'name')
+_SIGNAL = Right('signal_mission', Use.CHANGE, 'Send a signal to a mission.', 'mission')
+_CANCEL = Right('cancel_mission', Use.CHANGE, 'Cancel or forget a mission.', 'mission')
 
 MANIFEST = Manifest(
     name='missions',
@@ -33,12 +40,33 @@ MANIFEST = Manifest(
             'Changes of missions, as this robot applies them.',
             OUT,
             rank=23,
+            stations=offer(_READ),
         ),
         service(
-            'change_mission', 'ChangeMission', 'Begin, signal, cancel and forget missions.', rank=21
+            'change_mission',
+            'ChangeMission',
+            'Begin, signal, cancel and forget missions.',
+            rank=21,
+            stations=offer(
+                _BEGIN.when(lambda r: r.operation == r.BEGIN),
+                _SIGNAL.when(lambda r: r.operation == r.SIGNAL),
+                _CANCEL.when(lambda r: r.operation in (r.CANCEL, r.FORGET)),
+            ),
         ),
-        service('query_mission', 'QueryMission', 'Ask the code of a mission a question.', rank=22),
-        service('list_missions', 'ListMissions', 'List missions.', rank=23),
-        action('run_mission', 'RunMission', 'Begin a mission and wait for its end.', rank=3),
+        service(
+            'query_mission',
+            'QueryMission',
+            'Ask the code of a mission a question.',
+            rank=22,
+            stations=offer(_QUERY),
+        ),
+        service('list_missions', 'ListMissions', 'List missions.', rank=23, stations=offer(_READ)),
+        action(
+            'run_mission',
+            'RunMission',
+            'Begin a mission and wait for its end.',
+            rank=3,
+            stations=offer(_BEGIN, _READ, cancel=(_CANCEL,)),
+        ),
     ),
 )

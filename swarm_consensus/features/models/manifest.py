@@ -2,12 +2,15 @@
 
 from functools import partial
 
+from swarm_consensus.core.graph.access import LOCAL, Right, Use, offer
 from swarm_consensus.core.graph.name import IN, OUT, service, topic
 from swarm_consensus.core.manifest import Manifest, MessageKind, NodeSettings, Part, RuntimePart
 from swarm_consensus.core.transport.frame import TrafficClass
 
 _message = partial(MessageKind, traffic_class=TrafficClass.BULK, named_only=True, log_guests=True)
 
+_READ = Right('read_models', Use.PRIVATE, 'Read the parameters of shared models.', 'model')
+_CHANGE = Right('change_models', Use.CHANGE, 'Contribute to shared models and merge them.', 'model')
 
 MANIFEST = Manifest(
     name='models',
@@ -42,25 +45,37 @@ MANIFEST = Manifest(
             'Parameters of shared models that the swarm has decided.',
             OUT,
             rank=24,
+            stations=offer(_READ, depth=10, latched=True),
         ),
         topic(
-            'model_candidate', 'ModelVersion', 'Parameters of shared models to try.', OUT, rank=25
+            'model_candidate',
+            'ModelVersion',
+            'Parameters of shared models to try.',
+            OUT,
+            rank=25,
+            stations=LOCAL,
         ),
-        topic('model_trial', 'ModelTrial', 'Results of these trials.', IN, rank=26),
+        topic('model_trial', 'ModelTrial', 'Results of these trials.', IN, rank=26, stations=LOCAL),
         service(
             'contribute_model',
             'ContributeModel',
             'Hand in what this robot learnt of a shared model.',
             rank=24,
+            stations=offer(_CHANGE),
         ),
         service(
-            'read_model', 'ReadModel', 'Read the parameters in force of a shared model.', rank=25
+            'read_model',
+            'ReadModel',
+            'Read the parameters in force of a shared model.',
+            rank=25,
+            stations=offer(_READ),
         ),
         service(
             'merge_model',
             'MergeModel',
             'Merge contributions, try the result and decide on it.',
             rank=26,
+            stations=offer(_CHANGE),
         ),
     ),
 )

@@ -1,5 +1,6 @@
 """Manifest of the object map."""
 
+from swarm_consensus.core.graph.access import LOCAL, READ_OBJECTS, READ_STATUS, newest
 from swarm_consensus.core.graph.name import BOTH, IN, OUT, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
@@ -38,6 +39,7 @@ MANIFEST = Manifest(
             'Detections of this robot, with their places.',
             IN,
             rank=27,
+            stations=LOCAL,
         ),
         topic(
             'tracks',
@@ -45,6 +47,7 @@ MANIFEST = Manifest(
             'The tracks of this robot, with lasting ids.',
             OUT,
             rank=28,
+            stations=newest(READ_OBJECTS),
         ),
         topic(
             'objects',
@@ -52,6 +55,7 @@ MANIFEST = Manifest(
             'The map of objects of all robots, with the same ids at each.',
             OUT,
             rank=29,
+            stations=newest(READ_OBJECTS),
         ),
         topic(
             'object_map',
@@ -59,6 +63,7 @@ MANIFEST = Manifest(
             'The same map, with the velocity, earlier ids and voters of each object.',
             OUT,
             rank=30,
+            stations=newest(READ_OBJECTS, latched=True),
         ),
         topic(
             'localization_pose',
@@ -66,6 +71,7 @@ MANIFEST = Manifest(
             'With `map_from_objects`: where this robot is in `map`, with the covariance.',
             OUT,
             rank=31,
+            stations=newest(READ_STATUS),
         ),
         topic(
             'tf',
@@ -77,6 +83,7 @@ MANIFEST = Manifest(
             name='/tf',
             overridable=False,
             rank=32,
+            stations=LOCAL,
         ),
         topic(
             'tf_static',
@@ -86,6 +93,7 @@ MANIFEST = Manifest(
             name='/tf_static',
             overridable=False,
             rank=33,
+            stations=LOCAL,
         ),
     ),
 )

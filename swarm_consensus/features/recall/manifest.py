@@ -2,6 +2,7 @@
 
 from functools import partial
 
+from swarm_consensus.core.graph.access import Right, Use, offer
 from swarm_consensus.core.graph.name import service
 from swarm_consensus.core.manifest import (
     ClientAttribute,
@@ -49,8 +50,18 @@ MANIFEST = Manifest(
     schema='checks:SCHEMA',
     names=(
         service(
-            'remember', 'Remember', 'Have this robot remember something; with `memory`.', rank=12
+            'remember',
+            'Remember',
+            'Have this robot remember something; with `memory`.',
+            rank=12,
+            stations=offer(Right('remember', Use.CHANGE, 'Store a memory.', 'kind')),
         ),
-        service('recall', 'Recall', 'Ask what the robots remember; with `memory`.', rank=13),
+        service(
+            'recall',
+            'Recall',
+            'Ask what the robots remember; with `memory`.',
+            rank=13,
+            stations=offer(Right('recall', Use.PRIVATE, 'Search memories, with their thumbnails.')),
+        ),
     ),
 )

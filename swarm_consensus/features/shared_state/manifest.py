@@ -1,5 +1,6 @@
 """Manifest of the shared state."""
 
+from swarm_consensus.core.graph.access import Right, Use, offer
 from swarm_consensus.core.graph.name import OUT, service, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
@@ -12,6 +13,8 @@ from swarm_consensus.core.manifest import (
     Verb,
 )
 from swarm_consensus.core.transport.frame import TrafficClass
+
+_READ = Right('read_shared', Use.PRIVATE, 'Read the shared state.', 'key')
 
 MANIFEST = Manifest(
     name='shared_state',
@@ -50,8 +53,21 @@ MANIFEST = Manifest(
             'Changes of the shared state, as this robot learns of them.',
             OUT,
             rank=10,
+            stations=offer(_READ),
         ),
-        service('shared_change', 'SharedChange', 'Change the shared state.', rank=14),
-        service('shared_read', 'SharedRead', 'Read the shared state.', rank=15),
+        service(
+            'shared_change',
+            'SharedChange',
+            'Change the shared state.',
+            rank=14,
+            stations=offer(Right('write_shared', Use.CHANGE, 'Change the shared state.', 'key')),
+        ),
+        service(
+            'shared_read',
+            'SharedRead',
+            'Read the shared state.',
+            rank=15,
+            stations=offer(_READ.on(lambda r: (r.key or r.prefix.rpartition('/')[0],))),
+        ),
     ),
 )

@@ -1,5 +1,6 @@
 """Manifest of the fleet stop."""
 
+from swarm_consensus.core.graph.access import LOCAL, READ_STATUS, Right, Use, newest, offer
 from swarm_consensus.core.graph.name import IN, OUT, service, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
@@ -16,6 +17,10 @@ from swarm_consensus.core.manifest import (
 from swarm_consensus.core.transport.frame import TrafficClass
 
 VELOCITY_GATE = 'velocity_gate'
+
+_STOP = Right('stop_robots', Use.CHANGE, 'Stop all robots. Every role has this right.')
+_RELEASE = Right('release_stop', Use.CHANGE, 'Release a stop.')
+_ALONE = Right('release_alone', Use.CHANGE, 'Release one robot that hears no majority.')
 
 MANIFEST = Manifest(
     name='stop',
@@ -56,21 +61,39 @@ MANIFEST = Manifest(
         ),
     ),
     names=(
-        topic('stop_button', 'std_msgs/msg/Bool', 'True stops all robots.', IN, rank=13),
-        topic('stop_state', 'StopState', 'Whether this robot may move.', OUT, rank=14),
-        topic('gate_state', 'GateState', 'Whether this robot is at rest.', IN, rank=15),
+        topic(
+            'stop_button',
+            'std_msgs/msg/Bool',
+            'True stops all robots.',
+            IN,
+            rank=13,
+            stations=LOCAL,
+        ),
+        topic(
+            'stop_state',
+            'StopState',
+            'Whether this robot may move.',
+            OUT,
+            rank=14,
+            stations=newest(READ_STATUS, latched=True, urgent=True),
+        ),
+        topic(
+            'gate_state', 'GateState', 'Whether this robot is at rest.', IN, rank=15, stations=LOCAL
+        ),
         topic(
             'gate_hold',
             'std_msgs/msg/String',
             'Why velocity_gate holds this robot by its own decision.',
             IN,
             rank=16,
+            stations=LOCAL,
         ),
         topic(
             'cmd_vel',
             'geometry_msgs/msg/TwistStamped',
             'Velocities for the base, from velocity_gate.',
             rank=17,
+            stations=LOCAL,
         ),
         topic(
             'cmd_vel_in',
@@ -78,8 +101,25 @@ MANIFEST = Manifest(
             'Velocities of the controller, to velocity_gate.',
             overridable=False,
             rank=18,
+            stations=LOCAL,
         ),
-        service('stop', 'Stop', 'Stop all robots.', rank=5),
-        service('release_stop', 'ReleaseStop', 'End a stop.', rank=6),
+        service(
+            'stop',
+            'Stop',
+            'Stop all robots.',
+            rank=5,
+            stations=offer(
+                _STOP.when(lambda r: r.stop), READ_STATUS.when(lambda r: not r.stop), urgent=True
+            ),
+        ),
+        service(
+            'release_stop',
+            'ReleaseStop',
+            'End a stop.',
+            rank=6,
+            stations=offer(
+                _RELEASE.when(lambda r: not r.alone), _ALONE.when(lambda r: r.alone), urgent=True
+            ),
+        ),
     ),
 )

@@ -2,6 +2,7 @@
 
 from functools import partial
 
+from swarm_consensus.core.graph.access import LOCAL, Right, Use, newest, offer
 from swarm_consensus.core.graph.name import IN, OUT, action, service, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
@@ -19,6 +20,9 @@ from swarm_consensus.core.transport.frame import TrafficClass
 _message = partial(MessageKind, traffic_class=TrafficClass.BELIEF, named_only=True, log_guests=True)
 
 NAV_WORKER = 'nav_worker'
+
+_READ = Right('read_tasks', Use.PUBLIC, 'See tasks and workers.')
+_ADD = Right('add_task', Use.CHANGE, 'Add a task.', 'task', lambda request: (request.task.task,))
 
 MANIFEST = Manifest(
     name='tasks',
@@ -73,14 +77,23 @@ MANIFEST = Manifest(
             'Says that this robot takes tasks, and where it is.',
             IN,
             rank=19,
+            stations=newest(_READ),
         ),
-        topic('task_order', 'TaskOrder', 'Tasks that this robot has to do.', OUT, rank=20),
+        topic(
+            'task_order',
+            'TaskOrder',
+            'Tasks that this robot has to do.',
+            OUT,
+            rank=20,
+            stations=offer(_READ, depth=20),
+        ),
         topic(
             'battery_state',
             'sensor_msgs/msg/BatteryState',
             'The battery of this robot, for nav_worker.',
             overridable=False,
             rank=21,
+            stations=LOCAL,
         ),
         topic(
             'task_events',
@@ -88,23 +101,38 @@ MANIFEST = Manifest(
             'Changes of tasks, as this robot applies them.',
             OUT,
             rank=22,
+            stations=offer(_READ),
         ),
-        service('add_task', 'AddTask', 'Add a task at a place.', rank=16),
+        service('add_task', 'AddTask', 'Add a task at a place.', rank=16, stations=offer(_ADD)),
         service(
             'add_task_with_data',
             'AddTaskWithData',
             'Add a task that has data, or is at an object of the map.',
             rank=17,
+            stations=offer(_ADD),
         ),
-        service('cancel_task', 'CancelTask', 'Cancel a task.', rank=18),
-        service('list_tasks', 'ListTasks', 'List tasks.', rank=19),
-        service('report_task', 'ReportTask', 'Report the result of a task of this robot.', rank=20),
+        service(
+            'cancel_task',
+            'CancelTask',
+            'Cancel a task.',
+            rank=18,
+            stations=offer(Right('cancel_task', Use.CHANGE, 'Cancel a task.', 'task')),
+        ),
+        service('list_tasks', 'ListTasks', 'List tasks.', rank=19, stations=offer(_READ)),
+        service(
+            'report_task',
+            'ReportTask',
+            'Report the result of a task of this robot.',
+            rank=20,
+            stations=LOCAL,
+        ),
         action(
             'navigate_to_pose',
             'nav2_msgs/action/NavigateToPose',
             'Drive this robot to a place; Nav2 offers it.',
             ends=(),
             rank=2,
+            stations=LOCAL,
         ),
     ),
 )

@@ -20,11 +20,9 @@ import uuid
 from swarm_consensus.client import AsyncioSwarmClient, KeyChange, KeyRange, Status, SwarmClientError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.features.agents.manifest import APPROVALS, NO, YES
 from swarm_consensus.features.keyvalue.protocol.operations import Item, ResultStatus
 
-PREFIX = 'swarm_approvals/'
-YES = b'yes '
-NO = b'no '
 # A person must read the whole request, so it has to fit on one screen.
 CHARACTERS_MAX = 2000
 TOO_LATE = 'too late: it no longer waits'
@@ -101,7 +99,7 @@ class Approvals:
         """
         lease = await self._swarm.grant(self._wait_s + SPARE_S, timeout=REQUEST_S)
         lease.raise_for_status()
-        key = f'{PREFIX}{uuid.uuid4().hex}'
+        key = f'{APPROVALS}{uuid.uuid4().hex}'
         try:
             put = await self._swarm.put(
                 key, asked, lease=lease.lease, expected_version=0, timeout=REQUEST_S
@@ -153,7 +151,7 @@ async def open_questions(swarm: AsyncioSwarmClient) -> AsyncIterator[list[Pendin
     """
     found = await _read(swarm)
     yield questions_in(found.items)
-    async for _ in swarm.key_events(PREFIX, from_index=found.applied_index + 1):
+    async for _ in swarm.key_events(APPROVALS, from_index=found.applied_index + 1):
         yield await questions_now(swarm)
 
 
@@ -163,7 +161,7 @@ async def questions_now(swarm: AsyncioSwarmClient) -> list[PendingApproval]:
 
 
 async def _read(swarm: AsyncioSwarmClient) -> KeyRange:
-    found = await swarm.range(PREFIX, linearizable=False, timeout=REQUEST_S)
+    found = await swarm.range(APPROVALS, linearizable=False, timeout=REQUEST_S)
     return found.raise_for_status()
 
 

@@ -1,0 +1,178 @@
+"""
+The table of everything that a robot offers to stations; the gateway and the station share it.
+
+It follows from the `Name`s of the manifests and from swarm.yaml. An action becomes its three
+services and two topics. A call names its endpoint by number, so no name travels on the link.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from enum import Enum
+import hashlib
+from importlib import import_module
+import re
+from typing import TYPE_CHECKING, Any
+
+from swarm_consensus.core.graph.access import LOOK, READ_TOPICS, Offer, newest
+from swarm_consensus.core.graph.name import InterfaceKind, Name
+from swarm_consensus.core.graph.topic_names import validate_topic
+from swarm_consensus.core.graph.topics import NAMES
+from swarm_consensus.core.manifest import all_manifests, check_unique
+from swarm_consensus.inference.image_topics import PICTURES
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.settings.swarm import Robot, Swarm
+
+# The payload that opens a topic: with the messages that a latched topic keeps, or without them.
+WITH_HISTORY = b'\1'
+LIVE_ONLY = b''
+
+_IMAGES = {'image': 'sensor_msgs/msg/Image', 'compressed_image': 'sensor_msgs/msg/CompressedImage'}
+_MESSAGE_TYPE = re.compile(r'[a-z][a-z0-9_]*/msg/[A-Z][A-Za-z0-9]*')
+
+
+class ActionPart(Enum):
+    """The services and topics of an action, by the last word of their names."""
+
+    SEND_GOAL = 'send_goal'
+    CANCEL_GOAL = 'cancel_goal'
+    GET_RESULT = 'get_result'
+    FEEDBACK = 'feedback'
+    STATUS = 'status'
+
+
+@dataclass(frozen=True)
+class Endpoint:
+    """
+    A service or topic that stations can use.
+
+    :param key: `Name.key`, followed by `/<part>` for an action; or an entry of `station_topics`.
+    :param kind: SERVICE or TOPIC.
+    :param type: name of its type; for a part of an action, of the action.
+    :param name: name in the ROS graph, absolute or relative to the robot's namespace.
+    :param offer: its rights, QoS and urgency.
+    :param action: `Name.key` of the action that it is a `part` of, or ''.
+    """
+
+    key: str
+    kind: InterfaceKind
+    type: str
+    name: str
+    offer: Offer
+    action: str = ''
+    part: ActionPart | None = None
+
+    @property
+    def number(self) -> int:
+        """The 32-bit number by which a call names the endpoint."""
+        return int.from_bytes(hashlib.blake2b(self.key.encode(), digest_size=4).digest(), 'big')
+
+    def load_type(self) -> Any:
+        """
+        Import the class of the message or service; this needs ROS.
+
+        :raises ValueError: the type is not installed.
+        """
+        package, directory, name = self.type.split('/')
+        try:
+            found = getattr(import_module(f'{package}.{directory}'), name)
+        except (ImportError, AttributeError):
+            raise ValueError(f'the type {self.type} is not installed') from None
+        return found if self.part is None else getattr(found.Impl, _ACTION_TYPES[self.part])
+
+
+_ACTION_TYPES = {
+    ActionPart.SEND_GOAL: 'SendGoalService',
+    ActionPart.CANCEL_GOAL: 'CancelGoalService',
+    ActionPart.GET_RESULT: 'GetResultService',
+    ActionPart.FEEDBACK: 'FeedbackMessage',
+    ActionPart.STATUS: 'GoalStatusMessage',
+}
+
+
+def endpoints(topics: Iterable[str], renames: Mapping[str, str]) -> dict[int, Endpoint]:
+    """
+    Return the endpoints of a robot by number.
+
+    :param topics: further topics, written as in `station_topics`.
+    :param renames: new names by `Name.key`.
+    :raises ValueError: an entry of `topics` is invalid.
+    """
+    found = [each for name in NAMES for each in _declared(name, renames.get(name.key) or name.name)]
+    taken = {each.name for each in found}
+    found += [each for each in map(_chosen, dict.fromkeys(topics)) if each.name not in taken]
+    check_unique('endpoint number', ((each.number, each.key) for each in found))
+    return {each.number: each for each in found}
+
+
+def mirrored_endpoints(swarm: Swarm, robot: Robot) -> dict[int, Endpoint]:
+    """Return the endpoints of a robot or guest, with their absolute names on a station."""
+    chosen = robot.consensus.get('station_topics', [])
+    assert isinstance(chosen, list), 'the parameter is a list'
+    declared = {name.key for name in NAMES}
+    found = {}
+    for number, each in endpoints([*map(str, chosen), *cameras(robot)], renames(swarm)).items():
+        # Each robot has a graph of its own, so two of them can use the same absolute name.
+        common = each.name.startswith('/') and (each.action or each.key) in declared
+        name = each.name if common else f'{robot.namespace}/{_below(robot.namespace, each.name)}'
+        found[number] = replace(each, name=name)
+    return found
+
+
+def renames(swarm: Swarm) -> dict[str, str]:
+    """Return the new names that swarm.yaml gives, by `Name.key`."""
+    return {key: str(each['name']) for key, each in swarm.topics.items() if each.get('name')}
+
+
+def cameras(robot: Robot) -> list[str]:
+    """Return the image topics that the models of a robot read, written as in `station_topics`."""
+    inputs = [
+        *((node.parameters, 'image') for node in robot.inference),
+        *((node.parameters, 'none') for node in robot.judges),
+    ]
+    found = [
+        f'{values.get("topic") or PICTURES[kind]}:{_IMAGES[kind]}'
+        for values, default in inputs
+        if (kind := str(values.get('input', default))) in _IMAGES
+    ]
+    return list(dict.fromkeys(found))
+
+
+def _below(namespace: str, name: str) -> str:
+    return name.removeprefix(f'{namespace}/').lstrip('/')
+
+
+def _declared(name: Name, graph_name: str) -> Iterator[Endpoint]:
+    if name.stations is None or not name.stations.rights:
+        return
+    added = [right for each in all_manifests() for key, right in each.rights if key == name.key]
+    offer = replace(name.stations, rights=(*name.stations.rights, *added))
+    if name.kind is not InterfaceKind.ACTION:
+        yield Endpoint(name.key, name.kind, name.type, graph_name, offer)
+        return
+    for part in ActionPart:
+        is_status = part is ActionPart.STATUS
+        is_topic = is_status or part is ActionPart.FEEDBACK
+        yield Endpoint(
+            f'{name.key}/{part.value}',
+            InterfaceKind.TOPIC if is_topic else InterfaceKind.SERVICE,
+            name.type,
+            f'{graph_name}/_action/{part.value}',
+            replace(offer, depth=1, latched=True, newest_only=True) if is_status else offer,
+            name.key,
+            part,
+        )
+
+
+def _chosen(entry: str) -> Endpoint:
+    name, _, kind = entry.partition(':')
+    if not name or name.startswith('~') or '{' in name or not _MESSAGE_TYPE.fullmatch(kind):
+        raise ValueError(
+            f'station_topics: {entry!r} is not a name and a type, such as '
+            "'scan:sensor_msgs/msg/LaserScan'"
+        )
+    validate_topic('station_topics', name)
+    right = LOOK if kind in _IMAGES.values() else READ_TOPICS.on(lambda _: (name,))
+    return Endpoint(entry, InterfaceKind.TOPIC, kind, name, newest(right))
