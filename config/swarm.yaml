@@ -52,6 +52,20 @@ keys:
   # key file. Empty: no keys, and frames are not signed.
   #folder: ""
 
+# Robots and stations that made their own key, each with its role.
+members:
+  #alice:
+    # Its public key, as `swarm keys FILE --own NAME` prints it. Required.
+    #key: ""
+    # `robot`, or the role of a station: `operator`, `observer` or a name from `roles`.
+    #role: robot
+
+# Roles besides robot, operator and observer. A value may be just the list of rights.
+roles:
+  #pilot:
+    # What the role may do, such as `add_task` or `propose:mode`. Every role may stop the fleet.
+    #rights: []
+
 # Other names and QoS. A value is a new name, relative to the namespace of each robot or absolute,
 # or a mapping: {name: ..., depth: 50, reliability: reliable}.
 topics:

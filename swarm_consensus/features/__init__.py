@@ -13,6 +13,7 @@ FEATURES = (
     'event_log',
     'agents',
     'stations',
+    'access',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

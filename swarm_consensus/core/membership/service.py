@@ -100,7 +100,8 @@ class MembershipService:
         forget: Callable[[str], None],
     ) -> None:
         self._forget = forget
-        admitted = None if keys is None else frozenset(keys.public.robots)
+        ring = None if keys is None else keys.keyring()
+        admitted = None if ring is None else frozenset(filter(ring.is_robot, ring.holders))
         if not config.open_membership:
             admitted = frozenset(config.robots)
         self._swim = Swim(swim_config(config, incarnation, admitted), random)

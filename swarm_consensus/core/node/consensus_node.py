@@ -61,6 +61,7 @@ from swarm_consensus.core.storage.recovery import (
 )
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.transport.keyring import Keyring
     from swarm_consensus.core.transport.keys import Keys
 
 # Permanent storage errors. A lock conflict or a full disk may be temporary.
@@ -81,6 +82,7 @@ class ConsensusNode(ManagedNode):
         )
         self._config: RuntimeConfig | None = None
         self._swarm_keys: Keys | None = None
+        self._keyring: Keyring | None = None
         self._record: Path | None = None
         self._configured: dict[str, Any] = {}
         self._driver: Driver | None = None
@@ -111,6 +113,7 @@ class ConsensusNode(ManagedNode):
             )
         except ValueError as error:
             raise StartError(str(error)) from None
+        self._keyring = None if self._swarm_keys is None else self._swarm_keys.keyring()
         self._record = record_folder_from(values)
         self._create_entities(config)
         self._config = config
@@ -142,6 +145,7 @@ class ConsensusNode(ManagedNode):
             failed=self._failed,
             taps=self._taps,
             format_in_force=self._format_in_force,
+            keyring=self._keyring,
         )
         enabled = list(enabled_parts(values))
         for make in (
@@ -260,6 +264,7 @@ class ConsensusNode(ManagedNode):
                 records_lost=opened.records_lost,
                 before=opened.before,
                 keys=self._swarm_keys,
+                keyring=self._keyring,
                 **arguments,
             )
             return self._runtime

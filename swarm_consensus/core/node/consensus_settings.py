@@ -14,6 +14,7 @@ from swarm_consensus.core.decisions.types import Gossip, Level
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.events import Tuned
 from swarm_consensus.core.settings.consensus import ConsensusSettings, feature_groups
+from swarm_consensus.core.settings.member_parameters import MemberSettings, RoleSettings
 from swarm_consensus.core.settings.swarm_paths import expanded
 from swarm_consensus.core.storage.folder import default_folder, robot_folder
 from swarm_consensus.core.storage.recovery import OnDamage
@@ -149,10 +150,18 @@ def keys_from(values: Mapping[str, Any]) -> Keys | None:
     if not folder:
         return None
     # Imported late, because robots without keys need no cryptography.
-    from swarm_consensus.core.transport.key_files import load_keys
+    from swarm_consensus.core.transport.key_files import key_holder, load_keys
 
     robots = [str(name) for name in values['robots']]
-    return load_keys(expanded(folder), swarm, robot, robots)
+    members = tuple(
+        key_holder(name, MemberSettings.from_values(values, f'member.{name}.'))
+        for name in values.get('members', ())
+    )
+    roles = {
+        name: RoleSettings.from_values(values, f'role.{name}.').rights
+        for name in values.get('roles', ())
+    }
+    return load_keys(expanded(folder), swarm, robot, robots, members, roles)
 
 
 def on_damage_from(values: Mapping[str, Any]) -> OnDamage:

@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 import threading
-from typing import Any, ClassVar, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, Generic, TypeVar
 
 from rclpy.callback_groups import CallbackGroup
 from rclpy.qos import QoSProfile
@@ -24,6 +24,9 @@ from swarm_consensus.core.node.topic_taps import TopicTaps
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.driver import Driver
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.transport.keyring import Keyring
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,6 +44,7 @@ class PartContext:
     :param remember: callbacks that store memories for parts created later; empty if recall is
         disabled.
     :param format_in_force: returns the format that the swarm currently uses; thread-safe.
+    :param keyring: the valid keys and their roles; None if the swarm has no keys.
     """
 
     node: ManagedNode
@@ -53,6 +57,7 @@ class PartContext:
     taps: TopicTaps = field(default_factory=TopicTaps)
     remember: list[Callable[[Any], None]] = field(default_factory=list)
     format_in_force: Callable[[], int] = lambda: 1
+    keyring: Keyring | None = None
 
 
 class NodePart:

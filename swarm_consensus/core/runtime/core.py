@@ -27,6 +27,7 @@ from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import TrafficClass
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.transport.keyring import Keyring
     from swarm_consensus.core.transport.keys import Keys
     from swarm_consensus.core.transport.signing import Verifier
 
@@ -62,6 +63,7 @@ class Core:
     :param records: records restored from storage, which are persisted separately from the log.
     :param records_lost: whether some of the records were lost.
     :param keys: this robot's keys; None if the swarm has no keys.
+    :param keyring: the valid keys and their roles; None if the swarm has no keys.
     :param verifier: signature verifier; None if the swarm has no keys.
     :param arguments: the keyword arguments of `RobotRuntime` that are meant for features.
     :param carried: feature items carried by the evidence relay.
@@ -82,6 +84,7 @@ class Core:
     records: Sequence[Record]
     records_lost: bool
     keys: Keys | None
+    keyring: Keyring | None
     verifier: Verifier | None
     arguments: Mapping[str, Any]
     raft: Raft

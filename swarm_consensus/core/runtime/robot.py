@@ -73,6 +73,7 @@ from swarm_consensus.core.transport.guard import Guard
 from swarm_consensus.core.transport.hashes import swarm_hash
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.transport.keyring import Keyring
     from swarm_consensus.core.transport.keys import Keys
 
 FeatureT = TypeVar('FeatureT', bound=Feature)
@@ -105,11 +106,13 @@ class RobotRuntime:
     :param records: restored records of this robot's agreement messages and of the shared state.
     :param records_lost: whether some of the records were lost.
     :param keys: this robot's keys; None if the swarm has no keys, so nothing is signed.
+    :param keyring: the keyring to keep up to date; by default a new one from `keys`.
     :param codec: codec for the message batches in frames.
     :param release_format: newest format whose frames are read; a replay passes that of the release
         that made the recording.
     :param arguments: arguments for features, as their manifests declare them.
     :ivar features: the robot's features.
+    :ivar keyring: the valid keys and their roles; None if the swarm has no keys.
     :ivar disk: the storage, which signals when it is writing.
     """
 
@@ -127,6 +130,7 @@ class RobotRuntime:
         records_lost: bool = False,
         before: int | None = None,
         keys: Keys | None = None,
+        keyring: Keyring | None = None,
         codec: Codec[Any] = MESSAGES,
         release_format: int = NEWEST_FORMAT,
         **arguments: Any,
@@ -141,6 +145,7 @@ class RobotRuntime:
             nonce |= DIRECT_BIT
         counters = FrameCounters()
         swarm = swarm_hash(config.swarm)
+        self.keyring = keyring = None if keys is None else keyring or keys.keyring()
         verifier = None if keys is None else keys.verifier()
         self._guard: Guard[object] = Guard(
             robot=config.robot,
@@ -172,7 +177,7 @@ class RobotRuntime:
             nonce,
             now_ns,
             signed=keys is not None,
-            liars=0 if keys is None else keys.public.faults_max,
+            liars=keys.public.faults_max if keys and keys.public else 0,
         )
         self._losses = LossNotices()
         self._past = Past(config.robot, nonce, incarnation, before, restored)
@@ -217,6 +222,7 @@ class RobotRuntime:
             records=records,
             records_lost=records_lost,
             keys=keys,
+            keyring=keyring,
             verifier=verifier,
             arguments=arguments,
             raft=self._raft,

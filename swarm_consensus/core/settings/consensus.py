@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal, Self
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.settings import SubjectSettings
 from swarm_consensus.core.manifest import manifests
+from swarm_consensus.core.settings.member_parameters import MemberSettings, RoleSettings
 from swarm_consensus.core.settings.parameter import (
     DERIVED,
     MILLISECOND,
@@ -47,6 +48,10 @@ class ConsensusSettings(SettingsGroup):
     keys_folder: str = ''
     """Directory with the keys of the swarm and of this robot (`swarm keys`). Empty: the swarm has
     no keys, and frames are not signed."""
+    members: Annotated[tuple[str, ...], Option(entries=('member', MemberSettings))] = ()
+    """Robots and stations that made their own key; `member.<name>.key` and `.role` set each."""
+    roles: Annotated[tuple[str, ...], Option(entries=('role', RoleSettings))] = ()
+    """Roles besides the built-in ones; `role.<name>.rights` sets the rights of each."""
     tick_ns: Annotated[int, Option(0.001, 1.0, 's')] = 20 * MILLISECOND
     """Length of a tick, the unit of all protocol timers."""
     heartbeat_ticks: Annotated[int, Option(1, 1000, 'ticks')] = 5

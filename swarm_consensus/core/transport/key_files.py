@@ -2,25 +2,31 @@
 Key files of a swarm, in one directory per swarm: `public.yaml` and a `<robot>.key` per robot.
 
 A robot needs `public.yaml` and its own file, which only its user may read. A hash links the files
-that were generated together. The files are human-readable. Errors give the file, line and remedy,
-and never contain a secret.
+that were dealt together. A member that made its own key has only its own file, and swarm.yaml lists
+the public key. The files are human-readable. Errors give the file, line and remedy, and never
+contain a secret.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 import json
 import os
 from pathlib import Path
 import re
 import stat
+from types import MappingProxyType
 
 import yaml
 
 from swarm_consensus.core.base.typed_text import decoded, plain
+from swarm_consensus.core.settings.member_parameters import MemberSettings
 from swarm_consensus.core.transport import curve
 from swarm_consensus.core.transport.errors import KeysError
+from swarm_consensus.core.transport.keyring import KeyHolder
 from swarm_consensus.core.transport.keys import Keys, PublicKeys
+from swarm_consensus.core.transport.signing import SEED_BYTES
 
 PUBLIC_FILE = 'public.yaml'
 KEY_SUFFIX = '.key'
@@ -32,6 +38,8 @@ _STRAIGHT = str.maketrans('\u201c\u201d\u201e\u201f\u2018\u2019\u201a\u201b', '"
 _KEY_MODE = 0o600
 _PUBLIC_MODE = 0o644
 _DEAL = '`swarm keys`'
+_OWN = '`swarm keys FILE --own NAME`'
+_OWN_FIELDS = ('version', 'swarm', 'name', 'signing_key')
 _PUBLIC_FIELDS = ('version', 'swarm', 'robots', 'coin')
 _COIN_FIELDS = ('faults_max', 'commitments')
 _KEY_FIELDS = ('version', 'swarm', 'robot', 'public', 'signing_key', 'coin_share')
@@ -51,20 +59,109 @@ def key_file(robot: str) -> str:
 # -- reading ---------------------------------------------------------------------------------------
 
 
-def load_keys(folder: Path, swarm: str, robot: str, robots: Iterable[str]) -> Keys:
+def public_key_from(text: str) -> bytes:
     """
-    Load and validate the keys of a robot.
+    Decode a public key as `swarm keys` prints it.
 
-    :param robots: all robots of the swarm; each must have a key.
+    :raises ValueError: the text is not a public key.
+    """
+    if len(text) != 2 * curve.POINT_BYTES or not _HEX.fullmatch(text):
+        raise ValueError(f'must be the {2 * curve.POINT_BYTES} hex digits that {_OWN} prints')
+    if not curve.is_point(key := bytes.fromhex(text)):
+        raise ValueError('is not an Ed25519 public key; copy it again')
+    return key
+
+
+def key_holder(name: str, given: MemberSettings) -> KeyHolder:
+    """
+    Convert an entry of `members`.
+
+    :raises ValueError: its key is invalid.
+    """
+    try:
+        return KeyHolder(name, public_key_from(given.key), given.role)
+    except ValueError as error:
+        raise ValueError(f'members.{name}.key {error}') from None
+
+
+def load_keys(
+    folder: Path,
+    swarm: str,
+    robot: str,
+    robots: Iterable[str],
+    members: tuple[KeyHolder, ...] = (),
+    roles: Mapping[str, tuple[str, ...]] = MappingProxyType({}),
+) -> Keys:
+    """
+    Load and validate the keys of a robot or station.
+
+    :param robots: all robots of the swarm; each must have a dealt key or be among `members`.
+    :param members: the members that swarm.yaml lists with a key; likewise `roles`.
     :raises KeysError: the keys are missing or invalid.
     """
-    public = load_public(folder, swarm, robots)
+    listed = {member.name: member.key for member in members}
+    unlisted = [name for name in robots if name not in listed]
+    public = None
+    if not members or (folder / PUBLIC_FILE).exists():
+        public = load_public(folder, swarm, unlisted)
+    elif unlisted:
+        raise KeysError(
+            folder / PUBLIC_FILE,
+            f'is missing, and `members` of swarm.yaml has no key of {", ".join(unlisted)}; copy '
+            f'the file from the directory that {_DEAL} wrote, or run {_OWN} on each of them',
+        )
     try:
         path = folder / key_file(robot)
     except ValueError as error:
         raise KeysError(folder, str(error)) from None
-    text = _read(path, secret=True)
-    fields = _Fields(path, _root(path, text), _KEY_FIELDS)
+    if not path.exists() and (public is None or robot in listed):
+        raise KeysError(path, f'is missing; make the key of {robot} on its machine with {_OWN}')
+    root = _root(path, _read(path, secret=True))
+    if _is_own(root):
+        keys = Keys(robot, public, _own_key(path, root, swarm, robot))
+    else:
+        keys = _dealt_keys(path, root, public or load_public(folder, swarm, ()), robot)
+    keys = replace(keys, members=members, roles=roles)
+    own, named = keys.signer().public_key, keys.keyring().key(robot)
+    if named not in (None, own):
+        raise KeysError(
+            path,
+            f'does not match the key of {robot} in '
+            f'{"`members` of swarm.yaml" if robot in listed else PUBLIC_FILE}; if this file is the '
+            f'right one, write `members: {{{robot}: {{key: {own.hex()}}}}}` in swarm.yaml',
+        )
+    return keys
+
+
+def own_key_names(folder: Path) -> list[str]:
+    """
+    Return the names that have a key in a directory which was not dealt.
+
+    :raises KeysError: a key file cannot be read.
+    """
+    paths = [folder / name for name in existing_files(folder) if name != PUBLIC_FILE]
+    return [path.stem for path in paths if _is_own(_root(path, _read(path)))]
+
+
+def _is_own(root: yaml.Node) -> bool:
+    return isinstance(root, yaml.MappingNode) and any(key.value == 'name' for key, _ in root.value)
+
+
+def _own_key(path: Path, root: yaml.Node, swarm: str, name: str) -> bytes:
+    fields = _Fields(path, root, _OWN_FIELDS)
+    fields.check_version()
+    for field, wanted in (('swarm', swarm), ('name', name)):
+        found, line = fields.text(field)
+        if found != wanted:
+            raise KeysError(
+                path, f"is for {field} '{found}', not '{wanted}'; make a key with {_OWN}", line
+            )
+    return fields.hex_bytes('signing_key', SEED_BYTES)
+
+
+def _dealt_keys(path: Path, root: yaml.Node, public: PublicKeys, robot: str) -> Keys:
+    folder, swarm = path.parent, public.swarm
+    fields = _Fields(path, root, _KEY_FIELDS)
     fields.check_version()
     for name, wanted in (('swarm', swarm), ('robot', robot)):
         found, line = fields.text(name)
@@ -324,6 +421,7 @@ def write_keys(folder: Path, dealt: Mapping[str, Keys], *, replace: bool = False
     if not dealt:
         raise ValueError('there are no keys to write')
     public = next(iter(dealt.values())).public
+    assert public is not None
     texts = {key_file(robot): _key_text(keys) for robot, keys in sorted(dealt.items())}
     texts[PUBLIC_FILE] = _public_text(public)
     try:
@@ -343,6 +441,30 @@ def write_keys(folder: Path, dealt: Mapping[str, Keys], *, replace: bool = False
     except OSError as error:
         raise KeysError(error.filename or folder, f'cannot be written: {error.strerror}') from error
     return [folder / PUBLIC_FILE, *(folder / key_file(robot) for robot in sorted(dealt))]
+
+
+def write_own_key(folder: Path, swarm: str, name: str, signing_key: bytes) -> Path:
+    """
+    Write the key that a member made for itself, replacing an existing one.
+
+    :raises KeysError: the directory is not writable.
+    :raises ValueError: the name is not a valid file name.
+    """
+    path = folder / key_file(name)
+    lines = [
+        f'# Secret key of {json.dumps(name)}, made by `swarm keys --own`. Keep it on this machine,',
+        '# readable by its user alone (mode 0600).',
+        f'version: {VERSION}',
+        f'swarm: {_quoted(swarm)}',
+        f'name: {_quoted(name)}',
+        f"signing_key: '{signing_key.hex()}'",
+    ]
+    try:
+        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        _write(path, '\n'.join(lines) + '\n', _KEY_MODE)
+    except OSError as error:
+        raise KeysError(error.filename or folder, f'cannot be written: {error.strerror}') from error
+    return path
 
 
 def _write(path: Path, text: str, mode: int) -> None:
@@ -375,6 +497,7 @@ def _public_text(public: PublicKeys) -> str:
 
 
 def _key_text(keys: Keys) -> str:
+    assert keys.public is not None and keys.coin_share is not None
     lines = [
         f'# Secret keys of robot {json.dumps(keys.robot)}, made by `swarm keys`. For this robot',
         '# alone, readable by its user alone (mode 0600). Whoever has it can speak as the robot.',

@@ -1,7 +1,8 @@
 """
-Key types of a swarm: the public keys, and the secrets of one robot.
+Key types of a swarm: the public keys, and the secrets of one robot or station.
 
-They are generated for the whole swarm together (dealing.py) and stored in files (key_files.py).
+A dealer generates them for the whole swarm together (dealing.py), or each member makes its own.
+They are stored in files (key_files.py).
 """
 
 from __future__ import annotations
@@ -10,8 +11,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 import hashlib
+from itertools import starmap
 
 from swarm_consensus.core.transport import curve
+from swarm_consensus.core.transport.keyring import KeyHolder, Keyring
 from swarm_consensus.core.transport.signing import PUBLIC_KEY_BYTES, Signer, Verifier
 
 _TAG = b'swarm_consensus/keys/1'
@@ -93,24 +96,30 @@ class PublicKeys:
 @dataclass(frozen=True)
 class Keys:
     """
-    The keys held by one robot.
+    The keys held by one robot or station.
 
-    :param robot: name of the robot.
-    :param public: public keys of the whole swarm.
-    :param signing_key: this robot's private key for signing frames, 32 bytes.
-    :param coin_share: this robot's share of the coin secret, 1..curve.ORDER-1.
+    :param robot: name of the robot or station.
+    :param public: the dealt public keys; None if the swarm has no dealer.
+    :param signing_key: the private key for signing frames, 32 bytes.
+    :param coin_share: this robot's share of the coin secret, 1..curve.ORDER-1; None if its key
+        was not dealt.
+    :param members: the members that swarm.yaml lists; they override dealt keys of the same name.
+    :param roles: the rights of each role that swarm.yaml defines.
     :raises ValueError: a secret does not match the public keys; the message names it without
         revealing it.
     """
 
     robot: str
-    public: PublicKeys
+    public: PublicKeys | None
     signing_key: bytes = field(repr=False)
-    coin_share: int = field(repr=False)
+    coin_share: int | None = field(default=None, repr=False)
+    members: tuple[KeyHolder, ...] = ()
+    roles: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        own = self.public.robots.get(self.robot)
-        if own is None:
+        if self.coin_share is None:
+            return
+        if self.public is None or (own := self.public.robots.get(self.robot)) is None:
             raise ValueError(f"there is no public key of robot '{self.robot}'")
         if len(self.signing_key) != PUBLIC_KEY_BYTES or Signer(self.signing_key).public_key != own:
             raise ValueError(f"the signing key is not that of robot '{self.robot}'")
@@ -120,9 +129,14 @@ class Keys:
             raise ValueError(f"the share of the coin is not that of robot '{self.robot}'")
 
     def signer(self) -> Signer:
-        """Return a signer for this robot's frames."""
+        """Return a signer for this member's frames."""
         return Signer(self.signing_key)
 
+    def keyring(self) -> Keyring:
+        """Return a new keyring with the members that the files name."""
+        dealt = {} if self.public is None else self.public.robots
+        return Keyring([*starmap(KeyHolder, dealt.items()), *self.members], self.roles)
+
     def verifier(self) -> Verifier:
-        """Return a verifier for the frames of all robots."""
-        return Verifier(self.public.robots)
+        """Return a verifier for the frames of the members that the files name."""
+        return Verifier({name: each.key for name, each in self.keyring().holders.items()})

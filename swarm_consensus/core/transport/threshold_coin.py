@@ -35,6 +35,7 @@ class ThresholdCoin:
     """
 
     def __init__(self, keys: Keys) -> None:
+        assert keys.public is not None and keys.coin_share is not None
         self.threshold = keys.public.faults_max + 1
         self._robot = keys.robot
         self._secret = keys.coin_share

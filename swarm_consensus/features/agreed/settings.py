@@ -70,6 +70,8 @@ class AgreedSettings(FeatureSettings):
 
     def check_keys(self, core: ConsensusSettings, keys: Keys) -> None:
         """Check that liars cannot predict the common coin, and that the others can flip it."""
+        if keys.public is None:
+            return
         dealt, borne, robots = keys.public.faults_max, self.faults, len(core.robots)
         if self.lies and (dealt < borne or dealt + 1 > robots - borne):
             raise ValueError(
