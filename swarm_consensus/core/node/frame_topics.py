@@ -174,6 +174,10 @@ class FrameTopics:
             while handle.take_message(FrameMessage, True) is not None:
                 pass
 
+    def problems(self) -> tuple[str, ...]:
+        """Return nothing: the node itself reports the problems of its participant."""
+        return ()
+
 
 def _origin(header: FrameHeader) -> tuple[int, int, str, int]:
     """Return the fields by which a guard recognises a frame of its own robot."""

@@ -98,7 +98,7 @@ class InboxPublishers:
         self._topic = topic
         self._qos = qos
         self._clock = clock
-        self._handles: list[Any] = []
+        self._handles: dict[str, Any] = {}
         self._detours: dict[str, _Detour] = {}
         self._ready = {robot: self._create(inbox_topic(topic, robot)) for robot in receivers}
         groups = {group_topic(topic, robot) for robot in others if robot not in self._ready}
@@ -110,7 +110,23 @@ class InboxPublishers:
         self._groups.clear()
         self._detours.clear()
         while self._handles:
-            self._handles.pop().destroy_when_not_in_use()
+            self._handles.popitem()[1].destroy_when_not_in_use()
+
+    def knows(self, robot: str) -> bool:
+        """Return whether a robot has a publisher here, or DDS knows its inbox."""
+        return robot in self._ready or self._is_subscribed(robot)
+
+    def prune(self) -> None:
+        """Destroy the publishers of the inboxes that DDS no longer knows."""
+        for robot in {*self._ready, *self._detours}:
+            if not self._is_subscribed(robot):
+                self._ready.pop(robot, None)
+                self._detours.pop(robot, None)
+                if (handle := self._handles.pop(inbox_topic(self._topic, robot), None)) is not None:
+                    handle.destroy_when_not_in_use()
+
+    def _is_subscribed(self, robot: str) -> bool:
+        return bool(self._node.count_subscribers(inbox_topic(self._topic, robot)))
 
     def send(self, robot: str, data: bytes, to_all: Publish) -> None:
         """
@@ -121,7 +137,7 @@ class InboxPublishers:
         publish = self._ready.get(robot)
         if publish is not None:
             publish(data)
-        elif self._node.count_subscribers(inbox_topic(self._topic, robot)):
+        elif self._is_subscribed(robot):
             self._count_detour(robot, len(data))
             detour = self._groups.get(group_topic(self._topic, robot), to_all)
             self._ready.get(robot, detour)(data)
@@ -149,6 +165,6 @@ class InboxPublishers:
         qos = self._qos.get_c_qos_profile()
         with self._node.handle:
             handle = _rclpy.Publisher(self._node.handle, FrameMessage, topic, qos)
-        self._handles.append(handle)
+        self._handles[topic] = handle
         publish: Publish = handle.publish_raw
         return publish

@@ -16,9 +16,32 @@ import random
 import tempfile
 import zlib
 
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
+
 # 0 is the default ROS domain. Above 101, the DDS ports overlap Linux's ephemeral ports (32768 and
 # up).
 DOMAIN_IDS = range(1, 102)
+# Distance between the domains of a graph and its link; both stay below 102 if the first does.
+_LINK_OFFSET = 50
+
+
+def graph_domain(network: NetworkSettings) -> int:
+    """Return the domain of the robots' ROS graph."""
+    if network.domain_id >= 0:
+        return network.domain_id
+    given = os.environ.get('ROS_DOMAIN_ID', '')
+    # ROS reports an invalid value.
+    return int(given) if given.isdecimal() else 0
+
+
+def link_domain(network: NetworkSettings) -> int:
+    """Return the domain in which the frames travel."""
+    graph = graph_domain(network)
+    if network.link == 'shared':
+        return graph
+    if network.link_domain_id >= 0:
+        return network.link_domain_id
+    return graph + _LINK_OFFSET if graph <= _LINK_OFFSET else graph - _LINK_OFFSET
 
 
 def domain_for(swarm: str) -> int:

@@ -72,6 +72,8 @@ RECEIVE_BUFFER_BYTES = 4 << 20
 # robots never connect. Each announcement takes 18 kB per peer, so the default Fast DDS period is
 # kept in this case: 6 kB/s.
 PEER_PARTICIPANTS = 32
+# A node whose graph stays on the robot asks all ports of its domain, since it has no multicast.
+_DOMAIN_PARTICIPANTS = 120
 _LIMITS = ('core/wmem_max', 'ipv4/neigh/default/unres_qlen_bytes')
 _SYSCTL = Path('/proc/sys/net')
 
@@ -80,6 +82,8 @@ _SYSCTL = Path('/proc/sys/net')
 LOCALHOST_PARTICIPANTS_MAX = 32
 # The default middleware of ROS.
 _ROS_DEFAULT = 'rmw_fastrtps_cpp'
+_WITH_FASTDDS = ('default', 'rmw_fastrtps_cpp')
+_WITH_CYCLONE = ('default', 'rmw_cyclonedds_cpp')
 
 
 def without_shared_memory(network: NetworkSettings) -> NetworkSettings:
@@ -90,11 +94,10 @@ def without_shared_memory(network: NetworkSettings) -> NetworkSettings:
     (https://github.com/eProsima/Fast-DDS/issues/6484). A crashed driver or tool must not disconnect
     the robot from its swarm or block its `velocity_gate`.
     """
-    used = os.environ.get('RMW_IMPLEMENTATION') or _ROS_DEFAULT
-    if network.middleware != 'default':
-        used = network.middleware
+    if network.link != 'shared':
+        return replace(network, transport='udp') if network.transport == 'default' else network
     chosen = network.transport != 'default' or _user_has_profile() or os.environ.get(_BUILTIN)
-    if chosen or 'fastrtps' not in used:
+    if chosen or 'fastrtps' not in in_use(network):
         return network
     if _reaches_out(network):
         return replace(network, transport='udp')
@@ -103,6 +106,34 @@ def without_shared_memory(network: NetworkSettings) -> NetworkSettings:
         return network
     # This transport is internal, so it is not among the declared choices.
     return replace(network, transport=_LOCALHOST_UDP)  # type: ignore[arg-type]
+
+
+def in_use(network: NetworkSettings) -> str:
+    """Return the middleware of the nodes."""
+    if network.middleware != 'default':
+        return network.middleware
+    return os.environ.get('RMW_IMPLEMENTATION') or _ROS_DEFAULT
+
+
+def _of_graph(network: NetworkSettings) -> NetworkSettings:
+    """Return the settings of the graph; unless the link is shared, the given ones are the link's."""
+    if network.link == 'shared':
+        return network
+    if network.graph_interface:
+        return replace(
+            network, discovery='subnet', static_peers=(), interface=network.graph_interface
+        )
+    return replace(network, discovery='localhost', static_peers=(), interface='')
+
+
+def _is_confined(network: NetworkSettings) -> bool:
+    """
+    Return whether the sockets of the graph must be bound to loopback.
+
+    The range LOCALHOST does not do that: it accepts every host that has this one as a static peer.
+    Multicast is off too, because the kernel would deliver it from any interface.
+    """
+    return network.link != 'shared' and not network.graph_interface
 
 
 def asks_this_host_alone() -> bool:
@@ -119,17 +150,18 @@ def environment(network: NetworkSettings, robots: int = 0) -> dict[str, str]:
 
     :param robots: swarm size, for the node that connects a robot to the others; 0 for other nodes.
     """
+    network = _of_graph(network)
     variables = {'ROS_AUTOMATIC_DISCOVERY_RANGE': _RANGES[network.discovery]}
     if _loopback_profile(network):
         # With LOCALHOST, rmw_fastrtps adds its own transports, including shared memory, regardless
         # of the settings. The profile restricts traffic to loopback itself, using multicast there.
         variables['ROS_AUTOMATIC_DISCOVERY_RANGE'] = _RANGES['subnet']
-    elif network.transport == _LOCALHOST_UDP:
+    elif _asks_this_host(network) and network.middleware in _WITH_FASTDDS:
         # With SUBNET, rmw_fastrtps would add multicast to the profile's initial peer.
         variables['ROS_AUTOMATIC_DISCOVERY_RANGE'] = _RANGES['system_default']
     if network.domain_id >= 0:
         variables['ROS_DOMAIN_ID'] = str(network.domain_id)
-    if network.static_peers:
+    if network.static_peers or (network.link != 'shared' and os.environ.get('ROS_STATIC_PEERS')):
         variables['ROS_STATIC_PEERS'] = ';'.join(network.static_peers)
     if network.discovery != 'system_default' and os.environ.get('ROS_LOCALHOST_ONLY') == '1':
         # On Jazzy, this variable would override the discovery range and static peers.
@@ -138,7 +170,7 @@ def environment(network: NetworkSettings, robots: int = 0) -> dict[str, str]:
         variables['RMW_IMPLEMENTATION'] = network.middleware
     if network.transport == 'udp' and not _describes_transports(network):
         variables[_BUILTIN] = 'UDPv4'
-    if network.middleware != 'rmw_fastrtps_cpp':
+    if network.middleware in _WITH_CYCLONE:
         variables |= _cyclone(network, robots)
     return variables
 
@@ -152,8 +184,9 @@ def files(network: NetworkSettings, hears_itself: bool = True, robots: int = 0) 
         consensus_node: in a swarm of three, a third of its received frames would be its own. A
         user's profile is kept unless other settings require ours.
     """
-    if network.middleware == 'rmw_cyclonedds_cpp':
+    if network.middleware not in _WITH_FASTDDS:
         return {}
+    network = _of_graph(network)
     transports = _transports(network) if _describes_transports(network) else ('', '')
     if not transports[0] and _user_has_profile():
         return {}
@@ -187,7 +220,12 @@ def _asks_peers(environ: Mapping[str, str]) -> bool:
 
 def _interface(network: NetworkSettings) -> str:
     """Return the interface to which a profile must restrict Fast DDS, or ''."""
-    return _LOOPBACK if _loopback_profile(network) else network.interface
+    return _LOOPBACK if _loopback_profile(network) or _is_confined(network) else network.interface
+
+
+def _asks_this_host(network: NetworkSettings) -> bool:
+    """Return whether a profile makes Fast DDS discover by unicast on loopback."""
+    return network.transport == _LOCALHOST_UDP or _is_confined(network)
 
 
 def _describes_transports(network: NetworkSettings) -> bool:
@@ -278,7 +316,7 @@ def _cramped(network: NetworkSettings, robots: int, sysctl: Path) -> str:
 def _crowded(network: NetworkSettings, nodes: int) -> str:
     """Return a hint if this machine has too many nodes for discovery to work, or ''."""
     at_risk = network.discovery == 'localhost' and not _loopback_profile(network)
-    if not at_risk or network.middleware == 'rmw_cyclonedds_cpp':
+    if not at_risk or network.link != 'shared' or network.middleware not in _WITH_FASTDDS:
         return ''
     if nodes < LOCALHOST_PARTICIPANTS_MAX:
         return ''
@@ -293,7 +331,8 @@ def _loopback_profile(network: NetworkSettings) -> bool:
     return (
         network.discovery == 'localhost'
         and network.transport == 'udp'
-        and network.middleware != 'rmw_cyclonedds_cpp'
+        and network.middleware in _WITH_FASTDDS
+        and network.link == 'shared'
     )
 
 
@@ -330,7 +369,7 @@ def _is_address(interface: str) -> bool:
 
 def _discovery(network: NetworkSettings, robots: int) -> str:
     """Return the Fast DDS profile XML for the announcement period and destinations."""
-    text = _ASK_THIS_HOST if network.transport == _LOCALHOST_UDP else ''
+    text = _ASK_THIS_HOST if _asks_this_host(network) else ''
     if robots:
         period_s = _announcement_s(network, robots)
         peers = network.static_peers or os.environ.get('ROS_STATIC_PEERS')
@@ -397,8 +436,9 @@ def _transports(network: NetworkSettings) -> tuple[str, str]:
             '      <non_blocking_send>true</non_blocking_send>\n'
         )
     details += f'      <receiveBufferSize>{RECEIVE_BUFFER_BYTES}</receiveBufferSize>\n'
-    if network.static_peers or network.transport == _LOCALHOST_UDP:
-        details += f'      <maxInitialPeersRange>{PEER_PARTICIPANTS}</maxInitialPeersRange>\n'
+    if network.static_peers or _asks_this_host(network):
+        asked = _DOMAIN_PARTICIPANTS if _is_confined(network) else PEER_PARTICIPANTS
+        details += f'      <maxInitialPeersRange>{asked}</maxInitialPeersRange>\n'
     names = ['swarm_udp']
     shared_memory = ''
     if network.transport not in ('udp', _LOCALHOST_UDP):

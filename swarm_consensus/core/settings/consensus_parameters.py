@@ -7,6 +7,7 @@ from typing import Any
 
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.settings.consensus import ConsensusSettings, feature_groups
+from swarm_consensus.core.settings.network_parameters import LINK_PARAMETERS
 from swarm_consensus.core.settings.parameter import Parameter
 
 
@@ -17,7 +18,7 @@ def _parameters() -> tuple[Parameter, ...]:
         names = [parameter.name for parameter in found]
         place = names.index(before[feature]) if before[feature] else len(found)
         found[place:place] = group.parameters()
-    return tuple(found)
+    return (*found, *LINK_PARAMETERS)
 
 
 CONSENSUS_PARAMETERS = _parameters()

@@ -2,32 +2,76 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Annotated, Any, Literal
 
-from swarm_consensus.core.settings.parameter import Option, SettingsGroup
+from swarm_consensus.core.settings.parameter import Option, SettingsGroup, Value
 
 
 class NetworkSettings(SettingsGroup):
     """How the robots find each other."""
 
     domain_id: Annotated[int, Option(-1, 232)] = -1
-    """DDS domain of the swarm (ROS_DOMAIN_ID). -1: taken from the environment."""
+    """DDS domain of the robots' ROS graph (ROS_DOMAIN_ID). -1: taken from the environment."""
     discovery: Literal['localhost', 'subnet', 'off', 'system_default'] = 'localhost'
     """Where robots look for each other: `localhost` (this machine), `subnet` (the local network),
     `off` (nowhere), or `system_default` (as ROS is configured)."""
     static_peers: tuple[str, ...] = ()
     """Addresses of other hosts to look for robots on, in addition to `discovery`."""
     interface: str = ''
-    """Network interface that DDS uses, by name or IPv4 address. Empty: all."""
-    middleware: Literal['default', 'rmw_fastrtps_cpp', 'rmw_cyclonedds_cpp'] = 'default'
+    """Network interface between the robots, by name or IPv4 address. Empty: all."""
+    middleware: Literal['default', 'rmw_fastrtps_cpp', 'rmw_cyclonedds_cpp', 'rmw_zenoh_cpp'] = (
+        'default'
+    )
     """The middleware (RMW_IMPLEMENTATION). `default`: the default of the ROS installation."""
     transport: Literal['default', 'udp', 'shared_memory'] = 'default'
     """For Fast DDS. `default`: nodes that receive images use shared memory, the others only UDP.
     `udp`: no node uses shared memory; needed for more than 32 nodes on one machine.
     `shared_memory`: all nodes use it, and a killed node can block the others."""
+    link: Literal['shared', 'private', 'zenoh'] = 'shared'
+    """How frames travel between robots. `shared`: in one ROS graph of all robots. `private`: on a
+    DDS participant of their own, and each robot's graph stays on the robot. `zenoh`: likewise, but
+    by Zenoh. Must be the same on all robots."""
+    link_domain_id: Annotated[int, Option(-1, 232)] = -1
+    """Domain of the link, unless it is `shared`. -1: the domain of the graph plus 50 if that is at
+    most 50, else minus 50."""
+    graph_interface: str = ''
+    """For a robot with several computers, unless the link is `shared`: the internal network
+    interface that its graph may use, by name or IPv4 address. Empty: only loopback."""
+    routers: tuple[str, ...] = ()
+    """For `link: zenoh`: Zenoh routers to connect to, each `host` or `host:port`."""
+    certificates: str = ''
+    """For `link: zenoh`: directory with `ca.pem`, `<name>.pem` and `<name>.key` for mutual TLS,
+    relative to swarm.yaml. Empty: no TLS."""
+    zenoh_config: str = ''
+    """For `link: zenoh`: a Zenoh configuration file, relative to swarm.yaml."""
 
 
 NETWORK_PARAMETERS = NetworkSettings.parameters()
+_PREFIX = 'network.'
+# These keys configure the graph, through the environment of each node.
+_OF_GRAPH = ('transport', 'graph_interface')
+# The parameters from which a node opens its link.
+LINK_PARAMETERS = tuple(
+    replace(each, name=_PREFIX + each.name, description=f'For the link. {each.description}')
+    for each in NETWORK_PARAMETERS
+    if each.name not in _OF_GRAPH
+)
+
+
+def link_parameters(network: NetworkSettings) -> dict[str, Value]:
+    """Return the values of `LINK_PARAMETERS` that differ from the defaults; none if `shared`."""
+    if network.link == 'shared':
+        return {}
+    found = {x.name: getattr(network, x.name.removeprefix(_PREFIX)) for x in LINK_PARAMETERS}
+    values = {name: list(x) if isinstance(x, tuple) else x for name, x in found.items()}
+    return {x.name: values[x.name] for x in LINK_PARAMETERS if values[x.name] != x.default}
+
+
+def network_from(values: Mapping[str, Any]) -> NetworkSettings:
+    """Return the settings that `link_parameters` has turned into parameters of a node."""
+    return NetworkSettings.from_values(values, _PREFIX)
 
 
 class StorageSettings(SettingsGroup):

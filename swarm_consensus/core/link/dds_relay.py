@@ -1,0 +1,166 @@
+"""
+The process that holds the DDS participant of the private link (see dds_link.py).
+
+It reads its settings from stdin, and passes serialized frames between DDS and the sockets that its
+arguments name. It prints `READY` or why it ends, and ends when its parent closes the first socket.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+import os
+from pathlib import Path
+import signal
+import socket
+import sys
+import tempfile
+import threading
+import time
+import traceback
+
+import msgspec
+from rclpy.context import Context
+from rclpy.impl.implementation_singleton import rclpy_implementation as _rclpy
+
+from swarm_consensus.core.link.dds_topics import DdsTopics
+from swarm_consensus.core.link.relay_protocol import (
+    EXIT_NEW_ADDRESS,
+    READY,
+    SEPARATOR,
+    message_bytes_max,
+    queue_of,
+)
+from swarm_consensus.core.link.settings import LinkSettings
+from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.processes.domains import link_domain
+from swarm_consensus.core.processes.parameter_file import tool_environment
+from swarm_consensus.core.ros.dds_writes import retry_writes
+from swarm_consensus.core.ros.host_addresses import (
+    LOOK_S,
+    LOOKS,
+    host_addresses,
+    loopback_too,
+    reaches_out,
+)
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
+
+# Interval at which a listener looks for new topics.
+_FOLLOW_S = 0.25
+# These variables describe the robot's own graph.
+_OF_GRAPH = (
+    *middleware.FASTDDS_PROFILES,
+    *('FASTDDS_BUILTIN_TRANSPORTS', 'CYCLONEDDS_URI', 'ROS_DISCOVERY_SERVER', 'ROS_STATIC_PEERS'),
+)
+
+
+def _dds_network(network: NetworkSettings) -> NetworkSettings:
+    """Return the settings of a graph that has the reach of the link."""
+    # With `localhost`, only the transports of rmw_fastrtps reach static peers.
+    by_profile = network.discovery != 'localhost' or not network.static_peers
+    return replace(
+        network,
+        link='shared',
+        domain_id=link_domain(network),
+        transport='udp' if by_profile else 'default',
+        middleware='rmw_fastrtps_cpp'
+        if middleware.in_use(network) == 'rmw_zenoh_cpp'
+        else network.middleware,
+    )
+
+
+def _join(settings: LinkSettings, context: Context) -> DdsTopics:
+    """Create the participant."""
+    for name in _OF_GRAPH:
+        os.environ.pop(name, None)
+    with tempfile.TemporaryDirectory(prefix='swarm_link_') as folder:
+        # Fast DDS would also load a profile from the working directory.
+        os.chdir(folder)
+        robots = max(len(settings.robots), 1)
+        network = _dds_network(settings.network)
+        os.environ |= tool_environment(network, Path(folder), hears_itself=False, robots=robots)
+        with loopback_too():
+            context.init(args=[], initialize_logging=False)
+            topics = DdsTopics(context, settings)
+        os.chdir('/')
+    return topics
+
+
+def _send(topics: DdsTopics, outgoing: socket.socket, size: int, closed: threading.Event) -> None:
+    """Publish the parent's frames until it closes the socket."""
+    buffer = memoryview(bytearray(size))
+    prune_at_s = 0.0
+    try:
+        while count := outgoing.recv_into(buffer):
+            receiver, _, data = bytes(buffer[:count]).partition(SEPARATOR)
+            topics.send(receiver.decode(), data)
+            if (now_s := time.monotonic()) >= prune_at_s:
+                prune_at_s = now_s + LOOK_S
+                topics.prune()
+    except Exception:  # noqa: BLE001 -- a relay that only receives must not stay
+        traceback.print_exc()
+        os._exit(1)
+    closed.set()
+    topics.wake()
+
+
+def _receive(
+    topics: DdsTopics, queues: list[socket.socket], known: frozenset[str], closed: threading.Event
+) -> frozenset[str]:
+    """
+    Pass frames to the parent until it closes the link, or DDS must read the addresses again.
+
+    :param known: the addresses of this host that DDS has read.
+    :returns: the new addresses, if they are the reason.
+    """
+    watches = reaches_out()
+    heard_at_s = follow_at_s = look_at_s = time.monotonic()
+    seen = known
+    while not closed.is_set():
+        for data in topics.receive(_FOLLOW_S):
+            heard_at_s = time.monotonic()
+            # A full queue, or a frame that is larger than any valid one, is a loss like any other.
+            with suppress(OSError):
+                queues[queue_of(data)].send(data, socket.MSG_DONTWAIT)
+        now_s = time.monotonic()
+        if now_s >= follow_at_s:
+            follow_at_s = now_s + _FOLLOW_S
+            topics.follow()
+        if watches and now_s >= look_at_s:
+            look_at_s = now_s + LOOK_S
+            # A DHCP client may still change the address, so it must be seen twice.
+            before, seen = seen, host_addresses()
+            if seen == before and seen - known and now_s - heard_at_s >= (LOOKS - 1) * LOOK_S:
+                return seen - known
+    return frozenset()
+
+
+def main() -> int:
+    """Run the relay; returns the exit code."""
+    # The parent still sends its last frames after a signal to all processes of a service.
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.SIG_IGN)
+    settings = msgspec.json.decode(sys.stdin.buffer.read(), type=LinkSettings)
+    outgoing, *queues = (socket.socket(fileno=int(each)) for each in sys.argv[1:])
+    retry_writes()
+    known, context = host_addresses(), Context()
+    try:
+        topics = _join(settings, context)
+    except (_rclpy.RCLError, OSError) as error:
+        print(str(error).partition(', at ')[0], flush=True)
+        return 1
+    print(READY, flush=True)
+    closed = threading.Event()
+    arguments = topics, outgoing, message_bytes_max(settings.frame_bytes_max), closed
+    threading.Thread(target=_send, args=arguments, daemon=True).start()
+    if new := _receive(topics, queues, known, closed):
+        print(f'this host has gained the address {", ".join(sorted(new))}', flush=True)
+        # The sending thread still uses the participant, and no member would hear it leave.
+        os._exit(EXIT_NEW_ADDRESS)
+    topics.destroy()
+    context.destroy()
+    return 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())

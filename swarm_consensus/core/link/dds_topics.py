@@ -1,0 +1,168 @@
+"""
+The bare DDS participant of the private link, and its topics.
+
+DDS announces every endpoint to every participant, so a member has few: one topic for broadcast
+frames of all classes, and one inbox. Direct frames take the detours of the shared link
+(node/inbox_topics.py). All stations subscribe to one more topic, so a robot reaches a new station
+at once, without a new publisher and without a copy for other robots.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+import time
+from types import SimpleNamespace
+from typing import Any
+
+from rclpy.context import Context
+from rclpy.guard_condition import GuardCondition
+from rclpy.impl.implementation_singleton import rclpy_implementation as _rclpy
+from rclpy.node import Node
+from rclpy.parameter import Parameter
+from rclpy.qos import QoSProfile, ReliabilityPolicy
+
+from swarm_consensus.core.link.settings import LinkSettings
+from swarm_consensus.core.node.inbox_topics import (
+    InboxPublishers,
+    expected_receivers,
+    group_topic,
+    inbox_topic,
+)
+from swarm_consensus.core.ros.participant import destroy_last_node
+from swarm_consensus.msg import Frame as FrameMessage
+
+# The names are below those of the shared link, so that one listener serves both.
+_PREFIX = '/swarm/frames/'
+_ALL = f'{_PREFIX}control'
+_FOR_STATIONS = f'{_PREFIX}stations'
+
+
+class _BareNode(Node):
+    """A node without any endpoint of its own."""
+
+    def __init__(self, context: Context) -> None:
+        super().__init__(
+            'link',
+            context=context,
+            use_global_arguments=False,
+            enable_rosout=False,
+            start_parameter_services=False,
+            parameter_overrides=[Parameter('start_type_description_service', value=False)],
+        )
+
+    def create_publisher(self, kind: Any, topic: str, *arguments: Any, **options: Any) -> Any:
+        # rclpy has no option to leave this publisher out.
+        if topic.endswith('parameter_events'):
+            return SimpleNamespace(publish=lambda _event: None)
+        return super().create_publisher(kind, topic, *arguments, **options)
+
+
+class DdsTopics:
+    """
+    The endpoints of one member.
+
+    One thread may call `send` and `prune`, and another `receive` and `follow`.
+    """
+
+    def __init__(self, context: Context, settings: LinkSettings) -> None:
+        self._context = context
+        self._node = _BareNode(context)
+        self._listens = settings.role == 'listener'
+        reliable = settings.reliable and not self._listens
+        self._qos = QoSProfile(
+            depth=settings.depth + 2 * len(settings.robots),
+            reliability=ReliabilityPolicy.RELIABLE if reliable else ReliabilityPolicy.BEST_EFFORT,
+        )
+        self._subscriptions: dict[str, Any] = {}
+        self._alarm = GuardCondition(None, None, context)
+        self._wait_set: Any = None
+        name = settings.name
+        self._subscribe(
+            *{
+                'robot': (inbox_topic(_ALL, name), group_topic(_ALL, name), _ALL),
+                'station': (inbox_topic(_FOR_STATIONS, name), _FOR_STATIONS, _ALL),
+                'listener': (_ALL,),
+            }[settings.role]
+        )
+        if not self._listens:
+            self._advertise(settings)
+
+    def _advertise(self, settings: LinkSettings) -> None:
+        node, qos, others = self._node, self._qos, set(settings.robots) - {settings.name}
+        receivers = sorted(others)
+        if settings.role == 'robot':
+            receivers = expected_receivers(settings.name, settings.robots, settings.voters_max)
+        self._to_all = node.create_publisher(FrameMessage, _ALL, qos).handle.publish_raw
+        self._to_stations = node.create_publisher(FrameMessage, _FOR_STATIONS, qos).handle
+        self._robots = InboxPublishers(node, _ALL, qos, receivers, others, time.monotonic)
+        self._stations = InboxPublishers(node, _FOR_STATIONS, qos, (), (), time.monotonic)
+        self._named = others
+
+    def _subscribe(self, *topics: str) -> None:
+        for topic in topics:
+            subscription = self._node.create_subscription(
+                FrameMessage, topic, lambda _data: None, self._qos, raw=True
+            )
+            self._subscriptions[topic] = subscription.handle
+        with self._context.handle:
+            count = len(self._subscriptions)
+            self._wait_set = _rclpy.WaitSet(count, 1, 0, 0, 0, 0, self._context.handle)
+        self._by_pointer = {handle.pointer: handle for handle in self._subscriptions.values()}
+
+    def destroy(self) -> None:
+        """Destroy the participant, which tells the other members that it leaves."""
+        self._wait_set.destroy_when_not_in_use()
+        self._alarm.destroy()
+        if not self._listens:
+            self._robots.destroy()
+            self._stations.destroy()
+        destroy_last_node(self._node)
+
+    def send(self, receiver: str, data: bytes) -> None:
+        """Publish a serialized frame for one member, or for all if `receiver` is empty."""
+        if not receiver:
+            self._to_all(data)
+        elif receiver in self._named or self._robots.knows(receiver):
+            self._robots.send(receiver, data, self._to_all)
+        elif self._to_stations.get_subscription_count() > 1 and self._stations.knows(receiver):
+            self._stations.send(receiver, data, self._to_stations.publish_raw)
+        else:
+            self._to_stations.publish_raw(data)
+
+    def prune(self) -> None:
+        """Destroy the publishers for stations that have left."""
+        if not self._listens:
+            self._stations.prune()
+
+    def receive(self, timeout_s: float) -> Iterator[bytes]:
+        """Wait until frames arrive, `wake` is called or the timeout expires, and yield them."""
+        wait_set = self._wait_set
+        wait_set.clear_entities()
+        for handle in self._by_pointer.values():
+            wait_set.add_subscription(handle)
+        wait_set.add_guard_condition(self._alarm.handle)
+        wait_set.wait(int(timeout_s * 1e9))
+        for pointer in wait_set.get_ready_entities('subscription'):
+            # The limit keeps a flood on one topic from starving the others.
+            for _ in range(self._qos.depth):
+                found = self._by_pointer[pointer].take_message(FrameMessage, True)
+                if found is None:
+                    break
+                yield found[0]
+
+    def wake(self) -> None:
+        """Interrupt `receive`; thread-safe."""
+        self._alarm.trigger()
+
+    def follow(self) -> None:
+        """Subscribe a listener to the frame topics that have appeared."""
+        if self._listens:
+            new = [
+                topic
+                for topic, kinds in self._node.get_topic_names_and_types()
+                if topic.startswith(_PREFIX)
+                and topic not in self._subscriptions
+                and kinds == ['swarm_consensus/msg/Frame']
+            ]
+            if new:
+                self._subscribe(*new)

@@ -1,0 +1,27 @@
+"""What a `DdsLink` and its relay process have in common."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.transport.frame import TrafficClass
+
+READY = 'ready'
+EXIT_NEW_ADDRESS = 3
+# An outgoing message is the receiver's name, this byte, and the serialized frame.
+SEPARATOR = b'\0'
+# Incoming frames wait in one socket for control, one for beliefs and one for bulk data.
+QUEUES = 3
+# The position of the traffic class in a serialized frame, in either byte order.
+_CLASS = slice(5, 6)
+_QUEUE_OF_CLASS = {bytes([each]): max(each - TrafficClass.AGREEMENT, 0) for each in TrafficClass}
+# Room for the header, the signature and the receiver's name.
+_OVERHEAD_BYTES = 2048
+
+
+def queue_of(serialized: bytes) -> int:
+    """Return the queue of a frame; an invalid one is the least urgent."""
+    return _QUEUE_OF_CLASS.get(serialized[_CLASS], QUEUES - 1)
+
+
+def message_bytes_max(frame_bytes_max: int) -> int:
+    """Return the size of the largest message on a socket."""
+    return frame_bytes_max + _OVERHEAD_BYTES
