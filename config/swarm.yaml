@@ -18,7 +18,8 @@ robots: 3
 
 # How the robots find each other.
 network:
-  # DDS domain of the swarm (ROS_DOMAIN_ID). -1: taken from the environment. Between -1 and 232.
+  # DDS domain of the robots' ROS graph (ROS_DOMAIN_ID). -1: taken from the environment. Between -1
+  # and 232.
   #domain_id: -1
   # Where robots look for each other: `localhost` (this machine), `subnet` (the local network),
   # `off` (nowhere), or `system_default` (as ROS is configured). One of localhost, subnet, off,
@@ -26,16 +27,33 @@ network:
   #discovery: localhost
   # Addresses of other hosts to look for robots on, in addition to `discovery`.
   #static_peers: []
-  # Network interface that DDS uses, by name or IPv4 address. Empty: all.
+  # Network interface between the robots, by name or IPv4 address. Empty: all.
   #interface: ""
   # The middleware (RMW_IMPLEMENTATION). `default`: the default of the ROS installation. One of
-  # default, rmw_fastrtps_cpp, rmw_cyclonedds_cpp.
+  # default, rmw_fastrtps_cpp, rmw_cyclonedds_cpp, rmw_zenoh_cpp.
   #middleware: default
   # For Fast DDS. `default`: nodes that receive images use shared memory, the others only UDP.
   # `udp`: no node uses shared memory; needed for more than 32 nodes on one machine.
   # `shared_memory`: all nodes use it, and a killed node can block the others. One of default, udp,
   # shared_memory.
   #transport: default
+  # How frames travel between robots. `shared`: in one ROS graph of all robots. `private`: on a DDS
+  # participant of their own, and each robot's graph stays on the robot. `zenoh`: likewise, but by
+  # Zenoh. Must be the same on all robots. One of shared, private, zenoh.
+  #link: shared
+  # Domain of the link, unless it is `shared`. -1: the domain of the graph plus 50 if that is at
+  # most 50, else minus 50. Between -1 and 232.
+  #link_domain_id: -1
+  # For a robot with several computers, unless the link is `shared`: the internal network interface
+  # that its graph may use, by name or IPv4 address. Empty: only loopback.
+  #graph_interface: ""
+  # For `link: zenoh`: Zenoh routers to connect to, each `host` or `host:port`.
+  #routers: []
+  # For `link: zenoh`: directory with `ca.pem`, `<name>.pem` and `<name>.key` for mutual TLS,
+  # relative to swarm.yaml. Empty: no TLS.
+  #certificates: ""
+  # For `link: zenoh`: a Zenoh configuration file, relative to swarm.yaml.
+  #zenoh_config: ""
 
 # Where robots keep their data.
 storage:

@@ -8,14 +8,14 @@ and it checks nothing: the receiver's guard does.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, Literal, Protocol
+from typing import Any, Protocol
 
 from swarm_consensus.core.link.settings import LinkRole, LinkSettings
 from swarm_consensus.core.ros.serialized import frame_from_serialized
 from swarm_consensus.core.runtime.events import Arrival, FrameArrived, FramesOutOfReach
 from swarm_consensus.core.runtime.ports import Inbox, Transport
 from swarm_consensus.core.settings.consensus import ConsensusSettings
-from swarm_consensus.core.settings.network_parameters import NetworkSettings, network_from
+from swarm_consensus.core.settings.network_parameters import network_from
 
 Reaches = Callable[[str], bool]
 

@@ -78,11 +78,14 @@ def _feature_value(status: RobotStatus, diagnostic: Diagnostic) -> object:
     return diagnostic.separator.join(found) if isinstance(found, tuple) else found
 
 
-def diagnosis(status: RobotStatus, node: str, conflict: str = '') -> DiagnosticStatus:
+def diagnosis(
+    status: RobotStatus, node: str, conflict: str = '', link_problems: tuple[str, ...] = ()
+) -> DiagnosticStatus:
     """
     Return the swarm's state as one diagnostic status, with level WARN without quorum.
 
     :param conflict: ERROR message if another swarm uses this robot's names.
+    :param link_problems: what impairs the link. The first leads the message, as the likely cause.
     """
     frames = status.frames
     has_leader = bool(status.leader)
@@ -124,6 +127,8 @@ def diagnosis(status: RobotStatus, node: str, conflict: str = '') -> DiagnosticS
     problems += status.sight_problems
     if level == DiagnosticStatus.OK and problems:
         level, text = DiagnosticStatus.WARN, f'{problems[0]}; {text}'
+    if link_problems:
+        level, text = DiagnosticStatus.WARN, f'{link_problems[0]}; {text}'
     if conflict:
         level, text = DiagnosticStatus.ERROR, conflict
     values = {
@@ -162,6 +167,7 @@ def diagnosis(status: RobotStatus, node: str, conflict: str = '') -> DiagnosticS
         'messages too large to send': frames.refused_to_send,
         'frames out of reach': frames.out_of_reach,
         'byte budget (bytes/s)': status.bytes_per_second,
+        **({'link problems': '\n'.join(link_problems)} if link_problems else {}),
         **_traffic(status),
         **({} if status.radio is None else _radio(status.radio)),
         **{

@@ -61,6 +61,7 @@ from swarm_consensus.core.storage.recovery import (
 )
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.link.port import FrameLink
     from swarm_consensus.core.transport.keyring import Keyring
     from swarm_consensus.core.transport.keys import Keys
 
@@ -93,7 +94,7 @@ class ConsensusNode(ManagedNode):
         self._runtime_ended = False
         self._simulation: SimulationLink | None = None
         self._taps = TopicTaps()
-        self._frames: FrameTopics | None = None
+        self._frames: FrameLink | None = None
         self._parts: list[NodePart] = []
         # Cache of the part that handles each type of runtime output.
         self._part_of: dict[type, NodePart | None] = {}
@@ -123,18 +124,7 @@ class ConsensusNode(ManagedNode):
         values = self._settings.values
         self._name_conflicts = NameConflicts(self, config.swarm, config.robot)
         self._simulation = SimulationLink(self, str(values['radio']), config.robot)
-        frames_qos = QoSProfile(
-            history=HistoryPolicy.KEEP_LAST,
-            depth=int(values['frames_depth']),  # type: ignore[arg-type]
-            reliability=ReliabilityPolicy.RELIABLE
-            if values['frames_reliability'] == 'reliable'
-            else ReliabilityPolicy.BEST_EFFORT,
-            durability=DurabilityPolicy.VOLATILE,
-        )
-        receivers = expected_receivers(config.robot, config.robots, config.voters_max)
-        self._frames = FrameTopics(
-            self, frames_qos, config.robot, config.robots, receivers, self._simulation.reaches
-        )
+        self._frames = self._open_link(config, self._simulation.reaches)
         context = PartContext(
             node=self,
             config=config,
@@ -145,6 +135,7 @@ class ConsensusNode(ManagedNode):
             failed=self._failed,
             taps=self._taps,
             format_in_force=self._format_in_force,
+            link_problems=self._frames.problems,
             keyring=self._keyring,
         )
         enabled = list(enabled_parts(values))
@@ -155,6 +146,26 @@ class ConsensusNode(ManagedNode):
         ):
             if (created := make(context)) is not None:
                 self._parts.append(created)
+
+    def _open_link(self, config: RuntimeConfig, reaches: Callable[[str], bool] | None) -> FrameLink:
+        values = self._settings.values
+        if values['network.link'] != 'shared':
+            from swarm_consensus.core.link.port import open_link
+
+            try:
+                return open_link(values, 'robot', reaches)
+            except ValueError as error:
+                raise StartError(str(error)) from None
+        frames_qos = QoSProfile(
+            history=HistoryPolicy.KEEP_LAST,
+            depth=int(values['frames_depth']),  # type: ignore[arg-type]
+            reliability=ReliabilityPolicy.RELIABLE
+            if values['frames_reliability'] == 'reliable'
+            else ReliabilityPolicy.BEST_EFFORT,
+            durability=DurabilityPolicy.VOLATILE,
+        )
+        receivers = expected_receivers(config.robot, config.robots, config.voters_max)
+        return FrameTopics(self, frames_qos, config.robot, config.robots, receivers, reaches)
 
     # -- entities, muted while a robot of another swarm uses the same names ------------------------
 
@@ -337,7 +348,7 @@ class ConsensusNode(ManagedNode):
     @property
     def subscriptions(self) -> Iterator[Subscription]:
         """Return the executor's subscriptions: all except frames and polled ones."""
-        own = () if self._frames is None else self._frames.subscriptions
+        own = self._frames.subscriptions if isinstance(self._frames, FrameTopics) else ()
         return (
             each
             for each in super().subscriptions

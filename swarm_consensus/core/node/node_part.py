@@ -44,6 +44,7 @@ class PartContext:
     :param remember: callbacks that store memories for parts created later; empty if recall is
         disabled.
     :param format_in_force: returns the format that the swarm currently uses; thread-safe.
+    :param link_problems: returns what currently impairs the link; thread-safe.
     :param keyring: the valid keys and their roles; None if the swarm has no keys.
     """
 
@@ -57,6 +58,7 @@ class PartContext:
     taps: TopicTaps = field(default_factory=TopicTaps)
     remember: list[Callable[[Any], None]] = field(default_factory=list)
     format_in_force: Callable[[], int] = lambda: 1
+    link_problems: Callable[[], tuple[str, ...]] = lambda: ()
     keyring: Keyring | None = None
 
 

@@ -34,7 +34,12 @@ class StatusTopics(NodePart):
         super().__init__(context)
         config = context.config
         self._name_conflicts = context.name_conflicts
-        self._has_others = config.open_membership or len(config.robots) > 1
+        # Any other link follows the addresses by itself.
+        self._watches_addresses = context.values['network.link'] == 'shared' and (
+            config.open_membership or len(config.robots) > 1
+        )
+        self._link_problems = context.link_problems
+        self._logged: tuple[str, ...] = ()
         self._status: RobotStatus | None = None
         self._watch: AddressWatch | None = None
 
@@ -50,7 +55,7 @@ class StatusTopics(NodePart):
     def begin(self, driver: Driver) -> None:
         """Watch the addresses of this host."""
         super().begin(driver)
-        if self._has_others:
+        if self._watches_addresses:
             self._watch = self._node.watch_addresses(self._is_alone, 'no other robot is heard')
 
     def end(self) -> None:
@@ -64,6 +69,13 @@ class StatusTopics(NodePart):
         """Return whether no other robot is reachable."""
         status = self._status
         return status is not None and not set(status.alive) - {status.robot}
+
+    def _log_link(self, before: tuple[str, ...], problems: tuple[str, ...]) -> None:
+        for problem in problems:
+            if problem not in before:
+                self._node.get_logger().warning(problem)
+        if not problems:
+            self._node.get_logger().info('the problems of the link are resolved')
 
     def deliver(self, output: StatusReport | Misbehaved) -> None:
         """Publish the swarm status or a misbehaviour report."""
@@ -80,9 +92,13 @@ class StatusTopics(NodePart):
         name_conflicts, executor = self._name_conflicts, self._node.executor
         if name_conflicts.changed and executor is not None:
             executor.create_task(name_conflicts.check)
+        problems = self._link_problems()
+        if problems != self._logged and executor is not None:
+            executor.create_task(self._log_link, self._logged, problems)
+            self._logged = problems
         if self._diagnostics.get_subscription_count():
             name = self._node.get_fully_qualified_name()
-            status = diagnosis(output.status, name, name_conflicts.conflict)
+            status = diagnosis(output.status, name, name_conflicts.conflict, problems)
             array = DiagnosticArray(status=[status])
             array.header.stamp = stamp
             self._diagnostics.publish(array)

@@ -66,7 +66,8 @@ def reserve_domain_id() -> Iterator[int]:
     # Try ids in random order, since a just-released domain may still have exiting processes. No
     # result depends on the id, so no seed is needed.
     for domain_id in random.SystemRandom().sample(DOMAIN_IDS, len(DOMAIN_IDS)):
-        with open(folder / str(domain_id), 'w') as lock:
+        # The lock also covers the domain of the link.
+        with open(folder / str(domain_id % _LINK_OFFSET), 'w') as lock:
             try:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:

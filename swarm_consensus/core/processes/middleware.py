@@ -115,8 +115,8 @@ def in_use(network: NetworkSettings) -> str:
     return os.environ.get('RMW_IMPLEMENTATION') or _ROS_DEFAULT
 
 
-def _of_graph(network: NetworkSettings) -> NetworkSettings:
-    """Return the settings of the graph; unless the link is shared, the given ones are the link's."""
+def of_graph(network: NetworkSettings) -> NetworkSettings:
+    """Return the settings of the graph, which has the reach of the link only if that is shared."""
     if network.link == 'shared':
         return network
     if network.graph_interface:
@@ -150,7 +150,7 @@ def environment(network: NetworkSettings, robots: int = 0) -> dict[str, str]:
 
     :param robots: swarm size, for the node that connects a robot to the others; 0 for other nodes.
     """
-    network = _of_graph(network)
+    network = of_graph(network)
     variables = {'ROS_AUTOMATIC_DISCOVERY_RANGE': _RANGES[network.discovery]}
     if _loopback_profile(network):
         # With LOCALHOST, rmw_fastrtps adds its own transports, including shared memory, regardless
@@ -186,7 +186,7 @@ def files(network: NetworkSettings, hears_itself: bool = True, robots: int = 0) 
     """
     if network.middleware not in _WITH_FASTDDS:
         return {}
-    network = _of_graph(network)
+    network = of_graph(network)
     transports = _transports(network) if _describes_transports(network) else ('', '')
     if not transports[0] and _user_has_profile():
         return {}

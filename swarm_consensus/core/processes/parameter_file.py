@@ -100,14 +100,18 @@ def prepare(spec: NodeSpec, folder: Path) -> Prepared:
     return Prepared(spec, parameter_file, environment)
 
 
-def tool_environment(network: NetworkSettings, folder: Path) -> dict[str, str]:
+def tool_environment(
+    network: NetworkSettings, folder: Path, *, hears_itself: bool = True, robots: int = 0
+) -> dict[str, str]:
     """
-    Return the environment that lets a third-party program reach the robots.
+    Return the environment that lets a program other than a node reach the robots.
 
     :param folder: as for `prepare`.
+    :param hears_itself: see `middleware.files`, as for `robots`.
     :raises OSError: files cannot be written there.
     """
-    return middleware.environment(network) | _written(middleware.files(network), folder, 'tools')
+    files = middleware.files(network, hears_itself, robots)
+    return middleware.environment(network, robots) | _written(files, folder, 'tools')
 
 
 def _written(files: Mapping[str, str], folder: Path, stem: str) -> dict[str, str]:

@@ -11,6 +11,7 @@ from swarm_consensus.core.graph.renaming import qos_parameters, remappings, rema
 from swarm_consensus.core.manifest import executables
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.node_spec import NodeSpec
+from swarm_consensus.core.settings.network_parameters import link_parameters
 from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.core.settings.schema import (
     NamedSection,
@@ -82,7 +83,10 @@ def _node(
     swarm: Swarm, robot: Robot, executable: str, name: str, parameters: dict[str, Value]
 ) -> NodeSpec:
     if executable == CONSENSUS_NODE:
-        hears_itself = any(parameters.get(name) for each in schemas() for name in each.loopback)
+        # Only frames make it worthwhile to ignore the node's own endpoints.
+        hears_itself = swarm.network.link != 'shared' or any(
+            parameters.get(name) for each in schemas() for name in each.loopback
+        )
         robots, shared_memory = len(swarm.robots), False
     else:
         hears_itself, robots, shared_memory = True, 0, executables()[executable][1].shared_memory
@@ -109,6 +113,7 @@ def _consensus(swarm: Swarm, robot: Robot) -> dict[str, Value]:
         'robots': [member.name for member in swarm.robots],
         **{name: value for name, value in derived.items() if name not in owned},
         **robot.consensus,
+        **link_parameters(swarm.network),
     }
     if any('weight' in member.consensus for member in swarm.robots):
         weights = [member.consensus.get('weight', 1.0) for member in swarm.robots]
@@ -138,7 +143,7 @@ def members_command(swarm: Swarm, robot: Robot) -> str:
         for name, value in middleware.environment(swarm.network).items()
         if name.startswith(('ROS_', 'RMW_'))
     }
-    if swarm.network.discovery == 'localhost':
+    if middleware.of_graph(swarm.network).discovery == 'localhost':
         # This is the default of `swarm`; a profile may keep the nodes on loopback by other means.
         del environment['ROS_AUTOMATIC_DISCOVERY_RANGE']
     words = [f'{name}={shlex.quote(value)}' for name, value in environment.items()]

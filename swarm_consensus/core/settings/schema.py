@@ -25,6 +25,7 @@ from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMET
 from swarm_consensus.core.settings.draft import ReadingState, SwarmDraft
 from swarm_consensus.core.settings.network_parameters import (
     KEYS_PARAMETERS,
+    LINK_PARAMETERS,
     NETWORK_PARAMETERS,
     STORAGE_PARAMETERS,
 )
@@ -196,6 +197,7 @@ _CONSENSUS = RobotSection(
         'storage_folder': 'storage.folder',
         'storage_on_damage': 'storage.on_damage',
         'keys_folder': 'keys.folder',
+        **{each.name: each.name for each in LINK_PARAMETERS},
     },
     CONSENSUS_NODE,
     rank=5,

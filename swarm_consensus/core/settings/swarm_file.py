@@ -138,7 +138,9 @@ def _finished(draft: SwarmDraft, file: Path, guests: tuple[RobotDraft, ...]) -> 
     found: dict[str, Any] = {key: _values(settings) for key, settings in draft.sections.items()}
     for key, entries in draft.named.items():
         found[key] = {text(entry.name): _values(entry.settings) for entry in entries}
-    network = NetworkSettings.from_values(found.pop('network'))
+    given = found.pop('network')
+    paths = {key: _folder(given.get(key), file.parent) for key in ('certificates', 'zenoh_config')}
+    network = NetworkSettings.from_values(given | paths)
     storage = found.pop('storage')
     return Swarm(
         name=draft.name,
