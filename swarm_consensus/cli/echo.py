@@ -22,7 +22,12 @@ from swarm_consensus.core.state.replicated_type import OperationCommand
 from swarm_consensus.core.transport.codec import Buffer, Codec
 from swarm_consensus.core.transport.compression import Expander
 from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.core.transport.frame import FrameHeader, TrafficClass, direct_receiver
+from swarm_consensus.core.transport.frame import (
+    FrameHeader,
+    TrafficClass,
+    batch_of,
+    direct_receiver,
+)
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane
 
@@ -88,7 +93,7 @@ def describe(
             lines.append(f'    {_message(message, data, header.to)}')
             if lanes is not None and isinstance(message, BatchPiece):
                 for whole in _lane(lanes, header).receive(message):
-                    inner = describe(header, whole[: len(whole) - len(signature)])
+                    inner = describe(header, batch_of(whole, bool(signature)))
                     lines += (f'    {each}' for each in inner[1:])
         except MalformedError as error:
             lines.append(f'    {_unreadable(data, MESSAGES, error)}')

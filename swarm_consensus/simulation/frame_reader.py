@@ -8,7 +8,7 @@ from typing import Any
 
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.transport.compression import Expander
-from swarm_consensus.core.transport.frame import Frame, TrafficClass, direct_receiver
+from swarm_consensus.core.transport.frame import Frame, TrafficClass, batch_of, direct_receiver
 from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane
 
 _EXPANDER = Expander()
@@ -35,4 +35,4 @@ class FrameReader:
                 if key not in self._lanes:
                     self._lanes[key] = IncomingLane(TrafficClass(header.traffic_class), sys.maxsize)
                 for whole in self._lanes[key].receive(item.message):
-                    yield from self.messages(Frame(header, whole[: len(whole) - len(signature)]))
+                    yield from self.messages(Frame(header, batch_of(whole, bool(signature))))

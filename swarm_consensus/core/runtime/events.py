@@ -8,6 +8,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.membership.protocol.messages import MemberState
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.transport.allowances import LimitedSender
 from swarm_consensus.core.transport.frame import ClassTraffic, FrameCounters, FrameHeader
 
 
@@ -142,6 +143,7 @@ class RobotStatus:
     :param lagging: live robots that do not support the format in use.
     :param admission: advice if swarm.yaml and the log list different robots.
     :param radio: traffic and link statistics; None if unknown.
+    :param limited: senders whose frames were dropped because of a limit.
     """
 
     swarm: str
@@ -179,8 +181,9 @@ class RobotStatus:
     format: int = 1
     lagging: tuple[str, ...] = ()
     admission: str = ''
-    # Recordings compare outputs by their repr, and those of release 0.2 lack this field.
+    # Recordings compare outputs by their repr, and older ones lack these fields.
     radio: RadioStatus | None = field(default=None, repr=False)
+    limited: tuple[LimitedSender, ...] = field(default=(), repr=False)
 
 
 @value

@@ -22,6 +22,7 @@ from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.transport.frame import MAC_FORMAT
 
 # The first release has format 1. Later types declare their format in wire.py or a manifest; only a
 # change that no manifest declares raises CORE_FORMAT.
@@ -110,6 +111,10 @@ class Formats:
     def implied(self, robot: str, incarnation: int, format_: int) -> None:
         """Record that a frame header shows its sender to support a format."""
         self._told[robot] = (incarnation, max(format_, self._newest(robot, incarnation)))
+
+    def reads_macs(self, robot: str) -> bool:
+        """Return whether direct frames to a robot may have a MAC instead of a signature."""
+        return self._state.format >= MAC_FORMAT and self._told.get(robot, (0, 1))[1] >= MAC_FORMAT
 
     def message_due(self, now_ns: int) -> KnownFormat | None:
         """Return the announcement to broadcast, if one is due."""

@@ -21,6 +21,7 @@ from swarm_consensus.core.runtime.events import (
 )
 from swarm_consensus.core.runtime.feature_loader import FeatureSet
 from swarm_consensus.core.runtime.formats import Formats
+from swarm_consensus.core.transport.allowances import Allowances, LimitedSender
 from swarm_consensus.core.transport.frame import FrameCounters, TrafficClass
 
 FORK_ADVICE = (
@@ -78,6 +79,7 @@ class Reporter:
         *,
         flow: BeliefFlow,
         counters: FrameCounters,
+        allowances: Allowances,
         swim: MembershipService,
         features: FeatureSet,
         formats: Formats,
@@ -91,6 +93,8 @@ class Reporter:
         self._members = core.members
         self._log_members = core.log_members
         self._counters = counters
+        self._allowances = allowances
+        self._limited: set[str] = set()
         self._dropped = core.deciding.dropped
         self._swim = swim
         self._features = features
@@ -173,6 +177,7 @@ class Reporter:
         for feature in self._features.all:
             of_features.update(feature.dropped())
             fields.update(feature.status())
+        limited = self._limited_senders(outputs)
         outputs.append(
             StatusReport(
                 RobotStatus(
@@ -209,6 +214,7 @@ class Reporter:
                     lagging=self._lagging,
                     admission=admission,
                     radio=radio,
+                    limited=limited,
                     **fields,
                 )
             )
@@ -235,6 +241,15 @@ class Reporter:
             state=None if known is None else known.state,
             guest=robot not in self._log_members.robots,
         )
+
+    def _limited_senders(self, outputs: list[Output]) -> tuple[LimitedSender, ...]:
+        """Return the senders whose frames were dropped unread, and warn when that begins."""
+        limited = self._allowances.limited()
+        for each in limited:
+            if each.problem and each.name not in self._limited:
+                outputs.append(Notice(each.problem, warning=True))
+        self._limited = {each.name for each in limited if each.problem}
+        return limited
 
     def _notices_of_losses(self, outputs: list[Output]) -> None:
         """Warn about dropped local beliefs and messages, at most once per status."""

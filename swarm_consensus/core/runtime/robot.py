@@ -45,7 +45,7 @@ from swarm_consensus.core.runtime.events import (
 )
 from swarm_consensus.core.runtime.feature_loader import FeatureSet, request_types
 from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, Formats, known_format
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, Formats, KnownFormat, known_format
 from swarm_consensus.core.runtime.lease_clock import LeaseClock
 from swarm_consensus.core.runtime.message_dispatcher import MessageDispatcher
 from swarm_consensus.core.runtime.ports import Clock, Transport
@@ -62,10 +62,12 @@ from swarm_consensus.core.state.commands import COMMANDS
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import restore_state
 from swarm_consensus.core.storage.port import Storage
+from swarm_consensus.core.transport.allowances import Allowances
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import (
     DIRECT_BIT,
     DIRECT_FORMAT,
+    MAC_FORMAT,
     FrameCounters,
     TrafficClass,
 )
@@ -146,7 +148,12 @@ class RobotRuntime:
         counters = FrameCounters()
         swarm = swarm_hash(config.swarm)
         self.keyring = keyring = None if keys is None else keyring or keys.keyring()
-        verifier = None if keys is None else keys.verifier()
+        signer = verifier = macs = None
+        if keys is not None and keyring is not None:
+            signer, verifier, macs = keys.authentication(keyring)
+        self._allowances = Allowances()
+        # The replay of an older release's recording accepts the frames that it accepted.
+        current = release_format >= MAC_FORMAT
         self._guard: Guard[object] = Guard(
             robot=config.robot,
             nonce=nonce,
@@ -158,6 +165,8 @@ class RobotRuntime:
             counters=counters,
             guests_max=config.members_max if config.open_membership else 0,
             format_max=release_format,
+            macs=macs if current else None,
+            allowances=self._allowances if current else None,
         )
         new = restored.snapshot is None and not restored.entries
         restored = begin(config, storage, incarnation, restored)
@@ -185,7 +194,6 @@ class RobotRuntime:
             config, incarnation, self._members, keys, Random(nonce), self._guard.forget
         )
         self._deciding = DecisionCoordinator(config, self._state, incarnation, self._request_ids)
-        signer = None if keys is None else keys.signer()
         outbox = open_outbox(
             config,
             swarm=swarm,
@@ -195,6 +203,7 @@ class RobotRuntime:
             counters=counters,
             now_ns=now_ns,
         )
+        outbox.framer.macs, outbox.framer.reads_macs = macs, self._formats.reads_macs
         self._sender = Sender(
             config,
             outbox,
@@ -267,6 +276,7 @@ class RobotRuntime:
             core,
             flow=flow,
             counters=counters,
+            allowances=self._allowances,
             swim=self._swim,
             features=features,
             formats=self._formats,
@@ -324,6 +334,7 @@ class RobotRuntime:
         if self._stopped:
             return outputs
         now_ns = self._clock.now_ns()
+        self._allowances.begin_step(now_ns)
         self._sender.begin(now_ns)
         notice = self._sender.notice
         ticked = self._tick(now_ns)
@@ -479,7 +490,7 @@ class RobotRuntime:
         self._evidence.present(self._members.alive(now_ns), self._members.left)
         if not self._members.probing:
             if (known := self._formats.message_due(now_ns)) is not None:
-                self._sender.gossip_later(known)
+                self._announce_format(known)
             if self._formats.allows(KINDS[NoEvidence].format):
                 no_evidence = self._deciding.sight.message_due(now_ns, self._sender.overlay.stretch)
                 if no_evidence is not None:
@@ -492,6 +503,14 @@ class RobotRuntime:
                 if newer is not None:
                     for feature in self.features.all:
                         feature.propose_format(newer, now_ns, outputs)
+
+    def _announce_format(self, known: KnownFormat) -> None:
+        """Tell the neighbours. In a large swarm, each robot and the leader also tell each other."""
+        self._sender.gossip_later(known)
+        leader, neighbours = self._raft.leader, self._sender.overlay.audience
+        # Releases before this format told only their neighbours, and their recordings must replay.
+        if leader and neighbours and leader not in neighbours and known.newest >= MAC_FORMAT:
+            self._sender.offer(known, () if leader == self._config.robot else (leader,))
 
     def _present(self, now_ns: int) -> None:
         """Send the heartbeat, if it is due."""

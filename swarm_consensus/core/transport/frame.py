@@ -10,6 +10,8 @@ from swarm_consensus.core.base.values import value
 
 VERSION = 1
 SIGNATURE_BYTES = 64
+# A direct frame may have a MAC in place of its signature (macs.py), from this format on.
+MAC_BYTES, MAC_FORMAT = 32, 16
 # Prefix of a format number in the receiver field: the frame is for all robots that support that
 # format. Older releases treat it as addressed to another robot and drop it unread. No robot name
 # starts with it.
@@ -66,7 +68,7 @@ class Frame(NamedTuple):
     """
     A header and its batch of encoded messages.
 
-    :param signature: the sender's signature; empty if the swarm has no keys.
+    :param signature: the sender's signature or MAC; empty if the swarm has no keys.
     """
 
     header: FrameHeader
@@ -77,6 +79,11 @@ class Frame(NamedTuple):
 def direct_receiver(header: FrameHeader) -> str:
     """Return the receiver of a direct frame, or '' if the frame is broadcast."""
     return header.to[1:] if header.to[:1] == DIRECT_MARK else ''
+
+
+def batch_of(whole: bytes, signed: bool) -> bytes:
+    """Return a batch that was reassembled from pieces, without its signature."""
+    return whole[:-SIGNATURE_BYTES] if signed else whole
 
 
 def batch_bytes_max(traffic_class: int, frame_bytes_max: int) -> int:

@@ -2,19 +2,25 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.transport.frame import (
+    DIRECT_MARK,
     SIGNATURE_BYTES,
     VERSION,
     Frame,
     FrameCounters,
     FrameHeader,
+    TrafficClass,
 )
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.transport.macs import Macs
     from swarm_consensus.core.transport.signing import Signer
+
+_AGREEMENT = TrafficClass.AGREEMENT
 
 
 @dataclass(slots=True)
@@ -23,6 +29,8 @@ class Framer:
     Builder that wraps batches in numbered, signed frames.
 
     :param signer: None if the swarm has no keys.
+    :param macs: authenticates direct frames instead of the signer; None signs all frames.
+    :param reads_macs: returns whether a receiver is known to accept MACs.
     """
 
     robot: str
@@ -31,6 +39,8 @@ class Framer:
     nonce: int
     signer: Signer | None
     counters: FrameCounters
+    macs: Macs | None = None
+    reads_macs: Callable[[str], bool] = lambda receiver: True
     _sequence: int = 0
 
     @property
@@ -44,7 +54,9 @@ class Framer:
         self.counters.sent += 1
         self.counters.sent_bytes += len(batch)
         header = self._header(traffic_class, to, self._sequence)
-        return Frame(header, batch, b'' if self.signer is None else self.signer.sign(header, batch))
+        if self.signer is None:
+            return Frame(header, batch)
+        return Frame(header, batch, self._mac(header, batch) or self.signer.sign(header, batch))
 
     def whole(self, traffic_class: int, batch: bytes) -> bytes:
         """
@@ -56,6 +68,12 @@ class Framer:
         if self.signer is None:
             return batch
         return batch + self.signer.sign(self._header(traffic_class, '', 0), batch)
+
+    def _mac(self, header: FrameHeader, batch: bytes) -> bytes | None:
+        """Return the MAC of a frame, or None if it needs a signature."""
+        if self.macs is None or header.to[:1] != DIRECT_MARK or header.traffic_class == _AGREEMENT:
+            return None
+        return self.macs.create(header, batch) if self.reads_macs(header.to[1:]) else None
 
     def _header(self, kind: int, to: str, sequence: int) -> FrameHeader:
         return FrameHeader(

@@ -4,7 +4,8 @@ Checks that an incoming frame must pass before it reaches a protocol (docs/wire.
 The checks run from cheapest to most expensive, and every drop is counted. Data from a peer never
 raises. No state is updated until the whole frame has decoded; otherwise a garbage frame with a huge
 sequence number or incarnation would lock out the real sender. Without keys, a forged frame that
-decodes can still do that. With keys, unsigned frames are neither trusted nor remembered.
+decodes can still do that. With keys, unsigned frames are neither trusted nor remembered, and they
+are not charged to the allowance of the sender that they name (allowances.py).
 """
 
 from __future__ import annotations
@@ -14,13 +15,22 @@ from enum import Enum
 from typing import TYPE_CHECKING, Generic
 
 from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.core.transport.allowances import (
+    FRAME_WORK,
+    MALFORMED_BYTES_PER_WORK,
+    SIGNATURE_WORK,
+    Allowances,
+    batch_work,
+)
 from swarm_consensus.core.transport.codec import Codec, MessageT
 from swarm_consensus.core.transport.compression import MARK, Expander
 from swarm_consensus.core.transport.errors import MalformedError, OversizeError
 from swarm_consensus.core.transport.frame import (
     DIRECT_MARK,
     FORMAT_MARK,
+    MAC_BYTES,
     SIGNATURE_BYTES,
+    STATION_INCARNATION,
     VERSION,
     Frame,
     FrameCounters,
@@ -28,52 +38,21 @@ from swarm_consensus.core.transport.frame import (
     TrafficClass,
     batch_bytes_max,
 )
-
-WINDOW = 1024
-_MASK = (1 << WINDOW) - 1
-
-
-class ReplayWindow:
-    """
-    A window that distinguishes fresh sequence numbers from used ones.
-
-    Numbers may arrive with gaps and in any order. A number WINDOW or more below the largest counts
-    as used, since it is outside the window.
-    """
-
-    __slots__ = ('_bits', 'top')
-
-    def __init__(self) -> None:
-        self.top = 0  # largest number marked; 0 if none
-        self._bits = 0  # bit i: top - i was marked
-
-    def fresh(self, sequence: int) -> bool:
-        """Return whether a number, starting at 1, is still unused, without marking it."""
-        if sequence > self.top:
-            return True
-        behind = self.top - sequence
-        return behind < WINDOW and sequence > 0 and not self._bits >> behind & 1
-
-    def mark(self, sequence: int) -> None:
-        """Mark a fresh number as used; call only after all checks, as it moves the window."""
-        ahead = sequence - self.top
-        if ahead >= WINDOW:
-            self._bits = 1
-            self.top = sequence
-        elif ahead > 0:
-            self._bits = (self._bits << ahead | 1) & _MASK
-            self.top = sequence
-        else:
-            self._bits |= 1 << -ahead
-
+from swarm_consensus.core.transport.replay_windows import BootWindows, StationWindows
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.transport.keyring import Keyring
+    from swarm_consensus.core.transport.macs import Macs
     from swarm_consensus.core.transport.signing import Verifier
 
 _CLASSES = len(TrafficClass)
 _MARK = bytes((MARK,))
+_AGREEMENT = TrafficClass.AGREEMENT
+_OVER_LIMIT = 'the sender has exceeded its limit'
 # Same as the limit for text in a message (core/transport/schema.py).
 NAME_CHARACTERS_MAX = 256
+# Bounds the state for stations, whose names any sender can invent in a swarm without keys.
+STATIONS_MAX = 128
 
 
 class FrameVerdict(Enum):
@@ -115,12 +94,13 @@ class Receipt(Generic[MessageT]):
     :param claims: decoded messages that another robot sent under our name, if the verdict is
         IMPOSTOR; used only to resolve the name conflict, never by the protocols.
     :param reason: human-readable, length-limited reason for a malformed frame.
-    :param frame: the frame itself if it is accepted and signed, to keep as evidence; None if the
-        swarm has no keys, since an unsigned frame proves nothing.
+    :param frame: the frame itself if it is accepted and the swarm has keys. A frame of the class
+        AGREEMENT is always signed and can be kept as evidence; others may only have a MAC.
     :param vouched: False if the frame is for another robot and its signature was not checked, so
         even its header cannot be trusted.
     :param incarnation: the sender's incarnation; 0 unless accepted.
     :param direct: whether it arrived as a single direct frame.
+    :param station: whether the header names a station; also set if the frame is rejected.
     """
 
     verdict: FrameVerdict
@@ -133,19 +113,7 @@ class Receipt(Generic[MessageT]):
     vouched: bool = True
     incarnation: int = 0
     direct: bool = False
-
-
-class _Peer:
-    """Replay protection state of one peer: its newest boot and the frames seen from it."""
-
-    __slots__ = ('incarnation', 'nonce', 'windows')
-
-    def __init__(self, incarnation: int, nonce: int) -> None:
-        self.incarnation = incarnation
-        self.nonce = nonce
-        # One window per class: snapshot frames may wait behind thousands of heartbeats and would
-        # fall out of a shared window.
-        self.windows = tuple(ReplayWindow() for _ in range(_CLASSES))
+    station: bool = False
 
 
 class Guard(Generic[MessageT]):
@@ -162,6 +130,9 @@ class Guard(Generic[MessageT]):
     :param guests_max: maximum number of unlisted robots that may participate; in a swarm with keys,
         they need a key.
     :param format_max: newest format that this robot supports.
+    :param macs: checks the MACs of direct frames; None accepts only signatures.
+    :param allowances: limits per sender; None sets no limits.
+    :param stations: whether to accept the frames of stations; otherwise they count as strangers.
     """
 
     def __init__(
@@ -177,20 +148,32 @@ class Guard(Generic[MessageT]):
         verifier: Verifier | None = None,
         guests_max: int = 0,
         format_max: int = 1,
+        macs: Macs | None = None,
+        allowances: Allowances | None = None,
+        stations: bool = False,
     ) -> None:
         self.counters = counters
         self._for_us = {robot, *(f'{FORMAT_MARK}{each}' for each in range(2, format_max + 1))}
-        self._for_us.add(DIRECT_MARK + robot)
+        self._direct = DIRECT_MARK + robot
+        self._for_us.add(self._direct)
         self._guests_max = guests_max
         self._robot = robot
         self._nonce = nonce
         self._swarm = swarm
         self._codec = codec
         self._verifier = verifier
+        self._keyring = None if verifier is None else verifier.keyring
+        # The key under which each name's replay state was collected, as of this keyring version.
+        self._keys: dict[str, bytes] = {}
+        self._keys_version = -1
+        self._macs = macs
+        self._allowances = allowances
+        self._serves_stations = stations
+        self._stations = StationWindows(STATIONS_MAX, self.forget)
         self._frame_bytes_max = frame_bytes_max
         self._expander = Expander(frame_bytes_max)
         self._agreement_bytes_max = batch_bytes_max(TrafficClass.AGREEMENT, frame_bytes_max)
-        self._peers: dict[str, _Peer] = {}
+        self._peers: dict[str, BootWindows] = {}
         self._robots: frozenset[str] = frozenset()
         self.set_robots(robots)
 
@@ -208,14 +191,16 @@ class Guard(Generic[MessageT]):
         return self._robots
 
     def forget(self, robot: str) -> None:
-        """Discard the state of a guest robot, freeing its slot."""
+        """Discard the state of a guest robot or station, freeing its slot."""
         if robot not in self._robots:
             self._peers.pop(robot, None)
+            if self._allowances is not None:
+                self._allowances.forget(robot)
 
     def incarnation(self, robot: str) -> int | None:
         """Return a robot's newest known incarnation, or None before its first accepted frame."""
         peer = self._peers.get(robot)
-        return None if peer is None else peer.incarnation
+        return None if peer is None or peer.incarnation < 0 else peer.incarnation
 
     def receive(
         self, header: FrameHeader, batch: bytes, signature: bytes = b''
@@ -231,8 +216,20 @@ class Guard(Generic[MessageT]):
             return self._drop(FrameVerdict.FOREIGN)
         if own_name:
             return self._impostor(header, batch, signature)
+        if self._keyring is not None and self._keyring.version != self._keys_version:
+            self._follow_keys(self._keyring)
+        if self._is_station(header):
+            if not self._admits_station(header):
+                return replace(self._drop(FrameVerdict.STRANGER), station=True)
+            return replace(self._check(header, batch, signature, True), station=True)
         if header.sender not in self._robots and not self._admits(header.sender):
             return self._drop(FrameVerdict.STRANGER)
+        return self._check(header, batch, signature, False)
+
+    def _check(
+        self, header: FrameHeader, batch: bytes, signature: bytes, station: bool
+    ) -> Receipt[MessageT]:
+        """Check a frame that names a permitted sender."""
         # Compare with the smallest limit first, which almost all frames are below.
         size = len(batch)
         if size > self._agreement_bytes_max and size > self._bytes_max(header.traffic_class):
@@ -243,46 +240,128 @@ class Guard(Generic[MessageT]):
             return self._drop(
                 FrameVerdict.MALFORMED, 'traffic class or sequence number out of range'
             )
-        peer = self._peers.get(header.sender)
-        if peer is not None and self._used(peer, header):
+        peer = self._stations.get(header) if station else self._peers.get(header.sender)
+        if peer is not None and peer.used(header):
             return self._drop(FrameVerdict.REPLAYED)
-        witness = None
+        if self._allowances is not None and not self._allowances.admits(header, station):
+            return self._drop(FrameVerdict.OVERSIZE, _OVER_LIMIT)
+        witness, work = None, FRAME_WORK
         if self._verifier is not None:
-            if not self._verifier.signed(header, batch, signature):
-                return self._drop(FrameVerdict.FORGED)
+            if len(signature) == MAC_BYTES:
+                if not self._has_mac(header, batch, signature):
+                    return self._drop(FrameVerdict.FORGED)
+            elif refused := self._verify(self._verifier, header, batch, signature):
+                return refused
+            else:
+                work += SIGNATURE_WORK
             witness = Frame(header, batch, signature)
         try:
-            messages = self._decode(header, batch)
+            messages = self._decode_charged(header, batch, station, work)
         except OversizeError as error:
             return self._drop(FrameVerdict.OVERSIZE, str(error))
         except MalformedError as error:
             return self._drop(FrameVerdict.MALFORMED, str(error))
+        if station:
+            peer = self._stations.heard(header)
         return self._accept(peer, header, messages, witness)
 
     def assembled(self, header: FrameHeader, whole: bytes) -> Receipt[MessageT]:
         """
         Check a batch reassembled from pieces (`Framer.whole`).
 
+        One frame can complete hundreds of batches, so each needs its sender's allowance.
+
         :param header: header of an accepted frame that carried one of the pieces.
         :raises MalformedError: the batch or its signature is invalid.
         """
+        if self._allowances is not None and not self._allowances.admits(header, False):
+            return Receipt(FrameVerdict.OVERSIZE, reason=_OVER_LIMIT)
         batch, witness = whole, None
         if self._verifier is not None:
+            self._charge(header, False, SIGNATURE_WORK)
             batch = whole[:-SIGNATURE_BYTES]
             witness = Frame(replace(header, to='', sequence=0), batch, whole[-SIGNATURE_BYTES:])
             if not self._verifier.signed(*witness):
                 raise MalformedError('the signature of a batch in pieces is invalid')
-        messages = self._decode(header, batch)
+        messages = self._decode_charged(header, batch, False, FRAME_WORK)
         return Receipt(
             _ACCEPTED, header.sender, messages, _SAME, frame=witness, incarnation=header.incarnation
         )
 
-    def _decode(self, header: FrameHeader, batch: bytes) -> tuple[MessageT, ...]:
-        if batch[:1] == _MARK:
-            if header.traffic_class == TrafficClass.AGREEMENT:
-                raise MalformedError('batches of the class AGREEMENT are never compressed')
-            batch = self._expander.expand(batch)
-        return self._codec.decode_batch(batch, self._robot)
+    def _has_mac(self, header: FrameHeader, batch: bytes, mac: bytes) -> bool:
+        # With a MAC, a robot could contradict itself in an agreement and leave no proof.
+        if self._macs is None or header.to != self._direct or header.traffic_class == _AGREEMENT:
+            return False
+        return self._macs.valid(header, batch, mac)
+
+    def _verify(
+        self,
+        verifier: Verifier,
+        header: FrameHeader,
+        batch: bytes,
+        signature: bytes,
+        replayable: bool = False,
+    ) -> Receipt[MessageT] | None:
+        """
+        Check the signature of a frame; return None if it is valid, else the counted rejection.
+
+        :param replayable: whether no replay window covers the frame, so that anybody may repeat it.
+        """
+        allowances = self._allowances
+        if len(signature) != SIGNATURE_BYTES or not verifier.knows(header.sender):
+            return self._drop(FrameVerdict.FORGED)
+        if allowances is not None and not allowances.may_verify(header.sender):
+            return self._drop(FrameVerdict.OVERSIZE, 'too many forged frames have this name')
+        valid = verifier.signed(header, batch, signature)
+        if allowances is not None and (replayable or not valid):
+            allowances.charge_unproven(header.sender, len(batch))
+        return None if valid else self._drop(FrameVerdict.FORGED)
+
+    def _decode_charged(
+        self, header: FrameHeader, batch: bytes, station: bool, work: int
+    ) -> tuple[MessageT, ...]:
+        """Decode an authentic batch, and charge that and `work` to its sender."""
+        try:
+            batch = self._expand(header, batch)
+            messages = self._codec.decode_batch(batch, self._robot)
+        except MalformedError:
+            # Without keys, garbage under a robot's name must not count against that robot.
+            if self._verifier is not None:
+                self._charge(header, station, work + len(batch) // MALFORMED_BYTES_PER_WORK)
+            raise
+        self._charge(header, station, work + batch_work(len(batch), messages))
+        return messages
+
+    def _charge(self, header: FrameHeader, station: bool, work: int) -> None:
+        if self._allowances is not None:
+            self._allowances.charge(header, station, work)
+
+    def _expand(self, header: FrameHeader, batch: bytes) -> bytes:
+        if batch[:1] != _MARK:
+            return batch
+        if header.traffic_class == _AGREEMENT:
+            raise MalformedError('batches of the class AGREEMENT are never compressed')
+        return self._expander.expand(batch)
+
+    def _follow_keys(self, keyring: Keyring) -> None:
+        """Restart the replay state of each robot that has another key; its boots start anew."""
+        self._keys_version = keyring.version
+        for name, holder in keyring.holders.items():
+            if self._keys.get(name, holder.key) != holder.key and name in self._peers:
+                self._peers[name] = BootWindows(-1, 0)
+            self._keys[name] = holder.key
+
+    def _is_station(self, header: FrameHeader) -> bool:
+        if self._keyring is not None and header.sender in self._keyring.holders:
+            return self._keyring.is_station(header.sender)
+        return header.incarnation == STATION_INCARNATION and header.sender not in self._robots
+
+    def _admits_station(self, header: FrameHeader) -> bool:
+        if not self._serves_stations or header.incarnation != STATION_INCARNATION:
+            return False
+        if self._verifier is not None:
+            return self._verifier.knows(header.sender)
+        return 0 < len(header.sender) <= NAME_CHARACTERS_MAX
 
     def _admits(self, sender: str) -> bool:
         """Return whether an unlisted robot may participate."""
@@ -305,17 +384,9 @@ class Guard(Generic[MessageT]):
         self.counters.received_bytes += size
         self.counters.malformed += 1
 
-    def _used(self, peer: _Peer, header: FrameHeader) -> bool:
-        if header.incarnation != peer.incarnation:
-            return header.incarnation < peer.incarnation
-        # A boot has one nonce, so this is another robot with the same name, or a forgery.
-        if header.nonce != peer.nonce:
-            return True
-        return not peer.windows[header.traffic_class].fresh(header.sequence)
-
     def _accept(
         self,
-        peer: _Peer | None,
+        peer: BootWindows | None,
         header: FrameHeader,
         messages: tuple[MessageT, ...],
         witness: Frame | None,
@@ -323,7 +394,7 @@ class Guard(Generic[MessageT]):
         contact = _SAME
         if peer is None or header.incarnation > peer.incarnation:
             contact = Contact.FIRST if peer is None else Contact.REBOOTED
-            peer = self._peers[header.sender] = _Peer(header.incarnation, header.nonce)
+            peer = self._peers[header.sender] = BootWindows(header.incarnation, header.nonce)
         peer.windows[header.traffic_class].mark(header.sequence)
         self.counters.accepted += 1
         return Receipt(
@@ -341,8 +412,9 @@ class Guard(Generic[MessageT]):
         # signatures are checked.
         verifier = self._verifier
         vouched = verifier is None or header.to == header.sender
-        if vouched and verifier is not None and not verifier.signed(header, batch, signature):
-            return self._drop(FrameVerdict.FORGED)
+        if vouched and verifier is not None:
+            if refused := self._verify(verifier, header, batch, signature, replayable=True):
+                return refused
         self.counters.not_for_us += 1
         return Receipt(_NOT_FOR_US, vouched=vouched)
 
@@ -350,13 +422,17 @@ class Guard(Generic[MessageT]):
         if self._verifier is not None:
             if len(batch) > self._bytes_max(header.traffic_class):
                 return self._drop(FrameVerdict.OVERSIZE)
-            if not self._verifier.signed(header, batch, signature):
-                return self._drop(FrameVerdict.FORGED)
+            if len(signature) == MAC_BYTES and header.to[:1] == DIRECT_MARK:
+                # A MAC is for its receiver only. A duplicate name also shows in broadcasts.
+                self.counters.not_for_us += 1
+                return Receipt(_NOT_FOR_US, vouched=False)
+            if refused := self._verify(self._verifier, header, batch, signature, replayable=True):
+                return refused
         self.counters.impostor += 1
         claims: tuple[MessageT, ...] = ()
         if len(batch) <= self._frame_bytes_max:
             try:
-                claims = self._decode(header, batch)
+                claims = self._codec.decode_batch(self._expand(header, batch), self._robot)
             except MalformedError as error:
                 return Receipt(FrameVerdict.IMPOSTOR, reason=str(error))
         return Receipt(FrameVerdict.IMPOSTOR, claims=claims)

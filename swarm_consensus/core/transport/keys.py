@@ -15,6 +15,7 @@ from itertools import starmap
 
 from swarm_consensus.core.transport import curve
 from swarm_consensus.core.transport.keyring import KeyHolder, Keyring
+from swarm_consensus.core.transport.macs import Macs
 from swarm_consensus.core.transport.signing import PUBLIC_KEY_BYTES, Signer, Verifier
 
 _TAG = b'swarm_consensus/keys/1'
@@ -137,6 +138,6 @@ class Keys:
         dealt = {} if self.public is None else self.public.robots
         return Keyring([*starmap(KeyHolder, dealt.items()), *self.members], self.roles)
 
-    def verifier(self) -> Verifier:
-        """Return a verifier for the frames of the members that the files name."""
-        return Verifier({name: each.key for name, each in self.keyring().holders.items()})
+    def authentication(self, keyring: Keyring) -> tuple[Signer, Verifier, Macs]:
+        """Return what this member needs to send and check frames; they follow the keyring."""
+        return self.signer(), Verifier(keyring), Macs(self.signing_key, keyring.key)

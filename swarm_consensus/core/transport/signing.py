@@ -1,15 +1,14 @@
 """
 Signatures of frames: Ed25519 (RFC 8032) over every field of the header and the batch.
 
-In a swarm with keys, every frame of every class is signed. A robot cannot be impersonated without
-its key, and its frames serve as proof: two contradictory frames show that their sender is faulty.
+In a swarm with keys, every frame is signed or has a MAC (macs.py). A robot cannot be impersonated
+without a key, and two contradictory signed frames prove that their sender is faulty.
 Relayed evidence (core/fusion/protocol) is also signed by its origin, separately from the carrying
 frame. docs/wire.md lists the signed fields for implementations in other languages.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 import struct
 from typing import Annotated
 
@@ -25,6 +24,7 @@ from swarm_consensus.core.transport.frame import (
     Frame,
     FrameHeader,
 )
+from swarm_consensus.core.transport.keyring import Keyring
 
 PUBLIC_KEY_BYTES = 32
 SEED_BYTES = 32
@@ -173,18 +173,16 @@ class Verifier:
     """
     Verifier of the signatures of frames and items.
 
-    :param public_keys: 32-byte public key of each robot of the swarm.
-    :raises ValueError: a key has the wrong length.
+    :ivar keyring: the valid keys; a change takes effect with the next check.
     """
 
-    def __init__(self, public_keys: Mapping[str, bytes]) -> None:
-        self._keys = {
-            robot: Ed25519PublicKey.from_public_bytes(key) for robot, key in public_keys.items()
-        }
+    def __init__(self, keyring: Keyring) -> None:
+        self.keyring = keyring
+        self._parsed: dict[bytes, Ed25519PublicKey] = {}
 
-    def knows(self, robot: str) -> bool:
-        """Return whether the key of a robot is known."""
-        return robot in self._keys
+    def knows(self, name: str) -> bool:
+        """Return whether a robot or station has a valid key."""
+        return name in self.keyring.holders
 
     def signed(self, header: FrameHeader, batch: bytes, signature: bytes) -> bool:
         """
@@ -198,23 +196,26 @@ class Verifier:
             return False
 
     def signed_item(self, swarm: int, item: RelayItem) -> bool:
-        """Return whether an item has a valid signature from its named origin; never raises."""
+        """Return whether an item is signed by the robot that it names; never raises."""
+        if not self.keyring.is_robot(item.origin):
+            return False
         try:
             return self._verify(item.origin, item.signature, signed_item_bytes(swarm, item))
         except ValueError:
             return False
 
     def _verify(self, robot: str, signature: bytes, data: bytes) -> bool:
-        key = self._keys.get(robot)
+        key = self.keyring.key(robot)
         if key is None or len(signature) != SIGNATURE_BYTES:
             return False
+        if key not in self._parsed:
+            self._parsed[key] = Ed25519PublicKey.from_public_bytes(key)
         try:
-            key.verify(signature, data)
+            self._parsed[key].verify(signature, data)
         except InvalidSignature:
             return False
         return True
 
     def holds(self, proof: SignedFrame) -> bool:
-        """Return whether a frame presented as proof was signed by its sender."""
-        frame = proof.frame
-        return self.signed(frame.header, frame.batch, frame.signature)
+        """Return whether a frame presented as proof was signed by the robot that it names."""
+        return self.keyring.is_robot(proof.sender) and self.signed(*proof.frame)

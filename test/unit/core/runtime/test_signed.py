@@ -60,14 +60,16 @@ def forged(sender: str, number: int, signature: bytes = b'', to: str = '') -> Fr
     return FrameArrived(header, batch, signature)
 
 
-def test_a_swarm_with_keys_decides_and_every_frame_of_it_is_signed() -> None:
+def test_a_swarm_with_keys_decides_and_every_frame_of_it_is_authentic() -> None:
     swarm = Swarm(3, keys=KEYS, name_probe_ns=SECOND)
     recorder = Recorder(swarm.world)
     swarm.elect()
     decides(swarm)
-    verifier = Verifier(KEYS['r1'].public.robots)
+    verifier = Verifier(KEYS['r1'].keyring())
     assert len({frame.header.traffic_class for frame in recorder.frames}) >= 2
-    assert all(verifier.signed(*frame) for frame in recorder.frames)
+    macs = {f'>{robot}': keys.authentication(keys.keyring())[2] for robot, keys in KEYS.items()}
+    for frame in recorder.frames:
+        assert verifier.signed(*frame) or macs[frame.header.to].valid(*frame)
     for robot in ROBOTS:
         counters = swarm.status(robot).status.frames
         assert counters.accepted > 0 and counters.forged == counters.impostor == 0

@@ -19,6 +19,7 @@ from swarm_consensus.core.transport.compression import MARK, WINDOW_BYTES_MAX, C
 from swarm_consensus.core.transport.errors import MalformedError, OversizeError
 from swarm_consensus.core.transport.frame import Frame, FrameCounters, TrafficClass
 from swarm_consensus.core.transport.guard import FrameVerdict, Guard
+from swarm_consensus.core.transport.keyring import KeyHolder, Keyring
 from swarm_consensus.core.transport.outbox import Outbox
 from swarm_consensus.core.transport.signing import Signer, Verifier
 
@@ -198,7 +199,7 @@ def test_a_frame_is_compressed_on_its_way_and_both_sizes_are_counted() -> None:
 
 def test_the_signature_is_of_what_is_on_the_wire() -> None:
     signer = Signer(bytes(32))
-    verifier = Verifier({'r2': signer.public_key})
+    verifier = Verifier(Keyring([KeyHolder('r2', signer.public_key)]))
     box = sender(signer=signer)
     box.offer(Data(1, bytes(5_000)))
     [frame] = box.flush()

@@ -12,8 +12,10 @@ import pytest
 
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import VERSION, FrameCounters, FrameHeader, TrafficClass
-from swarm_consensus.core.transport.guard import WINDOW, Contact, FrameVerdict, Guard, Receipt
+from swarm_consensus.core.transport.guard import Contact, FrameVerdict, Guard, Receipt
 from swarm_consensus.core.transport.hashes import swarm_hash
+from swarm_consensus.core.transport.keyring import KeyHolder, Keyring
+from swarm_consensus.core.transport.replay_windows import WINDOW
 from swarm_consensus.core.transport.signing import Signer, Verifier
 
 
@@ -281,7 +283,7 @@ def test_a_guest_has_a_name(name: str) -> None:
 
 def test_a_guest_has_a_key_where_the_swarm_has_keys() -> None:
     signer = Signer(bytes(32))
-    it = open_guard(9, Verifier({'g1': signer.public_key}))
+    it = open_guard(9, Verifier(Keyring([KeyHolder('g1', signer.public_key)])))
     head = header(sender='g1')
     assert it.receive(head, BATCH, signer.sign(head, BATCH)).verdict is FrameVerdict.ACCEPTED
     assert it.receive(header(sender='g1', sequence=2), BATCH).verdict is FrameVerdict.FORGED

@@ -23,6 +23,7 @@ from swarm_consensus.core.transport.frame import (
 from swarm_consensus.core.transport.framer import Framer
 from swarm_consensus.core.transport.guard import Contact, FrameVerdict, Guard
 from swarm_consensus.core.transport.hashes import swarm_hash
+from swarm_consensus.core.transport.keyring import KeyHolder, Keyring
 from swarm_consensus.core.transport.outbox import Outbox
 from swarm_consensus.core.transport.signing import SignedFrame, Signer, Verifier, signed_bytes
 
@@ -36,7 +37,7 @@ CODEC: Codec[Any] = Codec({1: Note})
 SWARM = swarm_hash('team')
 ROBOTS = ('r1', 'r2', 'r3')
 SIGNERS = {robot: Signer(bytes([number]) * 32) for number, robot in enumerate(ROBOTS)}
-VERIFIER = Verifier({robot: signer.public_key for robot, signer in SIGNERS.items()})
+VERIFIER = Verifier(Keyring(KeyHolder(robot, each.public_key) for robot, each in SIGNERS.items()))
 OWN_NONCE = 111
 BYTES_MAX = 500
 
@@ -252,7 +253,7 @@ def test_a_proof_travels_in_one_frame_and_holds_where_it_arrives() -> None:
     assert len(batch) < 60_000
     [arrived] = PROOFS.decode_batch(batch)
     assert arrived == Proof(*shown)
-    verifier = Verifier({name: signer.public_key})
+    verifier = Verifier(Keyring([KeyHolder(name, signer.public_key)]))
     assert verifier.holds(arrived.first) and verifier.holds(arrived.second)
     assert arrived.first.frame.header.sender == name
     assert not verifier.holds(replace(arrived.first, batch=shown[1].batch))
@@ -330,8 +331,6 @@ def test_a_header_that_fits_no_frame_is_not_signed(changes: dict[str, Any]) -> N
 def test_keys_of_a_wrong_length_are_refused() -> None:
     with pytest.raises(ValueError):
         Signer(bytes(31))
-    with pytest.raises(ValueError):
-        Verifier({'r1': bytes(33)})
 
 
 def test_a_batch_in_pieces_is_a_witness_but_cannot_be_replayed_as_a_frame() -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarm_consensus.core.transport.guard import WINDOW, ReplayWindow
+from swarm_consensus.core.transport.replay_windows import WINDOW, ReplayWindow
 
 
 class SetTwin:
