@@ -1,0 +1,1 @@
+"""The carrier of `network: {link: zenoh}` (docs/zenoh.md)."""

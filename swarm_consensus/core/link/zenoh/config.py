@@ -1,0 +1,161 @@
+"""
+The Zenoh configuration that follows from `network` of swarm.yaml.
+
+Peers connect by QUIC, with or without TLS. Frames travel as QUIC datagrams, because the protocols
+retransmit by themselves, and Zenoh's subscriptions on a reliable stream of the same connection.
+docs/zenoh.md compares this with TCP and plain UDP.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+import json
+from typing import Any
+
+import zenoh
+
+from swarm_consensus.core.link.port import LinkSettings
+from swarm_consensus.core.link.zenoh.certificates import certificate_files
+from swarm_consensus.core.processes.domains import link_domain
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
+
+# Values by their path in Zenoh's configuration.
+Options = dict[str, Any]
+
+KEY_ROOT = 'swarm'
+TLS_PROTOCOLS = ('tls', 'quic')
+LOOPBACK = '127.0.0.1'
+# UDP ports of link domain 0. Those of all domains are below the ports of DDS.
+SCOUTING_PORT, LISTENING_PORT = 6800, 7100
+# Loopback has its own group: a socket also receives what others have joined on other interfaces.
+SUBNET_GROUP, LOOPBACK_GROUP = '224.0.0.224', '239.255.74.46'
+CONNECT_TIMEOUT_MS = 4000
+
+_QUEUES = ('real_time', 'interactive_high', 'interactive_low', 'data', 'background')
+_COMMON: Options = {
+    'open/return_conditions': {'connect_scouted': False, 'declares': False},
+    'transport/shared_memory/enabled': False,
+    'transport/unicast/open_timeout': CONNECT_TIMEOUT_MS,
+    'transport/unicast/accept_timeout': CONNECT_TIMEOUT_MS,
+    # The default of 1 GiB would let one peer exhaust the memory; frames have at most 1 MB.
+    'transport/link/rx/max_message_size': 2**20,
+    **{f'transport/link/tx/queue/size/{queue}': 16 for queue in _QUEUES},
+}
+# Without a connection, other members are unreachable even if they are running.
+_UNCONNECTED: Options = {
+    'listen/endpoints': [],
+    'scouting/multicast/enabled': False,
+    'scouting/gossip/enabled': False,
+}
+
+
+def scouting_options(network: NetworkSettings, addresses: Mapping[str, str]) -> Options:
+    """
+    Return where to look for peers by multicast.
+
+    :param addresses: the IPv4 address of each interface that the link may use.
+    """
+    outside = network.discovery != 'localhost' and addresses
+    group = SUBNET_GROUP if outside else LOOPBACK_GROUP
+    return {
+        'scouting/multicast/enabled': network.discovery != 'off',
+        'scouting/multicast/address': f'{group}:{SCOUTING_PORT + link_domain(network)}',
+        'scouting/multicast/interface': ','.join(addresses.values()) if outside else LOOPBACK,
+    }
+
+
+def peer_options(
+    network: NetworkSettings, addresses: Mapping[str, str], *, fixed_port: bool
+) -> Options:
+    """Return the options of a session that connects to each other member."""
+    host = '0.0.0.0'
+    if network.interface:
+        host = next(iter(addresses.values()), LOOPBACK)
+    elif network.discovery in ('localhost', 'off') and not network.static_peers:
+        host = LOOPBACK
+    port = LISTENING_PORT + link_domain(network) if fixed_port else 0
+    return {
+        'mode': 'peer',
+        'listen/endpoints': [_peer_endpoint(network, host, port)],
+        'connect/endpoints': static_endpoints(network, addresses),
+        'connect/retry': {'period_init_ms': 500, 'period_max_ms': 2000},
+        **scouting_options(network, addresses),
+        # Static peers introduce the members that they know, such as a second one on their host.
+        'scouting/gossip/enabled': bool(network.static_peers),
+        # Keep-alives grow with the square of the swarm, and SWIM detects failures anyway.
+        'transport/link/tx/lease': 60_000,
+        'transport/link/tx/keep_alive': 4,
+    }
+
+
+def static_endpoints(network: NetworkSettings, addresses: Mapping[str, str]) -> list[str]:
+    """Return the endpoints of `static_peers`, except that of this host."""
+    port = LISTENING_PORT + link_domain(network)
+    hosts = (host for host in network.static_peers if host not in addresses.values())
+    return [_peer_endpoint(network, host, port) for host in hosts]
+
+
+def _peer_endpoint(network: NetworkSettings, host: str, port: int) -> str:
+    address = f'[{host}]:{port}' if ':' in host else f'{host}:{port}'
+    # `udp` with `rel=1` is QUIC without encryption.
+    start = f'quic/{address}?' if network.certificates else f'udp/{address}?rel=1;'
+    return f'{start}mixed_rel=1;multistream=0'
+
+
+def client_options(router: str) -> Options:
+    """Return the options of a session that sends all frames through a router."""
+    return {
+        **_UNCONNECTED,
+        'mode': 'client',
+        'connect/endpoints': [router],
+        'transport/link/tx/lease': 4000,
+    }
+
+
+def probe_options(endpoint: str) -> Options:
+    """Return the options of a session that fails to open with the cause of a failed connection."""
+    # A client reports only that it could not connect.
+    connect = {'endpoints': [endpoint], 'timeout_ms': 0, 'exit_on_failure': True}
+    return {**_UNCONNECTED, 'mode': 'peer', 'connect': connect}
+
+
+def session_config(settings: LinkSettings, options: Options) -> zenoh.Config:
+    """
+    Return a configuration: the file `zenoh_config` if there is one, else `options`.
+
+    :raises zenoh.ZError: the file or an endpoint is invalid.
+    """
+    network = settings.network
+    if network.zenoh_config:
+        config, options = zenoh.Config.from_file(network.zenoh_config), {}
+    else:
+        config, options = zenoh.Config(), _COMMON | options
+        # `Session.put` has no argument for the reliability.
+        quality = {'reliability': 'reliable' if settings.reliable else 'best_effort'}
+        options['qos/publication'] = [{'key_exprs': [f'{KEY_ROOT}/**'], 'config': quality}]
+    if network.certificates:
+        options |= _tls_options(settings)
+    for path, option in options.items():
+        config.insert_json5(path, json.dumps(option))
+    return config
+
+
+def _tls_options(settings: LinkSettings) -> Options:
+    network = settings.network
+    authority, certificate, key = map(str, certificate_files(network.certificates, settings.name))
+    tls: Options = {
+        'root_ca_certificate': authority,
+        'enable_mtls': True,
+        'listen_certificate': certificate,
+        'listen_private_key': key,
+        'connect_certificate': certificate,
+        'connect_private_key': key,
+        'close_link_on_expiration': True,
+    }
+    if not network.zenoh_config:
+        # Peers are found by their addresses, which a robot's certificate cannot know.
+        tls['verify_name_on_connect'] = bool(network.routers)
+    return {
+        'transport/link/protocols': TLS_PROTOCOLS,
+        **{f'transport/link/tls/{name}': option for name, option in tls.items()},
+    }
