@@ -1,17 +1,17 @@
 """
 Traffic by fleet size, and progress on bad links. `format_max: 13` is the baseline.
 
-    python -m bench.radio [PART ...] [--small] [--plot docs/traffic.png]
+    python -m bench.radio [PART ...] [--small] [--plot docs/traffic.png] [--link LINK]
 
 The parts `fleet`, `beliefs` and `links` count real processes in network namespaces, and need root,
 iproute2 and nftables. `channel` and `curve` are simulated. `plot` draws the points that `fleet` and
-`curve` have last saved.
+`curve` have last saved. With `--link`, only the rows with goals for real processes are measured.
 """
 
 from __future__ import annotations
 
 import argparse
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 import json
 from pathlib import Path
 import shutil
@@ -30,11 +30,12 @@ PARTS = (*REAL, 'channel', 'curve', 'plot')
 
 
 class Sizes(NamedTuple):
-    """Swarm sizes, and the file that stores the plot data between runs."""
+    """Swarm sizes, the file that stores the plot data between runs, and the link's settings."""
 
     real: tuple[int, int, int, int]
     simulated: tuple[int, ...]
     points: Path
+    link: Mapping[str, Any] = {'link': 'shared'}
 
 
 FULL = Sizes((3, 10, 20, 40), (3, 5, 10, 20, 40, 70, 100), Path('build/traffic.json'))
@@ -91,10 +92,11 @@ def _fleet(sizes: Sizes) -> Iterator[dict[str, Any]]:
     from bench.radio_fleet import without_subjects
 
     few, some, many, most = sizes.real
+    shared = sizes.link['link'] == 'shared'
     idle, puts = {}, {}
-    for robots in (few, some, many):
+    for robots in (few, some, many) if shared else (few, many):
         for kind in NAMES:
-            idle[kind, robots], puts[kind, robots] = without_subjects(robots, kind, robots != some)
+            idle[kind, robots], puts[kind, robots] = without_subjects(sizes.link, robots, kind, robots != some)
         pair = idle[DIRECT, robots], idle[BROADCAST, robots]
         yield from _idle_rows(f'{robots} robots idle', *pair, goals=robots == many)
     new, old, name = puts[DIRECT, many], puts[BROADCAST, many], f'one put among {many} robots'
@@ -103,9 +105,11 @@ def _fleet(sizes: Sizes) -> Iterator[dict[str, Any]]:
     yield _compared(f'{name}: p50', new.p50_ms, old.p50_ms, 'ms')
     slower = new.p50_ms / puts[DIRECT, few].p50_ms, old.p50_ms / puts[BROADCAST, few].p50_ms
     yield _compared(f'{name}: p50 against {few} robots', *slower, 'times', 3)
+    if not shared:
+        return
     _save(sizes.points, 'measured', idle)
     # No goal needs format 13 at this size, where it sends about 20,000 packets a second.
-    largest = idle[DIRECT, most] = without_subjects(most, DIRECT, False)[0]
+    largest = idle[DIRECT, most] = without_subjects(sizes.link, most, DIRECT, False)[0]
     _save(sizes.points, 'measured', idle)
     yield row(f'{most} robots idle: packets', largest.packets, '1/s')
     yield row(f'{most} robots idle: bytes', largest.size / 1e3, 'kB/s')
@@ -127,7 +131,7 @@ def _beliefs(sizes: Sizes) -> Rows:
     from bench.radio_fleet import BELIEF_HZ, with_subject
 
     robots = sizes.real[2]
-    (idle, new), (old_idle, old) = with_subject(robots, DIRECT), with_subject(robots, BROADCAST)
+    (idle, new), (old_idle, old) = (with_subject(sizes.link, robots, x) for x in (DIRECT, BROADCAST))
     name = f'{robots} robots, each with {BELIEF_HZ} beliefs a second'
     return [
         *_idle_rows(f'{robots} robots idle with a committed subject', idle, old_idle, goals=True),
@@ -136,10 +140,10 @@ def _beliefs(sizes: Sizes) -> Rows:
     ]
 
 
-def _links(_: Sizes) -> Rows:
+def _links(sizes: Sizes) -> Rows:
     from bench import radio_links
 
-    return radio_links.rows()
+    return radio_links.rows(sizes.link)
 
 
 def _share(bytes_per_second: float) -> float:
@@ -207,13 +211,19 @@ def main() -> None:
     from bench.__main__ import table
 
     parser = argparse.ArgumentParser(description='Run parts of the radio bench.')
-    parser.add_argument('parts', nargs='*', default=PARTS, help=f'of {", ".join(PARTS)} (all)')
+    parser.add_argument('parts', nargs='*', help=f'of {", ".join(PARTS)} (all)')
     parser.add_argument('--small', action='store_true', help='few robots; goals do not apply')
     parser.add_argument('--plot', type=Path, default=PLOT, help=f'file of the plot ({PLOT})')
+    parser.add_argument('--link', choices=('shared', 'private', 'zenoh'), default='shared')
+    parser.add_argument('--zenoh-config', type=Path, help='to compare the transports of Zenoh')
     given = parser.parse_args()
     if unknown := set(given.parts) - set(PARTS):
         parser.error(f'unknown parts: {", ".join(sorted(unknown))}')
-    if measured := rows(given.parts, SMALL if given.small else FULL, given.plot):
+    link = {'link': given.link}
+    if given.zenoh_config:
+        link['zenoh_config'] = str(given.zenoh_config.resolve())
+    parts = given.parts or (PARTS if given.link == 'shared' else REAL)
+    if measured := rows(parts, (SMALL if given.small else FULL)._replace(link=link), given.plot):
         print(table(measured))
 
 

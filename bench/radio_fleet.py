@@ -1,7 +1,8 @@
 """
 Traffic of real robots that share the loopback device of one network namespace.
 
-The counts include the packets between a program and its robot: two for a `put`, one for a belief.
+On the shared link, the counts include the packets between a program and its robot: two for a `put`,
+one for a belief. On the other links they omit the ROS graph, which would not leave a robot.
 """
 
 from __future__ import annotations
@@ -10,15 +11,16 @@ import asyncio
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 import math
+import os
 from random import Random
 import sys
 import time
 from typing import Any, NamedTuple
 
 from swarm_testing.node_probe import NodeProbe
-from swarm_testing.packet_filter import Loopback, announcements, count_announcements, sent
+from swarm_testing.packet_filter import Loopback, announcements, count_packets, counted
 
-from bench.radio_hosts import client_on, leader_of, swarm_up
+from bench.radio_hosts import SHARED, Link, client_on, leader_of, swarm_up
 from bench.rows import percentile
 from swarm_consensus.msg import Belief
 
@@ -46,9 +48,9 @@ class Put(NamedTuple):
     p50_ms: float
 
 
-def without_subjects(robots: int, format_max: int, write: bool) -> tuple[Traffic, Put | None]:
+def without_subjects(link: Link, robots: int, format_max: int, write: bool) -> tuple[Traffic, Put | None]:
     """Measure an idle swarm, and then its writes if `write` is set."""
-    with _fleet(robots, format_max) as (hosts, leader):
+    with _fleet(link, robots, format_max) as (hosts, leader):
         idle = _traffic(hosts)
         if not write:
             return idle, None
@@ -57,39 +59,40 @@ def without_subjects(robots: int, format_max: int, write: bool) -> tuple[Traffic
             # Wait for the client's discovery, and include its announcements in the baseline.
             time.sleep(SETTLE_S)
             base = _traffic(hosts)
-            before, began = sent(hosts, 0), time.monotonic()
+            before, began = counted(hosts, 0), time.monotonic()
             times = call(_put, WRITES)
-            after, seconds = sent(hosts, 0), time.monotonic() - began
+            after, seconds = counted(hosts, 0), time.monotonic() - began
     packets, size = ((after[at] - before[at] - base[at] * seconds) / WRITES for at in (0, 1))
     return idle, Put(packets, size, percentile(times, 50) * 1e3)
 
 
-def with_subject(robots: int, format_max: int) -> tuple[Traffic, Traffic]:
+def with_subject(link: Link, robots: int, format_max: int) -> tuple[Traffic, Traffic]:
     """Measure a swarm with one committed subject: idle, and while every robot has beliefs."""
     # With `revise: never` the evidence would be obsolete after the first decision.
     sign = {'labels': ['stop', 'yield', 'go'], 'level': 'committed', 'revise': 'on_change'}
-    with _fleet(robots, format_max, subjects={'sign': sign}) as (hosts, leader):
+    with _fleet(link, robots, format_max, subjects={'sign': sign}) as (hosts, leader):
         idle = _traffic(hosts)
         with client_on(hosts, 0, leader) as call:
             return idle, call(_believe, robots, hosts.names)
 
 
 @contextmanager
-def _fleet(robots: int, format_max: int, **sections: Any) -> Iterator[tuple[Loopback, str]]:
+def _fleet(link: Link, robots: int, format_max: int, **sections: Any) -> Iterator[tuple[Loopback, str]]:
     print(f'  {robots} robots, format_max {format_max}', *sections, file=sys.stderr)
     hosts = Loopback()
-    with swarm_up(hosts, robots=robots, consensus={'format_max': format_max}, **sections):
+    with swarm_up(hosts, link, robots=robots, consensus={'format_max': format_max}, **sections):
         with client_on(hosts, 0, 'robot_1') as call:
             leader = call(leader_of, robots)
-        count_announcements(hosts, 0)
+        graph_domain = int(os.environ.get('ROS_DOMAIN_ID') or 0)
+        count_packets(hosts, 0, without_domain=None if link == SHARED else graph_domain)
         yield hosts, leader
 
 
 def _traffic(hosts: Loopback, spend: Callable[[int], None] = time.sleep) -> Traffic:
     spend(SETTLE_S)
-    before, began = (*announcements(hosts, 0), *sent(hosts, 0)), time.monotonic()
+    before, began = (*announcements(hosts, 0), *counted(hosts, 0)), time.monotonic()
     spend(IDLE_S)
-    after, seconds = (*announcements(hosts, 0), *sent(hosts, 0)), time.monotonic() - began
+    after, seconds = (*announcements(hosts, 0), *counted(hosts, 0)), time.monotonic() - began
     rates = [(now - then) / seconds for now, then in zip(after, before, strict=True)]
     return Traffic(*rates[2:], *rates[:2])
 

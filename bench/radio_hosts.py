@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator, Mapping
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import ExitStack, contextmanager
 import json
@@ -21,20 +21,23 @@ from bench.as_tested import process_group
 from swarm_consensus.client import SwarmClient
 
 READY_S = 180
+# The keys of `network` that choose the link.
+Link = Mapping[str, Any]
+SHARED: Link = {'link': 'shared'}
 # In a client process: its event loop and its connected client.
 _connected: tuple[asyncio.AbstractEventLoop, Any]
 
 
 @contextmanager
-def swarm_up(hosts: Hosts, **sections: Any) -> Iterator[None]:
+def swarm_up(hosts: Hosts, link: Link = SHARED, **sections: Any) -> Iterator[None]:
     """Create the hosts and run a swarm: all robots on the only host, or one robot on each."""
     with hosts, tempfile.TemporaryDirectory() as folder, process_group() as group:
         for name in ('CYCLONEDDS_URI', *UNWANTED):
             os.environ.pop(name, None)
-        os.environ['ROS_AUTOMATIC_DISCOVERY_RANGE'] = 'SUBNET'
+        os.environ['ROS_AUTOMATIC_DISCOVERY_RANGE'] = 'SUBNET' if link == SHARED else 'LOCALHOST'
         group.environment = dict(os.environ)
         file = Path(folder) / 'swarm.yaml'
-        network = {'discovery': 'subnet', 'transport': 'udp'}
+        network = {'discovery': 'subnet', 'transport': 'udp', **link}
         file.write_text(json.dumps({'swarm': 'radio', 'network': network, **sections}))
         command = [str(Path(sys.executable).with_name('swarm')), 'up', str(file)]
         for host in range(hosts.count):

@@ -12,7 +12,7 @@ from typing import Any
 from swarm_testing.namespaces import Namespaces, ip
 from swarm_testing.packet_filter import lose, sent
 
-from bench.radio_hosts import client_on, leader_of, swarm_up
+from bench.radio_hosts import Link, client_on, leader_of, swarm_up
 from bench.rows import row
 
 LOSS = 20
@@ -21,23 +21,23 @@ WRITING_S_MAX = 40
 CATCH_UP_S_MAX = 15
 
 
-def rows() -> list[dict[str, Any]]:
+def rows(link: Link) -> list[dict[str, Any]]:
     """Measure each fault with a new swarm, so that a stuck robot affects only its own rows."""
-    result = _catch_up()
-    with _robots() as (hosts, calls):
+    result = _catch_up(link)
+    with _robots(link) as (hosts, calls):
         for host in range(hosts.count):
             lose(hosts, host, LOSS)
         result += _large_writes(f'{LOSS} % loss on all links', calls)
-    with _robots() as (hosts, calls):
+    with _robots(link) as (hosts, calls):
         ip('-n', hosts.names[2], 'link', 'set', hosts.INTERFACE, 'mtu', '1280')
         return result + _large_writes('MTU 1280 on one robot', calls)
 
 
 @contextmanager
-def _robots() -> Iterator[tuple[Namespaces, list[Callable[..., Any]]]]:
+def _robots(link: Link) -> Iterator[tuple[Namespaces, list[Callable[..., Any]]]]:
     hosts = Namespaces(3)
     robots = [{'name': 'robot_1', 'consensus': {'priority': 9}}, 'robot_2', 'robot_3']
-    with swarm_up(hosts, robots=robots), ExitStack() as stack:
+    with swarm_up(hosts, link, robots=robots), ExitStack() as stack:
         calls = [stack.enter_context(client_on(hosts, n, f'robot_{n + 1}')) for n in range(3)]
         # Let the discovery of the clients finish before anything is dropped or counted.
         for call in calls:
@@ -47,8 +47,8 @@ def _robots() -> Iterator[tuple[Namespaces, list[Callable[..., Any]]]]:
         yield hosts, calls
 
 
-def _catch_up() -> list[dict[str, Any]]:
-    with _robots() as (hosts, calls):
+def _catch_up(link: Link) -> list[dict[str, Any]]:
+    with _robots(link) as (hosts, calls):
         lose(hosts, 2, 100)
         keys = calls[0](_write, 400, 200, 20)
         if len(keys) != 400:

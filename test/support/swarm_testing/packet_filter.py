@@ -13,6 +13,7 @@ from swarm_testing.namespaces import Hosts, ip
 # of the UDP header: after INFO_TS, and after INFO_DST and INFO_TS.
 SPDP_WRITER = 0x000100C2
 SPDP_OFFSETS = (52, 68)
+ETHERNET_BYTES = 14
 
 
 class Loopback(Hosts):
@@ -55,22 +56,40 @@ def lose(hosts: Hosts, host: int, percent: int) -> None:
     )  # fmt: skip
 
 
-def count_announcements(hosts: Hosts, host: int) -> None:
-    """Start counting the DDS participant announcements that a host sends."""
-    rules = ''.join(
+def count_packets(hosts: Hosts, host: int, without_domain: int | None = None) -> None:
+    """
+    Start counting the packets that a host sends, and the DDS participant announcements among them.
+
+    :param without_domain: a DDS domain whose packets are not counted.
+    """
+    rules = ''
+    if without_domain is not None:
+        first = 7400 + 250 * without_domain
+        rules += f'add rule ip spdp c udp dport {first}-{first + 249} accept;'
+    rules += 'add rule ip spdp c counter name every;' + ''.join(
         f'add rule ip spdp c meta l4proto udp @th,{8 * offset},32 {SPDP_WRITER} counter name seen;'
         for offset in SPDP_OFFSETS
     )
     _nft(
         hosts, host,
-        'add table ip spdp; add counter ip spdp seen;'
+        'add table ip spdp; add counter ip spdp seen; add counter ip spdp every;'
         'add chain ip spdp c { type filter hook output priority 0; };' + rules,
     )  # fmt: skip
 
 
 def announcements(hosts: Hosts, host: int) -> tuple[int, int]:
-    """Return the announcement packets and IP bytes since `count_announcements`."""
-    listed = json.loads(_nft(hosts, host, '--json', 'list counter ip spdp seen'))
+    """Return the announcement packets and IP bytes since `count_packets`."""
+    return _counter(hosts, host, 'seen')
+
+
+def counted(hosts: Hosts, host: int) -> tuple[int, int]:
+    """Return the packets and bytes since `count_packets`, with Ethernet headers."""
+    packets, size = _counter(hosts, host, 'every')
+    return packets, size + ETHERNET_BYTES * packets
+
+
+def _counter(hosts: Hosts, host: int, name: str) -> tuple[int, int]:
+    listed = json.loads(_nft(hosts, host, '--json', f'list counter ip spdp {name}'))
     counter = listed['nftables'][-1]['counter']
     return counter['packets'], counter['bytes']
 
