@@ -38,17 +38,14 @@ _DEPTH_PER_ROBOT = 2
 
 
 class ZenohLink:
-    """
-    A `FrameLink`. A full queue drops its oldest frame.
-
-    :raises ValueError: the settings cannot work; the message says what to change.
-    """
+    """A `FrameLink`, for settings that have passed `check_zenoh`."""
 
     def __init__(self, settings: LinkSettings, reaches: Reaches | None = None) -> None:
         self._settings = settings
         self._reaches = reaches
         depth = settings.depth + _DEPTH_PER_ROBOT * len(settings.robots)
-        # Most urgent class first. Data without a valid class shares the last queue.
+        # Most urgent class first; a full queue drops its oldest frame.
+        # Data without a valid class shares the last queue.
         self._queues: dict[bytes, deque[bytes]] = {
             bytes([each]): deque(maxlen=depth) for each in TrafficClass
         }

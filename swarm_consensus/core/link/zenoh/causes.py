@@ -4,27 +4,83 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 import re
+import time
 
 import zenoh
 
 from swarm_consensus.core.link.port import LinkSettings
 from swarm_consensus.core.link.zenoh import config
+from swarm_consensus.core.link.zenoh.certificates import certificate_files, date_problem
+
+SCOUT_S = 0.2
+# Each failed attempt may take the whole connect timeout.
+PEERS_PROBED_MAX = 2
 
 
-def cause_of(error: Exception) -> str:
-    """Return the text of an error of Zenoh, without the places in its source code."""
-    return re.sub(r' at \S+\.rs:\d+\.?', '', str(error)).strip()
+def connection_problem(settings: LinkSettings, kind: str, endpoint: str) -> str:
+    """
+    Try to connect, and return why that fails, or ''.
 
-
-def router_problem(settings: LinkSettings, router: str) -> str:
-    """Return why a router does not accept this member."""
+    :param kind: what the message calls the other side, such as 'router'.
+    """
     try:
-        zenoh.open(config.session_config(settings, config.probe_options(router))).close()
+        zenoh.open(config.session_config(settings, config.probe_options(endpoint))).close()
     except zenoh.ZError as error:
-        return cause_of(error)
-    return 'flaky'
+        cause = config.cause_of(error)
+        return f'the Zenoh {kind} {_short(endpoint)} {_meaning(settings, cause)} ({cause})'
+    return ''
+
+
+def _meaning(settings: LinkSettings, cause: str) -> str:
+    folder = settings.network.certificates
+    closed = any(text in cause for text in ('fatal alert', 'Read error', 'aborted by peer'))
+    if folder:
+        files = certificate_files(folder, settings.name)
+        if 'not valid for name' in cause:
+            return 'has a certificate for another name or address'
+        if re.search('Expired|certificate expired|not valid yet', cause) and not closed:
+            return "has a certificate that is not valid at the time of this host's clock"
+        if 'invalid peer certificate' in cause and not closed:
+            return f'has a certificate that {files.authority} does not vouch for'
+        if closed:
+            reason = date_problem(files) or 'it may trust another authority, or not use TLS'
+            return f'refuses the certificate {files.certificate}: {reason}'
+    elif closed:
+        return 'closes the connection; if it requires TLS, set network.certificates'
+    if 'deadline' in cause:
+        other = 'does not use TLS' if folder else 'requires TLS (network.certificates)'
+        return f'does not answer: it is down or out of reach, or it {other}'
+    return 'cannot be reached'
 
 
 def peer_problems(settings: LinkSettings, addresses: Mapping[str, str]) -> tuple[str, ...]:
-    """Return why the peers that can be seen do not accept this member."""
-    return ()
+    """Return why a member has no connection to the peers that it can see or that are named."""
+    network = settings.network
+    found = [] if network.discovery == 'off' else _scouted(settings, addresses)
+    problems = []
+    for endpoint in (found or config.static_endpoints(network, addresses))[:PEERS_PROBED_MAX]:
+        if config.uses_tls(endpoint) == bool(network.certificates):
+            problems.append(connection_problem(settings, 'peer', endpoint))
+        else:
+            users = 'this member uses' if network.certificates else 'it uses'
+            problems.append(
+                f'the Zenoh peer {_short(endpoint)} is not connected, because only {users} TLS; '
+                'set network.certificates on all robots and stations, or on none'
+            )
+    return tuple(filter(None, problems))
+
+
+def _scouted(settings: LinkSettings, addresses: Mapping[str, str]) -> list[str]:
+    """Return an endpoint of each peer that answers by multicast."""
+    options = config.scouting_options(settings.network, addresses)
+    scout = zenoh.scout(what='peer', config=config.session_config(settings, options))
+    try:
+        time.sleep(SCOUT_S)
+        hellos = list(iter(scout.try_recv, None))
+    finally:
+        scout.stop()
+    return sorted({hello.locators[0] for hello in hellos if hello.locators})
+
+
+def _short(endpoint: str) -> str:
+    return endpoint.partition('?')[0]

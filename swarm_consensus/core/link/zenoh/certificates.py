@@ -57,7 +57,10 @@ def check_certificate(files: CertificateFiles) -> None:
 def date_problem(files: CertificateFiles) -> str:
     """Return why a checked certificate is invalid now, or ''. The clock may still be set."""
     own, now = _certificates(files.certificate)[0], datetime.now(UTC)
-    start, end = own.not_valid_before_utc, own.not_valid_after_utc
+    if hasattr(own, 'not_valid_before_utc'):
+        start, end = own.not_valid_before_utc, own.not_valid_after_utc
+    else:  # cryptography 41, as in Ubuntu 24.04
+        start, end = (x.replace(tzinfo=UTC) for x in (own.not_valid_before, own.not_valid_after))
     if start <= now <= end:
         return ''
     return (

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 import json
+import re
 from typing import Any
 
 import zenoh
@@ -29,8 +30,10 @@ LOOPBACK = '127.0.0.1'
 SCOUTING_PORT, LISTENING_PORT = 6800, 7100
 # Loopback has its own group: a socket also receives what others have joined on other interfaces.
 SUBNET_GROUP, LOOPBACK_GROUP = '224.0.0.224', '239.255.74.46'
+ROUTER_PORT = 7447
 CONNECT_TIMEOUT_MS = 4000
 
+_ROUTER = re.compile(r'(?:(\w+)/)?([\w.-]+|\[[\da-fA-F:.]+\])(?::(\d{1,5}))?([?#].*)?')
 _QUEUES = ('real_time', 'interactive_high', 'interactive_low', 'data', 'background')
 _COMMON: Options = {
     'open/return_conditions': {'connect_scouted': False, 'declares': False},
@@ -41,8 +44,8 @@ _COMMON: Options = {
     'transport/link/rx/max_message_size': 2**20,
     **{f'transport/link/tx/queue/size/{queue}': 16 for queue in _QUEUES},
 }
-# Without a connection, other members are unreachable even if they are running.
-_UNCONNECTED: Options = {
+# A session that only connects to the endpoints that it is given.
+_NO_DISCOVERY: Options = {
     'listen/endpoints': [],
     'scouting/multicast/enabled': False,
     'scouting/gossip/enabled': False,
@@ -102,10 +105,42 @@ def _peer_endpoint(network: NetworkSettings, host: str, port: int) -> str:
     return f'{start}mixed_rel=1;multistream=0'
 
 
+def router_endpoints(network: NetworkSettings) -> list[str]:
+    """
+    Return the endpoints of `routers`, whose protocol and port are optional.
+
+    :raises ValueError: a router is invalid, or its protocol contradicts `certificates`.
+    """
+    endpoints = []
+    for router in network.routers:
+        found = _ROUTER.fullmatch(router)
+        protocol, host, port, rest = found.groups('') if found else ('',) * 4
+        if not host or protocol not in ('', 'tcp', 'udp', *TLS_PROTOCOLS) or int(port or 0) >> 16:
+            raise ValueError(
+                f'network.routers: "{router}" is invalid; write `host`, `host:port`, or an '
+                'endpoint of Zenoh such as `quic/host:7447?mixed_rel=1`'
+            )
+        protocol = protocol or ('tls' if network.certificates else 'tcp')
+        if protocol in TLS_PROTOCOLS and not network.certificates:
+            raise ValueError(f'network.routers: "{router}" uses TLS; set network.certificates')
+        if protocol not in TLS_PROTOCOLS and network.certificates:
+            raise ValueError(
+                f'network.routers: "{router}" is not encrypted, but network.certificates is set; '
+                'use `tls/` or `quic/`'
+            )
+        endpoints.append(f'{protocol}/{host}:{port or ROUTER_PORT}{rest}')
+    return endpoints
+
+
+def uses_tls(endpoint: str) -> bool:
+    """Return whether connections to an endpoint are encrypted."""
+    return endpoint.partition('/')[0] in TLS_PROTOCOLS
+
+
 def client_options(router: str) -> Options:
     """Return the options of a session that sends all frames through a router."""
     return {
-        **_UNCONNECTED,
+        **_NO_DISCOVERY,
         'mode': 'client',
         'connect/endpoints': [router],
         'transport/link/tx/lease': 4000,
@@ -116,7 +151,7 @@ def probe_options(endpoint: str) -> Options:
     """Return the options of a session that fails to open with the cause of a failed connection."""
     # A client reports only that it could not connect.
     connect = {'endpoints': [endpoint], 'timeout_ms': 0, 'exit_on_failure': True}
-    return {**_UNCONNECTED, 'mode': 'peer', 'connect': connect}
+    return {**_NO_DISCOVERY, 'mode': 'peer', 'connect': connect}
 
 
 def session_config(settings: LinkSettings, options: Options) -> zenoh.Config:
@@ -138,6 +173,26 @@ def session_config(settings: LinkSettings, options: Options) -> zenoh.Config:
     for path, option in options.items():
         config.insert_json5(path, json.dumps(option))
     return config
+
+
+def check_config(settings: LinkSettings) -> None:
+    """Raise ValueError if the keys of `network` contradict each other, or Zenoh refuses them."""
+    network = settings.network
+    source = next((key for key in ('zenoh_config', 'routers') if getattr(network, key)), '')
+    for key in ('routers', 'static_peers', 'interface') if source else ():
+        if key != source and getattr(network, key):
+            raise ValueError(f'network.{key} has no effect with network.{source}; leave out one')
+    try:
+        for router in router_endpoints(network):
+            session_config(settings, client_options(router))
+        session_config(settings, peer_options(network, {}, fixed_port=True))
+    except zenoh.ZError as error:
+        raise ValueError(f'network.{source or "static_peers"}: {cause_of(error)}') from None
+
+
+def cause_of(error: zenoh.ZError) -> str:
+    """Return the text of an error of Zenoh, without the places in its source code."""
+    return re.sub(r' at \S+\.rs:\d+\.?', '', str(error)).strip()
 
 
 def _tls_options(settings: LinkSettings) -> Options:

@@ -14,7 +14,7 @@ import zenoh
 
 from swarm_consensus.core.link.port import LinkSettings
 from swarm_consensus.core.link.zenoh import config
-from swarm_consensus.core.link.zenoh.causes import cause_of, peer_problems, router_problem
+from swarm_consensus.core.link.zenoh.causes import connection_problem, peer_problems
 from swarm_consensus.core.ros.host_addresses import interface_addresses
 
 CHECK_PERIOD_S = 0.5
@@ -59,9 +59,11 @@ class SessionKeeper:
             with session:
                 self._opened(session)
                 self.session = session
-                self._watch(session, addresses)
+                alone = self._watch(session, addresses)
                 with self.lock:
                     self.session = None
+            if alone:
+                self.problems = peer_problems(self._settings, addresses)
 
     def _addresses(self) -> dict[str, str]:
         """Return the address of each interface that the link may use, except loopback."""
@@ -84,13 +86,13 @@ class SessionKeeper:
             try:
                 return zenoh.open(config.session_config(settings, options))
             except zenoh.ZError as error:
-                failure = f'Zenoh cannot open a session: {cause_of(error)}'
+                failure = f'Zenoh cannot open a session: {config.cause_of(error)}'
         self.problems = (failure,)
         return None
 
     def _open_client(self) -> zenoh.Session | None:
         """Connect to the first router that accepts this member."""
-        settings, routers = self._settings, self._settings.network.routers
+        settings, routers = self._settings, config.router_endpoints(self._settings.network)
         for router in routers:
             try:
                 session = zenoh.open(config.session_config(settings, config.client_options(router)))
@@ -100,11 +102,12 @@ class SessionKeeper:
             else:
                 self.problems = ()
                 return session
-        self.problems = tuple(router_problem(settings, router) for router in routers)
+        found = (connection_problem(settings, 'router', router) for router in routers)
+        self.problems = tuple(filter(None, found))
         return None
 
-    def _watch(self, session: zenoh.Session, addresses: Mapping[str, str]) -> None:
-        """Return when the session must be closed."""
+    def _watch(self, session: zenoh.Session, addresses: Mapping[str, str]) -> bool:
+        """Wait until the session must be closed; return True if that is for a lack of peers."""
         network = self._settings.network
         # A member that has never heard another is merely the first; it has nothing to recover.
         heard = False
@@ -119,9 +122,9 @@ class SessionKeeper:
             if not unconnected:
                 self.problems = ()
             elif network.routers:
-                return
+                return False
             if unanswered >= UNANSWERED_MAX or gained:
-                return
+                return False
             if unconnected >= UNCONNECTED_MAX:
-                self.problems = peer_problems(self._settings, addresses)
-                return
+                return True
+        return False
