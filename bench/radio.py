@@ -96,7 +96,9 @@ def _fleet(sizes: Sizes) -> Iterator[dict[str, Any]]:
     idle, puts = {}, {}
     for robots in (few, some, many) if shared else (few, many):
         for kind in NAMES:
-            idle[kind, robots], puts[kind, robots] = without_subjects(sizes.link, robots, kind, robots != some)
+            idle[kind, robots], puts[kind, robots] = without_subjects(
+                sizes.link, robots, kind, robots != some
+            )
         pair = idle[DIRECT, robots], idle[BROADCAST, robots]
         yield from _idle_rows(f'{robots} robots idle', *pair, goals=robots == many)
     new, old, name = puts[DIRECT, many], puts[BROADCAST, many], f'one put among {many} robots'
@@ -131,7 +133,9 @@ def _beliefs(sizes: Sizes) -> Rows:
     from bench.radio_fleet import BELIEF_HZ, with_subject
 
     robots = sizes.real[2]
-    (idle, new), (old_idle, old) = (with_subject(sizes.link, robots, x) for x in (DIRECT, BROADCAST))
+    (idle, new), (old_idle, old) = (
+        with_subject(sizes.link, robots, x) for x in (DIRECT, BROADCAST)
+    )
     name = f'{robots} robots, each with {BELIEF_HZ} beliefs a second'
     return [
         *_idle_rows(f'{robots} robots idle with a committed subject', idle, old_idle, goals=True),

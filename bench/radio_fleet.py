@@ -48,7 +48,9 @@ class Put(NamedTuple):
     p50_ms: float
 
 
-def without_subjects(link: Link, robots: int, format_max: int, write: bool) -> tuple[Traffic, Put | None]:
+def without_subjects(
+    link: Link, robots: int, format_max: int, write: bool
+) -> tuple[Traffic, Put | None]:
     """Measure an idle swarm, and then its writes if `write` is set."""
     with _fleet(link, robots, format_max) as (hosts, leader):
         idle = _traffic(hosts)
@@ -77,7 +79,9 @@ def with_subject(link: Link, robots: int, format_max: int) -> tuple[Traffic, Tra
 
 
 @contextmanager
-def _fleet(link: Link, robots: int, format_max: int, **sections: Any) -> Iterator[tuple[Loopback, str]]:
+def _fleet(
+    link: Link, robots: int, format_max: int, **sections: Any
+) -> Iterator[tuple[Loopback, str]]:
     print(f'  {robots} robots, format_max {format_max}', *sections, file=sys.stderr)
     hosts = Loopback()
     with swarm_up(hosts, link, robots=robots, consensus={'format_max': format_max}, **sections):

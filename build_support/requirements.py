@@ -132,10 +132,12 @@ _RUNTIME = (
 # would overwrite them.
 _ACCELERATED = re.compile(r'onnxruntime-(gpu|openvino|rocm|migraphx|qnn|cann|directml)')
 
+_ZENOH = 'eclipse-zenoh >= 1.10, < 2'
+
 # Optional extras. `test` includes the build requirements, because tests run colcon.
 _EXTRAS: dict[str, tuple[str, ...]] = {
     'agents': ('mcp >= 2.4, < 3',),
-    'bench': ('matplotlib >= 3.8', 'pycrdt >= 0.12', 'pysyncobj >= 0.3.17', 'redis >= 5.0'),
+    'bench': ('matplotlib >= 3.8', 'pycrdt >= 0.12', 'pysyncobj >= 0.3.17', 'redis >= 5.0', _ZENOH),
     'demo': ('matplotlib >= 3.8', 'scikit-learn >= 1.4', 'threadpoolctl >= 3.2'),
     # `make docs`.
     'docs': ('furo >= 2024.8', 'myst-parser >= 4.0', 'sphinx >= 8.0'),
@@ -170,9 +172,12 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
         'tokenizers >= 0.20, < 1',
         'ruff >= 0.12',
         'types-PyYAML >= 6.0',
+        _ZENOH,
     ),
     # tools/detector_training. No make target installs it, because it is large.
     'train': ('torch >= 2.4',),
+    # `network: {link: zenoh}`.
+    'zenoh': (_ZENOH,),
     # Browser dashboard and robot recording. Only plotly's JavaScript file is used.
     'view': ('aiohttp >= 3.9', 'mcap >= 1.1', 'plotly >= 7.1'),
 }

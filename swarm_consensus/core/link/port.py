@@ -71,7 +71,12 @@ def open_link(
 def open_carrier(settings: LinkSettings, reaches: Reaches | None = None) -> FrameLink:
     """Like `open_link`, for settings. A listener can also open the link `shared`."""
     if settings.network.link == 'zenoh':
-        raise ValueError('network.link is zenoh, which has no carrier yet')
+        from swarm_consensus.core.link.zenoh.checks import check_zenoh
+
+        check_zenoh(settings)
+        from swarm_consensus.core.link.zenoh.carrier import ZenohLink
+
+        return ZenohLink(settings, reaches)
     if settings.network.link == 'shared' and settings.role != 'listener':
         raise ValueError(
             f'a {settings.role} with a link needs `network: {{link: private}}` or zenoh'

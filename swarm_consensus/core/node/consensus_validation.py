@@ -43,6 +43,11 @@ def validate_consensus(
     except KeysError as error:
         raise ValueError(str(error)) from None
     validate_topic('radio', values['radio'])
+    if values['network.link'] == 'zenoh':
+        from swarm_consensus.core.link.port import link_settings
+        from swarm_consensus.core.link.zenoh.checks import check_zenoh
+
+        check_zenoh(link_settings(values, 'robot'))
     for manifest, part in enabled_parts(values):
         if part.validator:
             manifest.load(part.validator)(values, config, resolve)

@@ -36,7 +36,12 @@ _ADDRESS = slice(20, 24)
 
 def host_addresses() -> frozenset[str]:
     """Return the first IPv4 address of each running interface except loopback."""
-    found = set()
+    return frozenset(interface_addresses().values())
+
+
+def interface_addresses() -> dict[str, str]:
+    """Like `host_addresses`, by the name of the interface."""
+    found = {}
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asked:
         for _, name in socket.if_nameindex():
             request = _REQUEST.pack(name.encode(), b'')
@@ -49,8 +54,8 @@ def host_addresses() -> frozenset[str]:
                 # The interface has no address or was just removed.
                 continue
             if flags & _UP and flags & _RUNNING and not flags & _LOOPBACK:
-                found.add(socket.inet_ntoa(answer[_ADDRESS]))
-    return frozenset(found)
+                found[name] = socket.inet_ntoa(answer[_ADDRESS])
+    return found
 
 
 def reaches_out() -> bool:

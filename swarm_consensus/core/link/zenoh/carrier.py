@@ -17,7 +17,8 @@ from urllib.parse import quote
 import zenoh
 from zenoh.handlers import Callback
 
-from swarm_consensus.core.link.port import LinkSettings, Reaches, arrivals
+from swarm_consensus.core.link.port import Reaches, arrivals
+from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.link.zenoh.config import KEY_ROOT
 from swarm_consensus.core.link.zenoh.session import SessionKeeper
 from swarm_consensus.core.ros.serialized import frame_to_serialized
@@ -127,4 +128,6 @@ def _prefix(swarm: str) -> str:
 def _key(swarm: str, receiver: str) -> zenoh.KeyExpr:
     """Return the key of direct frames, or of broadcast frames if `receiver` is empty."""
     # Quoted, because a name from a peer may contain wildcards.
-    return zenoh.KeyExpr(_prefix(swarm) + (f'/to/{quote(receiver, safe="")}' if receiver else '/all'))
+    return zenoh.KeyExpr(
+        _prefix(swarm) + (f'/to/{quote(receiver, safe="")}' if receiver else '/all')
+    )

@@ -8,7 +8,7 @@ import time
 
 import zenoh
 
-from swarm_consensus.core.link.port import LinkSettings
+from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.link.zenoh import config
 from swarm_consensus.core.link.zenoh.certificates import certificate_files, date_problem
 

@@ -22,7 +22,10 @@ class CertificateFiles(NamedTuple):
 
 
 def certificate_files(folder: str, name: str) -> CertificateFiles:
-    """Return the files of a robot or station."""
+    """Return the files of a robot or station; without a name, of any that has its key here."""
+    if not name:
+        keys = sorted(each.stem for each in Path(folder).glob('*.key') if each.stem != 'ca')
+        name = keys[0] if keys else '<name>'
     return CertificateFiles(*(Path(folder, x) for x in ('ca.pem', f'{name}.pem', f'{name}.key')))
 
 

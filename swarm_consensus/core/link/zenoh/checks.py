@@ -5,7 +5,7 @@ from __future__ import annotations
 from importlib.util import find_spec
 from pathlib import Path
 
-from swarm_consensus.core.link.port import LinkSettings
+from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.link.zenoh.certificates import certificate_files, check_certificate
 from swarm_consensus.core.settings.problems import MachineError
 from swarm_consensus.core.settings.swarm_paths import missing

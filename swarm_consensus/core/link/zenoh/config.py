@@ -15,7 +15,7 @@ from typing import Any
 
 import zenoh
 
-from swarm_consensus.core.link.port import LinkSettings
+from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.link.zenoh.certificates import certificate_files
 from swarm_consensus.core.processes.domains import link_domain
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
@@ -40,8 +40,6 @@ _COMMON: Options = {
     'transport/shared_memory/enabled': False,
     'transport/unicast/open_timeout': CONNECT_TIMEOUT_MS,
     'transport/unicast/accept_timeout': CONNECT_TIMEOUT_MS,
-    # The default of 1 GiB would let one peer exhaust the memory; frames have at most 1 MB.
-    'transport/link/rx/max_message_size': 2**20,
     **{f'transport/link/tx/queue/size/{queue}': 16 for queue in _QUEUES},
 }
 # A session that only connects to the endpoints that it is given.
@@ -165,6 +163,8 @@ def session_config(settings: LinkSettings, options: Options) -> zenoh.Config:
         config, options = zenoh.Config.from_file(network.zenoh_config), {}
     else:
         config, options = zenoh.Config(), _COMMON | options
+        # The default of 1 GiB would let one peer exhaust the memory.
+        options['transport/link/rx/max_message_size'] = settings.frame_bytes_max + 2**16
         # `Session.put` has no argument for the reliability.
         quality = {'reliability': 'reliable' if settings.reliable else 'best_effort'}
         options['qos/publication'] = [{'key_exprs': [f'{KEY_ROOT}/**'], 'config': quality}]

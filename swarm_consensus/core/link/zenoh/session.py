@@ -12,7 +12,7 @@ import threading
 
 import zenoh
 
-from swarm_consensus.core.link.port import LinkSettings
+from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.link.zenoh import config
 from swarm_consensus.core.link.zenoh.causes import connection_problem, peer_problems
 from swarm_consensus.core.ros.host_addresses import interface_addresses
