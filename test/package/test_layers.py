@@ -50,7 +50,7 @@ PACKAGES = {
 STUBS = frozenset('agents composition event_log live nodes protocols runtime sim workers'.split())
 # The released snapshot and command formats have fixed places for three features.
 CORE_WITH_FEATURES = frozenset({'core.state.commands', 'core.state.image', 'core.state.replicated'})
-CORE_LIBRARIES = frozenset('cryptography mcap msgspec nacl numpy yaml zstandard'.split())
+CORE_LIBRARIES = frozenset('cryptography mcap msgspec nacl numpy yaml zenoh zstandard'.split())
 
 PROTOCOL = re.compile(r'core\.raft\b|.*\.protocol\b')
 # Values and pure functions that a protocol may import besides other protocols.

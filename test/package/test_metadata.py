@@ -32,6 +32,7 @@ DISTRIBUTION_OF = {
     'mcap_ros2': 'mcap-ros2-support',
     'nacl': 'pynacl',
     'sklearn': 'scikit-learn',
+    'zenoh': 'eclipse-zenoh',
     'yaml': 'pyyaml',
 }
 
@@ -161,7 +162,7 @@ def test_every_import_of_the_package_is_a_requirement_of_the_wheel(
     prefix = 'ros-jazzy-' if ros == 'jazzy' else 'ros-'
     extras = requirements.extras(ros)
     optional = extras['demo'] + extras['sim'] + extras['view']
-    optional += extras['agents'] + extras['feed'] + extras['recall']
+    optional += extras['agents'] + extras['feed'] + extras['recall'] + extras['zenoh']
     declared = names(requirements.runtime(ros) + optional + extras['kafka'])
     declared |= GENERATED
     # These packages come only with a ROS 2 installation, not as wheels.
@@ -190,6 +191,8 @@ def test_every_import_of_the_package_is_a_dependency_for_rosdep_or_in_the_pip_li
     demo |= names(extras['agents'] + extras['recall'])
     # `swarm feed` plays back files on a workstation.
     demo |= names(extras['feed'])
+    # The link is optional, and names its requirement if that is missing.
+    demo |= names(extras['zenoh'])
     # The Kafka export runs on a site server.
     demo |= {name.replace('-', '_') for name in names(extras['kafka'])}
     missing = {
