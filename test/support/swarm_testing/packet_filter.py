@@ -66,6 +66,8 @@ def count_packets(hosts: Hosts, host: int, without_domain: int | None = None) ->
     if without_domain is not None:
         first = 7400 + 250 * without_domain
         rules += f'add rule ip spdp c udp dport {first}-{first + 249} accept;'
+        # DDS announces itself to unused ports too, and the kernel answers each time.
+        rules += 'add rule ip spdp c icmp type destination-unreachable accept;'
     rules += 'add rule ip spdp c counter name every;' + ''.join(
         f'add rule ip spdp c meta l4proto udp @th,{8 * offset},32 {SPDP_WRITER} counter name seen;'
         for offset in SPDP_OFFSETS
