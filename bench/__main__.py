@@ -32,6 +32,7 @@ MODULES = {
     'raft_dds': 'bench.raft_dds',
     'raft_disk': 'bench.raft_disk',
     'client': 'bench.client',
+    'keys': 'bench.keys',
     'raft_memory': 'bench.raft_memory',
     'event_log': 'bench.features.event_log.event_log',
     'recall': 'bench.features.recall.recall',

@@ -79,13 +79,13 @@ def _with_robots(
     """Start robots and call `measure` with the leader and all robot names."""
 
     async def run(names: list[str]) -> None:
-        await measure(await _leader(names), names, figures)
+        await measure(await find_leader(names), names, figures)
 
     with loopback(robots=count), Robots(count, {}) as swarm:
         asyncio.run(run(swarm.names))
 
 
-async def _leader(names: list[str]) -> str:
+async def find_leader(names: list[str]) -> str:
     """Wait until all robots are alive and have a leader, and return the leader."""
     from swarm_consensus.client.swarm_client import SwarmClient
 
@@ -104,26 +104,26 @@ async def _three(leader: str, names: list[str], figures: Figures) -> None:
     from swarm_consensus.client.swarm_client import SwarmClient
 
     async with SwarmClient.connect(leader) as swarm:
-        _note(figures, 'put', await _sequential(lambda n: _put(swarm, n)))
-        _note(figures, 'get', await _sequential(lambda n: _get(swarm, n)))
+        _note(figures, 'put', await sequential_p50(lambda n: put(swarm, n)))
+        _note(figures, 'get', await sequential_p50(lambda n: _get(swarm, n)))
         rates = []
         for _ in range(BURSTS):
             began = time.perf_counter()
-            await asyncio.gather(*(_put(swarm, n) for n in range(AT_ONCE)))
+            await asyncio.gather(*(put(swarm, n) for n in range(AT_ONCE)))
             rates.append(AT_ONCE / (time.perf_counter() - began))
         _note(figures, 'puts', statistics.median(rates))
     async with SwarmClient.connect(next(name for name in names if name != leader)) as swarm:
-        _note(figures, 'put at a follower', await _sequential(lambda n: _put(swarm, n)))
+        _note(figures, 'put at a follower', await sequential_p50(lambda n: put(swarm, n)))
 
 
 async def _larger(leader: str, names: list[str], figures: Figures) -> None:
     from swarm_consensus.client.swarm_client import SwarmClient
 
     async with SwarmClient.connect(leader) as swarm:
-        _note(figures, f'put of {len(names)}', await _sequential(lambda n: _put(swarm, n)))
+        _note(figures, f'put of {len(names)}', await sequential_p50(lambda n: put(swarm, n)))
 
 
-async def _sequential(ask: Callable[[int], Awaitable[None]]) -> float:
+async def sequential_p50(ask: Callable[[int], Awaitable[None]]) -> float:
     """Send requests sequentially and return the p50 latency in ms."""
     times = []
     for number in range(WARM_UP + SEQUENTIAL):
@@ -133,7 +133,7 @@ async def _sequential(ask: Callable[[int], Awaitable[None]]) -> float:
     return percentile(times[WARM_UP:], 50)
 
 
-async def _put(swarm: Any, number: int) -> None:
+async def put(swarm: Any, number: int) -> None:
     answer = await swarm.put(f'load/{number % KEYS}', VALUE, timeout=10.0)
     if not answer:
         raise RuntimeError(f'a put failed: {answer.reason}')

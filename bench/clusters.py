@@ -103,12 +103,13 @@ def _ask(process: subprocess.Popen[str], command: dict[str, Any]) -> dict[str, A
     return answer
 
 
-def ours(storage: str) -> Cluster:
-    """Start three consensus_nodes with their log in `memory` or on `disk`."""
-    everybody = '[' + ','.join(ROBOTS) + ']'
+def ours(storage: str, robots: Sequence[str] = ROBOTS, **parameters: str) -> Cluster:
+    """Start consensus_nodes with their log in `memory` or on `disk`."""
+    everybody = '[' + ','.join(robots) + ']'
     commands = []
-    for robot in ROBOTS:
+    for robot in robots:
         settings = {'swarm': 'bench', 'robot': robot, 'robots': everybody, 'name_probe': '0.0'}
+        settings |= parameters
         command = ['-m', 'bench.raft_robot', storage]
         command += ['--ros-args', '-r', f'__ns:=/{robot}', '--log-level', 'error']
         for key, value in settings.items():
