@@ -134,6 +134,7 @@ async def sequential_p50(ask: Callable[[int], Awaitable[None]]) -> float:
 
 
 async def put(swarm: Any, number: int) -> None:
+    """Put a value, and raise RuntimeError if that fails."""
     answer = await swarm.put(f'load/{number % KEYS}', VALUE, timeout=10.0)
     if not answer:
         raise RuntimeError(f'a put failed: {answer.reason}')

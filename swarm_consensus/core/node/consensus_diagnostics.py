@@ -125,6 +125,7 @@ def diagnosis(
         level = DiagnosticStatus.WARN
     problems = [x for each in _OF_FEATURES if each.warns for x in getattr(status, each.field)]
     problems += status.sight_problems
+    problems += [each.problem for each in status.limited if each.problem]
     if level == DiagnosticStatus.OK and problems:
         level, text = DiagnosticStatus.WARN, f'{problems[0]}; {text}'
     if link_problems:
@@ -168,6 +169,10 @@ def diagnosis(
         'frames out of reach': frames.out_of_reach,
         'byte budget (bytes/s)': status.bytes_per_second,
         **({'link problems': '\n'.join(link_problems)} if link_problems else {}),
+        **{
+            f'limited {each.name}': f'{each.excess} over its limit, {each.unchecked} unchecked'
+            for each in status.limited
+        },
         **_traffic(status),
         **({} if status.radio is None else _radio(status.radio)),
         **{

@@ -1,4 +1,4 @@
-"""Seeded swarms: a flooding robot is limited and named, honest ones never are, and who gets MACs."""
+"""Tests the limits per sender and the negotiation of MACs in seeded swarms."""
 
 from __future__ import annotations
 

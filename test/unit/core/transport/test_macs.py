@@ -1,4 +1,4 @@
-"""Tests that a MAC holds for one sender, receiver and direction, and only while the key is valid."""
+"""Tests that a MAC holds for one sender and receiver, and only while the key is valid."""
 
 from __future__ import annotations
 
