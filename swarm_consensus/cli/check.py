@@ -11,7 +11,7 @@ from swarm_consensus.cli._validation import validate_nodes
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.cli.input import PICTURE_FILE, read_file
 from swarm_consensus.core.processes import middleware
-from swarm_consensus.core.processes.domains import domain_for
+from swarm_consensus.core.processes.domains import domain_for, link_domain
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.processes.parameter_file import parameter_yaml
 from swarm_consensus.core.settings.compose import compose
@@ -71,6 +71,12 @@ def run(arguments: argparse.Namespace) -> int:
     warnings = middleware.warnings(swarm.network, len(specs), len(swarm.robots))
     warnings += filter(None, [middleware.unasked(swarm.network)])
     warnings += rule_warnings(swarm)
+    if swarm.keys_folder and swarm.network.link == 'shared':
+        warnings.append(
+            f'{swarm.file.name}: warning: the keys protect frames, but services are open: on a '
+            'shared graph, any program that reaches a robot can release a stop, change the members '
+            'and read private data; set `network: {link: private}`'
+        )
     for warning in warnings:
         print(warning, file=sys.stderr)
     if arguments.nodes:
@@ -99,6 +105,12 @@ def _summary(swarm: Swarm, specs: list[NodeSpec]) -> list[str]:
             '  shares its DDS domain with all others on the network: where there may be robots of '
             'the same names,\n    keep apart with `network: {domain_id: '
             f'{domain_for(swarm.name)}}}`'
+        )
+    if swarm.network.link != 'shared':
+        where = swarm.network.graph_interface or 'loopback'
+        lines.append(
+            f'  sends frames on the {swarm.network.link} link in domain '
+            f'{link_domain(swarm.network)}; the ROS graph of its nodes is on {where}'
         )
     if swarm.keys_folder:
         lines.append(f'  signs with the keys in {swarm.keys_folder}')

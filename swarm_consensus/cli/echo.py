@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import argparse
+from contextlib import closing
 import os
 import sys
-import threading
 from typing import Any
 
 import msgspec
@@ -16,6 +16,7 @@ from swarm_consensus.core.decisions.types import Command
 from swarm_consensus.core.raft.changes import decode_membership
 from swarm_consensus.core.raft.entry import Entry, EntryKind
 from swarm_consensus.core.raft.messages import AppendEntries
+from swarm_consensus.core.runtime.events import FrameArrived
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.state.commands import COMMANDS, TimeCommand
 from swarm_consensus.core.state.replicated_type import OperationCommand
@@ -34,6 +35,7 @@ from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane
 _EXPANDER = Expander()
 # Interval for polling the ROS graph for the inbox topics of new robots.
 _GRAPH_PERIOD_S = 0.25
+_WAIT_S = 0.2
 # Larger than the maximum `frame_bytes_max` plus a signature.
 _BATCH_BYTES_MAX = 1 << 20
 _LANES_MAX = 256
@@ -52,6 +54,12 @@ class _Envelope(msgspec.Struct, array_like=True):
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
+    parser.add_argument(
+        'file',
+        nargs='?',
+        metavar='FILE',
+        help='swarm.yaml: listen on its link; without it, in the ROS graph of this shell',
+    )
     parser.add_argument('--swarm', help='only frames of this swarm')
     parser.add_argument('--sender', help='only frames sent by this robot')
     parser.add_argument(
@@ -164,8 +172,61 @@ def _short(message: object) -> str:
     return text if len(text) <= 400 else text[:400] + ' ...'
 
 
+class _Printer:
+    """Prints the frames that the arguments select, until their count is reached."""
+
+    def __init__(self, arguments: argparse.Namespace) -> None:
+        self._arguments = arguments
+        self._swarm = None if arguments.swarm is None else swarm_hash(arguments.swarm)
+        self._lanes: Lanes = {}
+        self._shown = 0
+        self.heard = False
+
+    @property
+    def done(self) -> bool:
+        return bool(0 < self._arguments.count <= self._shown)
+
+    def show(self, frame: FrameArrived) -> None:
+        self.heard = True
+        arguments, header = self._arguments, frame.header
+        if self.done or self._swarm not in (None, header.swarm):
+            return
+        if arguments.sender not in (None, header.sender):
+            return
+        if arguments.traffic_class is not None and (
+            header.traffic_class != TrafficClass[arguments.traffic_class.upper()]
+        ):
+            return
+        lines = describe(header, frame.batch, frame.signature, self._lanes)
+        print('\n'.join(map(escaped, lines)), flush=True)
+        self._shown += 1
+
+
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
+    printer = _Printer(arguments)
+    if arguments.file is None:
+        _echo_graph(printer)
+        return 0
+    # Imported late, so that `swarm --help` does not wait for them.
+    from swarm_consensus.cli._link_frames import LinkFrames
+    from swarm_consensus.core.settings.problems import SwarmFileError
+    from swarm_consensus.core.settings.swarm_file import load_swarm
+
+    try:
+        frames = LinkFrames(load_swarm(arguments.file, robots=[]))
+    except (SwarmFileError, ValueError) as error:
+        print(error, file=sys.stderr)
+        return 1
+    with closing(frames):
+        while not printer.done:
+            for frame in frames.take(_WAIT_S):
+                printer.show(frame)
+    return 0
+
+
+def _echo_graph(printer: _Printer) -> None:
+    """Print the frames of the graph that the environment describes."""
     # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
     # Imported late, so that `swarm --help` does not wait for ROS.
@@ -178,32 +239,8 @@ def run(arguments: argparse.Namespace) -> int:
     from swarm_consensus.core.ros.participant import destroy_last_node
     from swarm_consensus.msg import Frame
 
-    wanted_swarm = None if arguments.swarm is None else swarm_hash(arguments.swarm)
-    heard = False
-    seen = 0
-    lanes: Lanes = {}
-    done = threading.Event()
-
     def show(message: Frame) -> None:
-        nonlocal heard, seen
-        heard = True
-        frame = frame_from_message(message)
-        header = frame.header
-        if wanted_swarm is not None and header.swarm != wanted_swarm:
-            return
-        if arguments.sender is not None and header.sender != arguments.sender:
-            return
-        if arguments.traffic_class is not None and (
-            header.traffic_class != TrafficClass[arguments.traffic_class.upper()]
-        ):
-            return
-        if done.is_set():
-            return
-        lines = describe(header, frame.batch, frame.signature, lanes)
-        print('\n'.join(map(escaped, lines)), flush=True)
-        seen += 1
-        if arguments.count and seen >= arguments.count:
-            done.set()
+        printer.show(frame_from_message(message))
 
     init_ros(args=[])
     try:
@@ -224,14 +261,13 @@ def run(arguments: argparse.Namespace) -> int:
         executor = make_executor()
         executor.add_node(node)
         print('listening to /swarm/frames/*', file=sys.stderr, flush=True)
-        silence = warn_of_silence(lambda: heard, '/swarm/frames/*')
+        silence = warn_of_silence(lambda: printer.heard, '/swarm/frames/*')
         try:
-            while not done.is_set() and rclpy.ok():
-                executor.spin_once(timeout_sec=0.2)
+            while not printer.done and rclpy.ok():
+                executor.spin_once(timeout_sec=_WAIT_S)
         finally:
             silence.cancel()
             executor.shutdown()
             destroy_last_node(node)
     finally:
         rclpy.try_shutdown()
-    return 0

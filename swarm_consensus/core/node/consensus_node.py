@@ -62,6 +62,7 @@ from swarm_consensus.core.storage.recovery import (
 
 if TYPE_CHECKING:
     from swarm_consensus.core.link.port import FrameLink
+    from swarm_consensus.core.link.search import LinkSearch
     from swarm_consensus.core.transport.keyring import Keyring
     from swarm_consensus.core.transport.keys import Keys
 
@@ -95,6 +96,7 @@ class ConsensusNode(ManagedNode):
         self._simulation: SimulationLink | None = None
         self._taps = TopicTaps()
         self._frames: FrameLink | None = None
+        self._search: LinkSearch | None = None
         self._parts: list[NodePart] = []
         # Cache of the part that handles each type of runtime output.
         self._part_of: dict[type, NodePart | None] = {}
@@ -135,7 +137,7 @@ class ConsensusNode(ManagedNode):
             failed=self._failed,
             taps=self._taps,
             format_in_force=self._format_in_force,
-            link_problems=self._frames.problems,
+            link_problems=self._link_problems,
             keyring=self._keyring,
         )
         enabled = list(enabled_parts(values))
@@ -150,8 +152,12 @@ class ConsensusNode(ManagedNode):
     def _open_link(self, config: RuntimeConfig, reaches: Callable[[str], bool] | None) -> FrameLink:
         values = self._settings.values
         if values['network.link'] != 'shared':
-            from swarm_consensus.core.link.port import open_link
+            from swarm_consensus.core.link.port import link_settings, open_link
+            from swarm_consensus.core.link.search import LinkSearch
 
+            # A simulated radio is reason enough for missing robots.
+            if reaches is None:
+                self._search = LinkSearch(link_settings(values, 'robot'))
             try:
                 return open_link(values, 'robot', reaches)
             except ValueError as error:
@@ -166,6 +172,11 @@ class ConsensusNode(ManagedNode):
         )
         receivers = expected_receivers(config.robot, config.robots, config.voters_max)
         return FrameTopics(self, frames_qos, config.robot, config.robots, receivers, reaches)
+
+    def _link_problems(self, heard: Sequence[str]) -> tuple[str, ...]:
+        assert self._frames is not None
+        problems = self._frames.problems()
+        return problems if self._search is None else problems + self._search.problems(heard)
 
     # -- entities, muted while a robot of another swarm uses the same names ------------------------
 
@@ -337,6 +348,9 @@ class ConsensusNode(ManagedNode):
         if self._name_conflicts is not None:
             self._name_conflicts.destroy()
             self._name_conflicts = None
+        if self._search is not None:
+            self._search.close()
+            self._search = None
         if self._frames is not None:
             self._frames.destroy()
             self._frames = None

@@ -7,7 +7,7 @@ converts ROS input, passes it to the runtime and publishes the runtime's outputs
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 import threading
@@ -44,7 +44,8 @@ class PartContext:
     :param remember: callbacks that store memories for parts created later; empty if recall is
         disabled.
     :param format_in_force: returns the format that the swarm currently uses; thread-safe.
-    :param link_problems: returns what currently impairs the link; thread-safe.
+    :param link_problems: returns what impairs the link, given the robots that are reachable; for
+        the runtime thread.
     :param keyring: the valid keys and their roles; None if the swarm has no keys.
     """
 
@@ -58,7 +59,7 @@ class PartContext:
     taps: TopicTaps = field(default_factory=TopicTaps)
     remember: list[Callable[[Any], None]] = field(default_factory=list)
     format_in_force: Callable[[], int] = lambda: 1
-    link_problems: Callable[[], tuple[str, ...]] = lambda: ()
+    link_problems: Callable[[Sequence[str]], tuple[str, ...]] = lambda _heard: ()
     keyring: Keyring | None = None
 
 

@@ -92,7 +92,7 @@ class StatusTopics(NodePart):
         name_conflicts, executor = self._name_conflicts, self._node.executor
         if name_conflicts.changed and executor is not None:
             executor.create_task(name_conflicts.check)
-        problems = self._link_problems()
+        problems = self._link_problems(output.status.alive)
         if problems != self._logged and executor is not None:
             executor.create_task(self._log_link, self._logged, problems)
             self._logged = problems

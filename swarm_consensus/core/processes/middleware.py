@@ -274,13 +274,14 @@ def warnings(
     network: NetworkSettings, nodes: int, robots: int, sysctl: Path = _SYSCTL
 ) -> list[str]:
     """
-    Return warnings about this machine's limits for a swarm, each with its fix.
+    Return warnings about this machine's limits and middleware for a swarm, each with its fix.
 
     :param nodes: number of nodes on this machine.
     :param robots: number of robots in the whole swarm.
     :param sysctl: directory that exposes the kernel's network limits.
     """
-    return [text for text in (_crowded(network, nodes), _cramped(network, robots, sysctl)) if text]
+    found = _crowded(network, nodes), _cramped(network, robots, sysctl), _routed(network)
+    return [text for text in found if text]
 
 
 def unasked(network: NetworkSettings, environ: Mapping[str, str] = os.environ) -> str:
@@ -296,7 +297,7 @@ def unasked(network: NetworkSettings, environ: Mapping[str, str] = os.environ) -
 
 def _cramped(network: NetworkSettings, robots: int, sysctl: Path) -> str:
     """Return a hint if unreachable robots could block traffic to reachable ones, or ''."""
-    if _stays_here(network):
+    if _stays_here(network) or network.link == 'zenoh':
         return ''
     try:
         granted, kept = (int((sysctl / name).read_text()) for name in _LIMITS)
@@ -310,6 +311,22 @@ def _cramped(network: NetworkSettings, robots: int, sysctl: Path) -> str:
         f'with {room // kept} robots or more out of reach this machine would lose, for seconds, '
         f'what it sends to those in reach: `sysctl -w net.core.wmem_max={-(-needed // 2)}` makes '
         f'room for a swarm of {robots} (now {granted})'
+    )
+
+
+def _routed(network: NetworkSettings) -> str:
+    """Return a hint if a Zenoh router, and not swarm.yaml, decides who reaches the graph, or ''."""
+    if in_use(network) != 'rmw_zenoh_cpp':
+        return ''
+    if network.link == 'shared' and not _stays_here(network):
+        return (
+            'rmw_zenoh_cpp ignores `discovery`, `static_peers` and `interface`: connect the '
+            'routers of the robots, or set `network: {link: private}`'
+        )
+    return (
+        'with rmw_zenoh_cpp the graph does not stay on this machine: its router accepts every host '
+        'on port 7447, unless it starts with '
+        '`ZENOH_CONFIG_OVERRIDE=\'listen/endpoints=["tcp/localhost:7447"]\'`'
     )
 
 

@@ -54,7 +54,7 @@ _PREFIX = 'network.'
 _OF_GRAPH = ('transport', 'graph_interface')
 # The parameters from which a node opens its link.
 LINK_PARAMETERS = tuple(
-    replace(each, name=_PREFIX + each.name, description=f'For the link. {each.description}')
+    replace(each, name=_PREFIX + each.name)
     for each in NETWORK_PARAMETERS
     if each.name not in _OF_GRAPH
 )

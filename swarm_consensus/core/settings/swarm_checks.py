@@ -23,6 +23,7 @@ from swarm_consensus.core.settings.draft import (
     texts,
     value_of,
 )
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.problems import Problem, did_you_mean
 from swarm_consensus.core.settings.schema import (
     SUBJECT,
@@ -298,16 +299,45 @@ def _network_agrees(draft: SwarmDraft) -> Iterator[Problem]:
             yield Problem(interface.line, f'{interface.path} {message}')
 
 
+def _link_agrees(draft: SwarmDraft) -> Iterator[Problem]:
+    given = draft.sections['network']
+    if 'network.link' in draft.unread:
+        return
+    network = NetworkSettings.from_values({key: each.value for key, each in given.items()})
+    wrong = {}
+    if network.link == 'shared':
+        message = 'has no effect with `link: shared`; use `link: private`'
+        if network.link_domain_id >= 0:
+            wrong['link_domain_id'] = message
+        if network.graph_interface:
+            wrong['graph_interface'] = message
+    else:
+        if network.link == 'private' and 0 <= network.link_domain_id == network.domain_id:
+            wrong['link_domain_id'] = 'is the domain of the graph; choose another, or leave it out'
+        if network.graph_interface and network.graph_interface == network.interface:
+            wrong['graph_interface'] = (
+                'is the interface of the link, so the graph would leave the robot; name an '
+                'internal one, or leave it out'
+            )
+        if network.link == 'private' and network.discovery == 'system_default':
+            wrong['discovery'] = (
+                'is "system_default", but the private link does not use the configuration of ROS; '
+                'use `subnet` or `static_peers`'
+            )
+    for key, message in wrong.items():
+        yield Problem(given[key].line, f'{given[key].path} {message}')
+
+
 def _peers_unreached(network: Settings) -> str:
     """Return why the `static_peers` are unreachable and how to fix it, or ''."""
-    discovery, transport, middleware = (
+    discovery, transport, middleware, link = (
         None if setting is None else setting.value
-        for setting in map(network.get, ('discovery', 'transport', 'middleware'))
+        for setting in map(network.get, ('discovery', 'transport', 'middleware', 'link'))
     )
     if discovery in ('off', 'system_default'):
         return f'are ignored by ROS with `discovery: {discovery}`; use `localhost` or `subnet`'
     # With these settings, a Fast DDS profile restricts the swarm to loopback.
-    pinned = discovery in (None, 'localhost') and transport == 'udp'
+    pinned = discovery in (None, 'localhost') and transport == 'udp' and link in (None, 'shared')
     if pinned and middleware != 'rmw_cyclonedds_cpp':
         return (
             'are out of reach with `discovery: localhost` and `transport: udp`; use '
@@ -328,4 +358,5 @@ _CHECKS = (
     _gossip_fits,
     _liars_can_be_outvoted,
     _network_agrees,
+    _link_agrees,
 )

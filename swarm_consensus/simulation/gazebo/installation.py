@@ -13,6 +13,7 @@ import subprocess
 import sys
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.processes.middleware import of_graph
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.simulation.gazebo import sdf
 
@@ -147,7 +148,7 @@ def network_environment(network: NetworkSettings) -> dict[str, str]:
     """Return variables that isolate Gazebo's network like DDS; user values take priority."""
     domain = network.domain_id if network.domain_id >= 0 else os.environ.get('ROS_DOMAIN_ID') or 0
     variables = {'GZ_PARTITION': f'{socket.gethostname()}:swarm_{domain}'}
-    if network.discovery in ('localhost', 'off'):
+    if of_graph(network).discovery in ('localhost', 'off'):
         variables['GZ_IP'] = '127.0.0.1'
     return {name: os.environ.get(name) or default for name, default in variables.items()}
 
