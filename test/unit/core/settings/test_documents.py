@@ -9,13 +9,14 @@ import pytest
 
 from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.settings.default_yaml import default_yaml
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.parameter_tables import (
     BEGIN,
     END,
     parameter_tables,
     replace_tables,
 )
-from swarm_consensus.core.settings.schema import NETWORK, SUBJECT, sections
+from swarm_consensus.core.settings.schema import SUBJECT, sections
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
 from swarm_consensus.core.settings.value_check import check_value
 from swarm_consensus.inference.manifest import INFERENCE_NODE
@@ -70,9 +71,7 @@ def test_default_file_shows_every_key_with_its_default(tmp_path: Path) -> None:
     assert dict(robot.judges[0].parameters) == {
         p.name: judged.get(p.name, p.default) for p in JUDGE.writable()
     }
-    assert [
-        getattr(swarm.network, p.name) for p in NETWORK.parameters if p.name != 'static_peers'
-    ] == [p.default for p in NETWORK.parameters if p.name != 'static_peers']
+    assert swarm.network == NetworkSettings()
 
 
 def test_every_default_fits_its_own_declaration() -> None:
