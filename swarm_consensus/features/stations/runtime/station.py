@@ -2,7 +2,32 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
+from random import Random
+
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.runtime.events import FrameArrived, FrameUnreadable, Input, Output
+from swarm_consensus.core.runtime.ports import Clock, Transport
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.transport.frame import (
+    DIRECT_MARK,
+    STATION_INCARNATION,
+    FrameCounters,
+    FrameHeader,
+)
+from swarm_consensus.core.transport.framer import Framer
+from swarm_consensus.core.transport.guard import FrameVerdict, Guard
+from swarm_consensus.core.transport.hashes import swarm_hash
+from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.features.stations.messages import CancelCall, OpenCall
+from swarm_consensus.features.stations.protocol.caller import ALL_ROBOTS, Caller, Request
+from swarm_consensus.features.stations.protocol.messages import KeyRejected
+from swarm_consensus.features.stations.protocol.session import SECOND, class_of
+
+OTHER_KEYS = (
+    'its frames fail the signature check: the robot and this station have different keys in '
+    'their files, or only this station has keys'
+)
 
 
 @value
@@ -21,3 +46,128 @@ class StationConfig:
     robots: tuple[str, ...]
     guests_max: int = 0
     frame_bytes_max: int = 60_000
+
+
+class StationRuntime:
+    """
+    The runtime of one station process; a `Steppable` without storage.
+
+    :param random: random generator, seeded differently for every process.
+    :param keys: the station's keys; None if the swarm has no keys.
+    :ivar keyring: the keys against which frames of robots are checked; None without keys.
+    :ivar counters: statistics of the frames from and to this station.
+    :raises ValueError: the station has the name of a robot.
+    """
+
+    disk = None
+
+    def __init__(
+        self,
+        config: StationConfig,
+        *,
+        clock: Clock,
+        transport: Transport,
+        random: Random,
+        keys: Keys | None = None,
+    ) -> None:
+        self.keyring = keyring = None if keys is None else keys.keyring()
+        if config.name in config.robots or (keyring and keyring.is_robot(config.name)):
+            raise ValueError(f'"{config.name}" is a robot; a station needs a name and key of its own')
+        signer = verifier = macs = None
+        if keys is not None and keyring is not None:
+            signer, verifier, macs = keys.authentication(keyring)
+        self.counters = FrameCounters()
+        self._config = config
+        self._clock = clock
+        self._transport = transport
+        self._address = DIRECT_MARK + config.name
+        self._swarm = swarm = swarm_hash(config.swarm)
+        nonce = random.getrandbits(63)
+        self._framer = Framer(config.name, swarm, STATION_INCARNATION, nonce, signer, self.counters)
+        self._framer.macs = macs
+        self._guard: Guard[object] = Guard(
+            robot=config.name,
+            nonce=nonce,
+            swarm=swarm,
+            robots=config.robots,
+            codec=MESSAGES,
+            frame_bytes_max=config.frame_bytes_max,
+            counters=self.counters,
+            verifier=verifier,
+            guests_max=config.guests_max,
+            macs=macs,
+        )
+        self._caller = Caller(config.robots, config.guests_max, random, clock.now_ns())
+        # The guests that have a place in the guard.
+        self._guests: set[str] = set()
+
+    def step(self, inputs: Sequence[Input]) -> list[Output]:
+        """Process the inputs, run all due work and return the outputs."""
+        now_ns, caller = self._clock.now_ns(), self._caller
+        for item in inputs:
+            if type(item) is FrameArrived:
+                self._frame(item, now_ns)
+            elif type(item) is OpenCall:
+                caller.open(item)
+            elif type(item) is CancelCall:
+                caller.cancel(item.call)
+            elif type(item) is FrameUnreadable:
+                self._guard.unreadable(item.size)
+        self._send(caller.take(now_ns))
+        for guest in [each for each in self._guests if not caller.knows(each)]:
+            self._guests.remove(guest)
+            self._guard.forget(guest)
+        outputs: list[Output] = [*caller.events]
+        caller.events.clear()
+        return outputs
+
+    def sleep_ns(self) -> int:
+        """Return how long the runtime can sleep if no input arrives."""
+        return min(SECOND, max(0, self._caller.due_ns - self._clock.now_ns()))
+
+    def flush(self) -> None:
+        """Do nothing: a station holds no messages back."""
+
+    def stand_in(self) -> None:
+        """Do nothing: a station never waits for a disk."""
+
+    def farewell(self) -> None:
+        """End all sessions, so that the robots stop their streams before the leases lapse."""
+        self._send(self._caller.leave())
+
+    def close(self) -> None:
+        """Do nothing: a station has no storage."""
+
+    def _send(self, requests: Iterable[tuple[str, Request]]) -> None:
+        frames = [
+            self._framer.frame(
+                class_of(message),
+                '' if robot == ALL_ROBOTS else DIRECT_MARK + robot,
+                MESSAGES.encode_batch((message,)),
+            )
+            for robot, message in requests
+        ]
+        if frames:
+            self._transport.send(frames)
+
+    def _frame(self, frame: FrameArrived, now_ns: int) -> None:
+        header, caller = frame.header, self._caller
+        if header.to != self._address:
+            self._overheard(header, now_ns)
+            return
+        receipt = self._guard.receive(header, frame.batch, frame.signature)
+        if receipt.verdict is FrameVerdict.FORGED:
+            caller.explain(header.sender, OTHER_KEYS, now_ns)
+        if receipt.verdict is FrameVerdict.ACCEPTED and header.sender not in self._guard.robots:
+            self._guests.add(header.sender)
+        for message in receipt.messages:
+            if type(message) is not KeyRejected:
+                caller.receive(header.sender, header.incarnation, message, now_ns)
+            elif message.nonce == self._framer.nonce:
+                caller.explain(header.sender, message.reason, now_ns)
+
+    def _overheard(self, header: FrameHeader, now_ns: int) -> None:
+        """Look at the header of a frame between robots, which can explain a robot's silence."""
+        if header.swarm != self._swarm:
+            reason = f'a robot of that name is in a swarm that is not named "{self._config.swarm}"'
+            self._caller.explain(header.sender, reason, now_ns, weak=True)
