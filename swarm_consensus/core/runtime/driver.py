@@ -50,8 +50,8 @@ class Steppable(Protocol):
         """Return how long the runtime can sleep if no input arrives."""
 
     @property
-    def disk(self) -> AttendedStorage:
-        """The storage, which signals when it is writing."""
+    def disk(self) -> AttendedStorage | None:
+        """The storage, which signals when it is writing; None if the runtime has none."""
 
     def stand_in(self) -> None:
         """Send a heartbeat; called from another thread while `disk` is writing."""
@@ -160,7 +160,8 @@ class Driver:
         deputy = threading.Thread(
             target=self._stand_by, args=(runtime, disk), name='stand-in', daemon=True
         )
-        deputy.start()
+        if disk is not None:
+            deputy.start()
         try:
             self._loop(runtime)
             runtime.farewell()
@@ -168,8 +169,9 @@ class Driver:
             self._failed(error)
         finally:
             self._ended.set()
-            disk.writing.set()
-            deputy.join()
+            if disk is not None:
+                disk.writing.set()
+                deputy.join()
             runtime.close()
 
     def _loop(self, runtime: Steppable) -> None:

@@ -9,6 +9,7 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.state.replicated import Applied, Event
+from swarm_consensus.core.transport.frame import FrameHeader
 from swarm_consensus.core.transport.guard import Receipt
 
 # More ticks than any feature sleeps.
@@ -52,6 +53,11 @@ class Feature:
     ) -> None:
         """Process a peer's message; `receipt` describes its frame."""
         raise NotImplementedError
+
+    def station_frame(
+        self, header: FrameHeader, receipt: Receipt[object], now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Process a frame that names a station as its sender, whether accepted or not."""
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
         """

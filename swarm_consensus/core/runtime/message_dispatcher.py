@@ -88,6 +88,7 @@ class MessageDispatcher:
         self._reach = reach
         self._agreed = agreed
         self._features = features
+        self._serving_stations = features.having('station_frame')
         self._raft = core.raft
         self._work = work
         self._deciding = core.deciding
@@ -112,6 +113,12 @@ class MessageDispatcher:
     def frame(self, frame: FrameArrived, now_ns: int, outputs: list[Output]) -> bool:
         """Process a received frame and return whether it may require further work."""
         receipt = self._guard.receive(frame.header, frame.batch, frame.signature)
+        if receipt.station:
+            # A station is no peer: its frames are no sign of contact, and reach no protocol.
+            if not self._members.probing:
+                for feature in self._serving_stations:
+                    feature.station_frame(frame.header, receipt, now_ns, outputs)
+            return receipt.verdict is _ACCEPTED
         if receipt.verdict is not _ACCEPTED:
             return self._not_accepted(frame, receipt, now_ns, outputs)
         self._members.contact(now_ns)

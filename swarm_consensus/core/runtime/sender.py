@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.values import replace
@@ -23,9 +23,15 @@ from swarm_consensus.core.runtime.ports import Transport
 from swarm_consensus.core.runtime.wire import KINDS, MESSAGES, coalescing_key
 from swarm_consensus.core.transport.budget import Budget
 from swarm_consensus.core.transport.compression import Compressor
-from swarm_consensus.core.transport.frame import ClassTraffic, Frame, FrameCounters, TrafficClass
+from swarm_consensus.core.transport.frame import (
+    DIRECT_MARK,
+    ClassTraffic,
+    Frame,
+    FrameCounters,
+    TrafficClass,
+)
 from swarm_consensus.core.transport.links import Links
-from swarm_consensus.core.transport.outbox import DIRECT, EnqueueResult, Outbox
+from swarm_consensus.core.transport.outbox import DIRECT, SINGLE, EnqueueResult, Outbox
 from swarm_consensus.core.transport.radio import Radio
 
 if TYPE_CHECKING:
@@ -77,6 +83,7 @@ class Sender:
     :ivar now_ns: current time, used by the byte budget.
     :ivar budgeted: whether there is a byte budget, so that messages may have to wait.
     :ivar notice: commit notice that is waiting to be piggybacked.
+    :ivar stations: the stations that have recently sent an authentic frame.
     """
 
     def __init__(
@@ -109,6 +116,7 @@ class Sender:
         self._budgets = [each for each in (outbox.budget, self.radio.budget) if each is not None]
         self.budgeted = bool(self._budgets)
         self._with_heartbeat: dict[type, object] = {}
+        self.stations: Collection[str] = ()
         self._transport = transport
         self._others = len(config.robots) - 1
         self._has_guests = config.open_membership
@@ -173,6 +181,16 @@ class Sender:
             self._dropped[f'NOT_SENT_{outcome.name}'] += 1
         return outcome
 
+    def offer_to_station(self, message: object, station: str, of_class: TrafficClass) -> None:
+        """Queue a message in a direct frame of its own, whichever format is in force."""
+        outcome = self._outbox.offer(message, (station,), of_class, None, SINGLE)
+        if not outcome.taken:
+            self._dropped[f'NOT_SENT_{outcome.name}'] += 1
+
+    def holds_calls(self, of_class: TrafficClass) -> bool:
+        """Return whether a message for a station is still queued in a class."""
+        return self._outbox.has_single(of_class)
+
     def gossip(self, message: object, key: str = '') -> None:
         """Queue a gossip message for the neighbours (overlay.py)."""
         self._with_heartbeat.pop(type(message), None)
@@ -218,7 +236,8 @@ class Sender:
         self, of_class: TrafficClass, batch: bytes, to: str, receivers: tuple[str, ...]
     ) -> list[Frame]:
         if not receivers:
-            if len(batch) <= self.links.batch_bytes or not self._peers.direct:
+            whole = len(batch) <= self.links.batch_bytes or to[:1] == DIRECT_MARK
+            if whole or not self._peers.direct:
                 return [self._outbox.framer.frame(of_class, to, batch)]
             # Each robot loses different pieces, so a large broadcast is sent to each one
             # separately.

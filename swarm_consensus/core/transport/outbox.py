@@ -24,6 +24,7 @@ from swarm_consensus.core.transport.budget import Budget, wire_bytes
 from swarm_consensus.core.transport.codec import Codec, MessageT, array_header
 from swarm_consensus.core.transport.compression import Compressor
 from swarm_consensus.core.transport.frame import (
+    DIRECT_MARK,
     FORMAT_MARK,
     ClassTraffic,
     Frame,
@@ -44,6 +45,8 @@ _NEVER = 2**62
 SHRINK_MAX = 8
 # Pseudo format for messages sent in direct frames, which may mix all formats.
 DIRECT = -1
+# Pseudo format for a message that has a direct frame to itself, and is never split into pieces.
+SINGLE = -2
 # Builds frames from (class, batch, the header's `to`, receivers if the batch is direct).
 Route = Callable[[TrafficClass, bytes, str, tuple[str, ...]], list[Frame]]
 
@@ -201,12 +204,12 @@ class Outbox(Generic[MessageT]):
         :param to: receivers; empty means all robots.
         :param key: while this message is queued, a later one with an equal key in the same class
             replaces it (for example, a newer belief about a subject).
-        :param format_: the format that introduced the message kind, or DIRECT. Formats after the
-            first use separate frames, which robots that do not support them ignore.
+        :param format_: the format that introduced the message kind, DIRECT or SINGLE. Formats
+            after the first use separate frames, which robots that do not support them ignore.
         :returns: whether the message was queued, or why not.
         :raises EncodeError: the message exceeds the bounds that every robot checks.
         """
-        data = self._codec.encode(message, () if format_ == DIRECT else to)
+        data = self._codec.encode(message, () if format_ < 0 else to)
         count = self.classes[traffic_class]
         count.offered += 1
         if len(data) + HEADER_BYTES > self._bytes_max[traffic_class]:
@@ -239,6 +242,10 @@ class Outbox(Generic[MessageT]):
     def waiting(self, traffic_class: TrafficClass) -> int:
         """Return the number of queued messages of a class."""
         return len(self._queues[traffic_class])
+
+    def has_single(self, traffic_class: TrafficClass) -> bool:
+        """Return whether a message of the format SINGLE is queued in a class."""
+        return any(each.format == SINGLE for each in self._queues[traffic_class].values())
 
     def waiting_bytes(self, traffic_class: TrafficClass) -> int:
         """Return the size in bytes of a class's queued messages."""
@@ -387,6 +394,8 @@ class Outbox(Generic[MessageT]):
             format_ = format_ or waiting.format
             if waiting.format != format_:
                 continue
+            if format_ == SINGLE:
+                return _Pack([slot], [waiting.data], DIRECT_MARK + waiting.to[0], len(waiting.data))
             first = first or waiting.to
             if format_ == DIRECT and waiting.to != first:
                 if set(first).isdisjoint(waiting.to):

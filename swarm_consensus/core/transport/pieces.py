@@ -100,14 +100,23 @@ class OutgoingLane:
         identify the boot.
     :param run_max: maximum number of pieces per datagram.
     :param queue_bytes_max: maximum queue size; further batches are dropped.
+    :param timeouts_max: consecutive timeouts after which the lane discards its batches.
     :ivar due_ns: when `take` is next due, unless the lane is empty.
     """
 
-    def __init__(self, number: int, piece_bytes: int, run_max: int, queue_bytes_max: int) -> None:
+    def __init__(
+        self,
+        number: int,
+        piece_bytes: int,
+        run_max: int,
+        queue_bytes_max: int,
+        timeouts_max: int = TIMEOUTS_MAX,
+    ) -> None:
         self._first = number
         self._piece_bytes = piece_bytes
         self._run_max = run_max
         self._queue_bytes_max = queue_bytes_max
+        self._timeouts_max = timeouts_max
         self._transfers: deque[_Transfer] = deque()
         self._queue_bytes = 0
         self._run = 1
@@ -155,7 +164,7 @@ class OutgoingLane:
         timed_out = waiting and now_ns >= self._timeout_at_ns
         if timed_out:
             self._timeouts += 1
-            if self._timeouts > TIMEOUTS_MAX:
+            if self._timeouts > self._timeouts_max:
                 self.clear()
                 return []
             self._mark_lost(self._arrived_us + 1, now_ns)

@@ -185,7 +185,8 @@ class Callee:
 
     def expel(self, name: str, reason: str) -> None:
         """End all sessions of a station."""
-        for process in tuple(self._stations[name].processes.values()):
+        station = self._stations.get(name)
+        for process in tuple(station.processes.values()) if station else ():
             self._end_session(process, reason)
 
     # -- outputs ----------------------------------------------------------------------------------

@@ -179,10 +179,16 @@ class Caller:
         else:
             self._data(robot, robot.session, message, now_ns)
 
-    def explain(self, name: str, reason: str, now_ns: int) -> None:
-        """Report why a robot has no session. The cause may be forged, so it ends no session."""
+    def explain(self, name: str, reason: str, now_ns: int, weak: bool = False) -> None:
+        """
+        Report why a robot has no session. The cause may be forged, so it ends no session.
+
+        :param weak: whether the cause is a guess, which only replaces silence.
+        """
         robot = self._robots.get(name)
-        if robot is not None and robot.session is None:
+        if robot is None or robot.session is not None:
+            return
+        if not weak or robot.reason in (SILENT, reason):
             robot.reason_ns = now_ns + REMEMBER_NS
             self._report(robot, reason)
 

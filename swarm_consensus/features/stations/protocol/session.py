@@ -42,6 +42,11 @@ def traffic_class(urgent: bool) -> TrafficClass:
     return TrafficClass.ELECTION if urgent else TrafficClass.BULK
 
 
+def class_of(message: object) -> TrafficClass:
+    """Return the traffic class of a message between a station and a robot."""
+    return traffic_class(not isinstance(message, SessionData) or message.urgent)
+
+
 class CallLane:
     """
     Both directions of one lane.

@@ -96,7 +96,9 @@ class StationsFeature(Feature):
             return
         if keyring.key(name) is not None:
             counter = 'WRONG_KEY'
-            reason = f'the frames of "{name}" are not signed with the key that the swarm has admitted'
+            reason = (
+                f'the frames of "{name}" are not signed with the key that the swarm has admitted'
+            )
         else:
             counter = 'REVOKED_KEY' if keyring.is_revoked(name) else 'UNKNOWN_KEY'
             reason = keyring.refusal(name, '')

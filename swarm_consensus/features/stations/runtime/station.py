@@ -72,7 +72,9 @@ class StationRuntime:
     ) -> None:
         self.keyring = keyring = None if keys is None else keys.keyring()
         if config.name in config.robots or (keyring and keyring.is_robot(config.name)):
-            raise ValueError(f'"{config.name}" is a robot; a station needs a name and key of its own')
+            raise ValueError(
+                f'"{config.name}" is a robot; a station needs a name and key of its own'
+            )
         signer = verifier = macs = None
         if keys is not None and keyring is not None:
             signer, verifier, macs = keys.authentication(keyring)
