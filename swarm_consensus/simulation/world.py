@@ -56,6 +56,7 @@ class World:
     :param slot_ns: slot length. Frames arrive at the end of a slot and are processed in one step,
         as when a real robot wakes up to several; 0 delivers each separately.
     :param codec: codec that robots use to decode frames.
+    :param stations: whether robots accept the calls of stations.
     """
 
     def __init__(
@@ -71,6 +72,7 @@ class World:
         missions: Callable[[str], Registry] | None = None,
         slot_ns: int = 0,
         codec: Codec[Any] = MESSAGES,
+        stations: bool = False,
     ) -> None:
         self.now_ns = 0
         self.steps = 0
@@ -84,6 +86,7 @@ class World:
         self._missions = missions
         self._slot_ns = slot_ns
         self._codec = codec
+        self._stations = stations
         self._agenda: list[tuple[int, int, Callable[[], None]]] = []
         self._count = 0
         self._hosts: dict[str, Host] = {}
@@ -194,6 +197,7 @@ class World:
                 chunks=host.chunks,
                 missions=None if self._missions is None else self._missions(robot),
                 codec=self._codec,
+                stations=self._stations,
             )
         except StorageFull:
             opened.storage.close()

@@ -113,6 +113,7 @@ class Swarm:
         missions: Callable[[str], Registry] | None = None,
         own: Mapping[str, Mapping[str, object]] = MappingProxyType({}),
         crowd: bool = False,
+        stations: bool = False,
         **changes: object,
     ) -> None:
         self.robots = names(robots)
@@ -142,6 +143,7 @@ class Swarm:
             missions=missions,
             slot_ns=SLOT_NS if crowd else 0,
             codec=CachingCodec() if crowd else MESSAGES,
+            stations=stations,
         )
 
     def run(self, seconds: float) -> None:

@@ -1,0 +1,236 @@
+"""Tests that recorded, delayed and unauthorized frames start no call and prove no presence."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from random import Random
+
+import pytest
+from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, stranger_keys, swarm_keys
+from swarm_testing.seeds import seeds
+from swarm_testing.virtual_stations import StationSwarm
+from swarm_testing.virtual_swarm import names
+
+from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
+from swarm_consensus.core.raft.messages import Heartbeat
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime.events import Notice
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.transport.frame import STATION_INCARNATION, FrameCounters, TrafficClass
+from swarm_consensus.core.transport.framer import Framer
+from swarm_consensus.core.transport.hashes import swarm_hash
+from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.features.stations.messages import (
+    CallClosed,
+    CallEnded,
+    CallItem,
+    CallOpened,
+    CallStatus,
+    OpenCall,
+    RobotHeard,
+)
+from swarm_consensus.features.stations.protocol.callee import Callee
+from swarm_consensus.features.stations.protocol.caller import Caller
+from swarm_consensus.features.stations.protocol.messages import SessionData
+
+KEYS = swarm_keys(names(1))
+
+
+def started() -> StationSwarm:
+    """Return one robot with keys, after a call of OPERATOR."""
+    swarm = StationSwarm(1, keys=KEYS)
+    swarm.add_station(OPERATOR, KEYS[OPERATOR])
+    swarm.run(0.5)
+    swarm.call(OPERATOR, 'r1', b'once')
+    swarm.run(0.1)
+    assert len(swarm.outputs('r1', CallOpened)) == 1
+    return swarm
+
+
+class Pair:
+    """A caller and a callee without a guard between them, so no replay window helps."""
+
+    def __init__(self) -> None:
+        self.now_ns = 0
+        self.caller, self.callee = Caller(['r1'], 0, Random(1), 0), Callee(7, 0)
+        self.requests: list[object] = []
+        self.run(0.1)
+
+    def run(self, seconds: float, data: bool = True) -> None:
+        """Exchange messages; without `data`, only keep-alives reach the callee."""
+        for _ in range(round(seconds * 50)):
+            self.now_ns += SECOND // 50
+            for _, request in self.caller.take(self.now_ns):
+                self.requests.append(request)
+                if data or not isinstance(request, SessionData) or request.piece is None:
+                    self.callee.receive(OPERATOR, request, self.now_ns)
+            for _, reply in self.callee.take(self.now_ns):
+                self.caller.receive('r1', 1, reply, self.now_ns)
+
+
+@pytest.mark.parametrize('after_s', [0.0, 2.0, 3.5, 600.0])
+@pytest.mark.parametrize('left', [False, True])
+def test_a_recorded_session_is_not_executed_again(after_s: float, left: bool) -> None:
+    pair = Pair()
+    pair.caller.open(OpenCall(1, 'r1', 5))
+    pair.run(0.1)
+    for _, end in pair.caller.leave() if left else ():
+        pair.callee.receive(OPERATOR, end, pair.now_ns)
+    now_ns = pair.now_ns + int(after_s * SECOND)
+    pair.callee.take(now_ns)
+    for request in pair.requests:
+        pair.callee.receive(OPERATOR, request, now_ns)
+    assert sum(isinstance(event, CallOpened) for event in pair.callee.events) == 1
+
+
+def test_a_call_that_is_held_back_in_a_living_session_is_refused() -> None:
+    pair = Pair()
+    pair.caller.open(OpenCall(1, 'r1', 5))
+    pair.run(10.5, data=False)
+    pair.run(2)
+    ended = pair.caller.events[-1]
+    assert isinstance(ended, CallEnded) and ended.status is CallStatus.REFUSED
+    assert (pair.callee.events, pair.callee.refused) == ([], {'LATE': 1})
+
+
+@seeds(400)
+def test_damaged_chunks_end_at_most_their_session(seed: int) -> None:
+    random, pair = Random(seed), Pair()
+
+    def damaged(message: object) -> object:
+        if not isinstance(message, SessionData) or message.piece is None or random.random() < 0.5:
+            return message
+        data = bytearray(message.piece.data)
+        data[random.randrange(min(len(data), 60))] = random.choice((0, 1, 2, 255))
+        return replace(message, piece=replace(message.piece, data=bytes(data)))
+
+    for call in range(6):
+        pair.caller.open(OpenCall(call, 'r1', 5, bytes(random.choice((0, 9000)))))
+        for event in pair.callee.events:
+            pair.callee.item(CallItem(event.call, bytes(random.choice((0, 9000)))))
+        for _, request in pair.caller.take(pair.now_ns):
+            pair.callee.receive(OPERATOR, damaged(request), pair.now_ns)
+        for _, reply in pair.callee.take(pair.now_ns):
+            pair.caller.receive('r1', 1, damaged(reply), pair.now_ns)
+        pair.now_ns += SECOND // 100
+    pair.caller.end_session('r1', 'test', pair.now_ns)
+    pair.run(0.5)
+    pair.caller.open(OpenCall(9, 'r1', 5, b'fine'))
+    pair.run(0.1)
+    opened = pair.callee.events[-1]
+    assert isinstance(opened, CallOpened) and opened.payload == b'fine'
+
+
+def test_recorded_frames_open_no_call_after_a_restart_of_the_robot() -> None:
+    swarm = started()
+    swarm.world.crash(OPERATOR)
+    swarm.world.crash('r1')
+    swarm.world.start('r1')
+    swarm.run(0.1)
+    swarm.replay(swarm.sent(OPERATOR, 'r1'), 'r1')
+    swarm.run(2)
+    assert len(swarm.outputs('r1', CallOpened)) == 1
+    assert swarm.refusals('r1')['OLD_SESSION'] >= 2
+
+
+def test_delayed_frames_keep_neither_a_robot_nor_a_lease_alive() -> None:
+    swarm = started()
+    call, local = swarm.stream(OPERATOR, 'r1')
+    swarm.world.network.split([['r1'], [OPERATOR]])
+    swarm.frames.clear()
+    swarm.run(3)
+    swarm.replay(swarm.sent(OPERATOR, 'r1')[:3], 'r1', period_s=1.0)
+    assert [closed.call for closed in swarm.outputs('r1', CallClosed)] == [local]
+    assert swarm.contacts(OPERATOR) == {'r1': 'it does not answer'}
+    ended = swarm.ended(call)
+    assert ended is not None and ended.status is CallStatus.INTERRUPTED
+
+
+def test_a_new_station_does_not_take_recorded_frames_for_a_robot() -> None:
+    swarm = started()
+    swarm.world.crash('r1')
+    swarm.add_station(OPERATOR, KEYS[OPERATOR], place='later')
+    swarm.replay(swarm.sent('r1', OPERATOR), 'later')
+    assert not swarm.outputs('later', RobotHeard)
+
+
+def test_processes_with_one_key_work_at_once_and_in_quick_succession() -> None:
+    swarm = started()
+    for number in range(30):
+        swarm.add_station(OPERATOR, KEYS[OPERATOR], place='command')
+        swarm.run(0.05)
+        calls = {p: swarm.call(p, 'r1', f'{p}{number}'.encode()) for p in ('command', OPERATOR)}
+        swarm.run(0.05)
+        for place, call in calls.items():
+            assert swarm.items(call) == [f'{place}{number}'.encode()]
+        swarm.world.leave('command')
+
+
+@pytest.mark.parametrize(
+    ('name', 'keys', 'counter', 'logged', 'reported'),
+    [
+        ('eve', stranger_keys('eve', KEYS['r1']), 'UNKNOWN_KEY', 'is not admitted', ''),
+        ('eve', None, 'UNKNOWN_KEY', 'is not admitted', ''),
+        (OPERATOR, stranger_keys(OPERATOR, KEYS['r1'], 1), 'WRONG_KEY', 'not signed with', ''),
+        (
+            OPERATOR,
+            replace(stranger_keys(OPERATOR, KEYS['r1'], 1), members=(holder('r1', number=1),)),
+            'WRONG_KEY',
+            'not signed with',
+            'have different keys',
+        ),
+    ],
+)
+def test_a_bad_key_is_explained_on_both_sides(
+    name: str, keys: Keys | None, counter: str, logged: str, reported: str
+) -> None:
+    swarm = StationSwarm(1, keys=KEYS)
+    swarm.add_station(name, keys)
+    swarm.run(9)
+    (notice,) = (each.text for each in swarm.outputs('r1', Notice) if 'station' in each.text)
+    assert logged in notice and name in notice
+    assert (reported or logged) in swarm.contacts(name)['r1']
+    assert swarm.refusals('r1').keys() == {counter}
+    assert len(swarm.sent('r1', name)) <= 2 + 2 * 9 < len(swarm.sent(name, 'r1'))
+
+
+def test_a_station_of_another_swarm_says_so() -> None:
+    swarm = StationSwarm(2)
+    swarm.add_station(OPERATOR, swarm='circus')
+    swarm.run(10)
+    assert 'not named "circus"' in swarm.contacts(OPERATOR)['r1']
+
+
+def test_a_revoked_key_loses_its_calls_at_once_and_other_keys_keep_theirs() -> None:
+    swarm = started()
+    swarm.add_station(OBSERVER, KEYS[OBSERVER])
+    (_, local), (other, _) = swarm.stream(OPERATOR, 'r1'), swarm.stream(OBSERVER, 'r1')
+    runtime = swarm.world.runtime('r1')
+    assert runtime is not None and runtime.keyring is not None
+    runtime.keyring.update(runtime.keyring.holders.values(), {holder(OPERATOR).key: OPERATOR})
+    swarm.world.put('r1', CallItem(local, b'secret'))
+    reason = 'the key of "olga" was revoked'
+    assert swarm.outputs('r1', CallClosed) == [CallClosed(local, reason)]
+    swarm.run(15)
+    assert swarm.contacts(OPERATOR) == {'r1': reason} and swarm.ended(other) is None
+    assert not any(b'secret' in frame.batch for frame in swarm.sent('r1', OPERATOR))
+
+
+@pytest.mark.parametrize('keyed', [False, True])
+def test_messages_of_robots_from_a_station_are_dropped_and_counted(keyed: bool) -> None:
+    swarm = StationSwarm(1, keys=KEYS if keyed else None, open_membership=True)
+    swarm.run(3)
+    before = swarm.status('r1').status
+    signer = KEYS[OPERATOR].signer() if keyed else None
+    framer = Framer(OPERATOR, swarm_hash('zoo'), STATION_INCARNATION, 5, signer, FrameCounters())
+    messages = [Presence(False), Heartbeat(99, OPERATOR, 0, 1), NameInUse('r1', 1, 0)]
+    swarm.replay([framer.frame(TrafficClass.ELECTION, '', MESSAGES.encode_batch(messages))], 'r1')
+    swarm.run(2)
+    after = swarm.status('r1').status
+    assert swarm.refusals('r1') == {'NOT_A_CALL': 3}
+    assert (after.term, after.alive, after.peers) == (before.term, ('r1',), ())
+
+
+def test_a_station_cannot_have_the_name_of_a_robot() -> None:
+    with pytest.raises(ValueError, match='"r1" is a robot'):
+        StationSwarm(1).add_station('r1', place='laptop')
