@@ -167,6 +167,7 @@ class RobotRuntime:
             format_max=release_format,
             macs=macs if current else None,
             allowances=self._allowances if current else None,
+            stations=bool(arguments.get('stations')),
         )
         new = restored.snapshot is None and not restored.entries
         restored = begin(config, storage, incarnation, restored)
@@ -203,7 +204,7 @@ class RobotRuntime:
             counters=counters,
             now_ns=now_ns,
         )
-        outbox.framer.macs, outbox.framer.reads_macs = macs, self._formats.reads_macs
+        outbox.framer.macs = macs
         self._sender = Sender(
             config,
             outbox,

@@ -83,7 +83,8 @@ class Sender:
     :ivar now_ns: current time, used by the byte budget.
     :ivar budgeted: whether there is a byte budget, so that messages may have to wait.
     :ivar notice: commit notice that is waiting to be piggybacked.
-    :ivar stations: the stations that have recently sent an authentic frame.
+    :ivar stations: the stations that have recently sent an authentic frame. Frames to other
+        stations are signed, because a station with a wrong key could not check a MAC.
     """
 
     def __init__(
@@ -100,6 +101,7 @@ class Sender:
         self.now_ns = now_ns
         self._outbox = outbox
         outbox.route = self._route
+        outbox.framer.reads_macs = lambda name: formats.reads_macs(name) or name in self.stations
         self._config = config
         self._own = (config.robot,)
         self.overlay = Overlay(config, peers, outbox.framer.nonce)
