@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import fields
+import hashlib
 from itertools import count
 from pathlib import Path
 import re
+
+from nacl import bindings
 
 from swarm_consensus.core.fusion.evidence_exchange import BODIES, Evidence
 from swarm_consensus.core.fusion.protocol.messages import RelayItem
@@ -18,6 +21,7 @@ from swarm_consensus.core.transport.compression import MARK, WINDOW_BYTES_MAX, E
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.frame import VERSION, FrameHeader
 from swarm_consensus.core.transport.hashes import labels_hash, swarm_hash
+from swarm_consensus.core.transport.macs import Macs
 from swarm_consensus.core.transport.signing import Signer, signed_bytes, signed_item_bytes
 from swarm_consensus.core.transport.threshold_coin import ThresholdCoin
 from swarm_consensus.features.agreed.protocol.coin import coin_name
@@ -142,3 +146,21 @@ def test_the_example_of_the_coin_is_what_is_dealt_and_thrown(repository: Path) -
     ]
     side = ThresholdCoin(r1).value(name, shares)
     assert f'The side is {side}.' in (repository / 'docs' / 'wire.md').read_text()
+
+
+def test_the_example_of_a_mac_follows_from_the_text_and_is_what_a_robot_sends(repository) -> None:
+    seeds = bytes(range(32)), bytes(range(32, 64))
+    pairs = [bindings.crypto_sign_seed_keypair(seed) for seed in seeds]
+    own, other = (bindings.crypto_sign_ed25519_pk_to_curve25519(public) for public, _ in pairs)
+    secret = bindings.crypto_sign_ed25519_sk_to_curve25519(pairs[0][1])
+    shared = bindings.crypto_scalarmult(secret, other)
+    both = hashlib.blake2b(shared + min(own, other) + max(own, other)).digest()
+    sending, receiving = (both[32:], both[:32]) if own < other else (both[:32], both[32:])
+    header = FrameHeader(
+        1, 1, swarm_hash('team'), 'r1', '>r2', 1_700_000_000_000, 0x0123456789ABCDEF, 1
+    )
+    mac = bindings.crypto_generichash_blake2b_salt_personal(
+        signed_bytes(header, b'\x90'), digest_size=32, key=sending
+    )
+    assert hex_blocks(repository, 'MACs') == [sending, receiving, mac]
+    assert Macs(seeds[0], {'r2': pairs[1][0]}.get).create(header, b'\x90') == mac
