@@ -140,6 +140,7 @@ install_executable(view_node ${PROJECT_NAME}.views.live.view_node)
 install_executable(agent_node ${PROJECT_NAME}.features.agents.node)
 install_executable(nav_worker ${PROJECT_NAME}.features.tasks.worker.nav_worker)
 install_executable(velocity_gate ${PROJECT_NAME}.features.stop.node.velocity_gate)
+install_executable(station_node ${PROJECT_NAME}.features.stations.node.station_node)
 install_executable(swarm ${PROJECT_NAME}.cli.main)
 file(GLOB examples CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}
   ${PROJECT_NAME}/examples/[a-z]*.py)

@@ -10,18 +10,54 @@ import sys
 from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.garbage import paused_garbage_collector
-from swarm_consensus.core.cli.arguments import seconds
+from swarm_consensus.core.cli.arguments import file_name, seconds
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient
 
 
-def add_robot_arguments(parser: argparse.ArgumentParser, timeout: float) -> None:
+def add_file_arguments(parser: argparse.ArgumentParser, *, positional: bool = False) -> None:
+    """
+    Let a verb take the swarm.yaml, which `main` then uses to reach the robots.
+
+    `run` finds the `Swarm` in `arguments.described`, or None. `arguments.domains` are the domains
+    in which robots may be: that of the environment, then that of a robot's own graph.
+
+    :param positional: also accept the file without a flag.
+    """
+    text = (
+        'path of the swarm.yaml; sets the domain and the middleware, and uses a station if needed'
+    )
+    parser.set_defaults(described=None, domains=(None,))
+    parser.add_argument('--swarm-file', type=file_name, metavar='FILE', help=text)
+    if positional:
+        parser.add_argument(
+            'swarm_file',
+            type=file_name,
+            nargs='?',
+            default=argparse.SUPPRESS,
+            metavar='FILE',
+            help='the same as --swarm-file',
+        )
+    parser.add_argument(
+        '--as',
+        dest='station',
+        default='',
+        metavar='NAME',
+        help="name of the station's key, if this machine has several",
+    )
+
+
+def add_robot_arguments(
+    parser: argparse.ArgumentParser, timeout: float, *, positional_file: bool = False
+) -> None:
     """
     Add the arguments that select the robot to query.
 
     :param timeout: default of --timeout, s.
+    :param positional_file: see `add_file_arguments`.
     """
+    add_file_arguments(parser, positional=positional_file)
     parser.add_argument('--robot', required=True, help='robot to connect to; any robot can answer')
     parser.add_argument('--namespace', help="the robot's namespace, if it differs from its name")
     parser.add_argument(

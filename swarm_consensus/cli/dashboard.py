@@ -12,6 +12,8 @@ import ssl
 import sys
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli.asking import add_file_arguments
+
 if TYPE_CHECKING:
     from swarm_consensus.views.live.access import Access
 
@@ -21,6 +23,7 @@ TOKEN_VARIABLE = 'SWARM_DASHBOARD_TOKEN'
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
+    add_file_arguments(parser, positional=True)
     parser.add_argument(
         '--swarm', default='', help='name of the swarm (default: the first one discovered)'
     )

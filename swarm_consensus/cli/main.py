@@ -75,8 +75,14 @@ def _run(given: list[str]) -> int:
     text = (module.__doc__ or '').strip().partition('\n')[0]
     module.add_arguments(choices.add_parser(given[0], help=text, description=text))
     parsed = parser.parse_args(given)
+    if getattr(parsed, 'station', '') and parsed.swarm_file is None:
+        parser.error('--as needs the swarm.yaml: give it with --swarm-file')
     try:
-        return int(module.run(parsed))
+        if getattr(parsed, 'swarm_file', None) is None:
+            return int(module.run(parsed))
+        from swarm_consensus.cli._swarm_file import run_with_file
+
+        return run_with_file(module.run, parsed)
     except KeyboardInterrupt:
         return 130
     except NoLogFolderError as error:

@@ -28,7 +28,7 @@ LISTEN_S = 3.0
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    add_robot_arguments(parser, timeout=15.0)
+    add_robot_arguments(parser, timeout=15.0, positional_file=True)
     parser.add_argument('--promote', nargs='+', default=[], help='promote these learners to voters')
     parser.add_argument('--demote', nargs='+', default=[], help='demote these voters to learners')
     parser.add_argument('--add', nargs='+', default=[], help='add these robots as learners')

@@ -8,6 +8,7 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli.asking import add_file_arguments
 from swarm_consensus.core.cli.arguments import seconds
 from swarm_consensus.views.text import NO_ROBOT, render
 from swarm_consensus.views.values import SwarmView
@@ -25,6 +26,7 @@ WIDTH = 140
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
+    add_file_arguments(parser, positional=True)
     parser.add_argument(
         '--swarm', default='', help='name of the swarm (default: the first one discovered)'
     )

@@ -23,6 +23,7 @@ from swarm_consensus.core.client.errors import (
     OverrunError,
     RobotNotFoundError,
     SwarmClientError,
+    TopicRefusedError,
 )
 from swarm_consensus.core.client.values import Decision, Leadership, Members, Progress, Reading
 from swarm_consensus.core.decisions.types import ANY_REVISION, Level, Status
@@ -135,6 +136,7 @@ __all__ = [
     'StreamList',
     'SwarmClient',
     'SwarmClientError',
+    'TopicRefusedError',
     'TaskEnd',
     'TaskList',
     'TaskOutcome',

@@ -68,7 +68,7 @@ class RobotConnection:
         self.group = MutuallyExclusiveCallbackGroup()
         # Names in the node's own namespace stay relative, so that they can be remapped.
         self._prefixes = [f'{each.rstrip("/")}/' for each in found] or ['']
-        self.topics = RobotTopics(node, self.robots, self._prefixes)
+        self.topics = RobotTopics(node, self.robots, self._prefixes, self.group)
         self._discovery_timeout = discovery_timeout
         self._calls = OpenCalls(node, self.group)
         self.loop = NodeLoop(node, self._calls)
@@ -311,18 +311,21 @@ class RobotConnection:
                 raise self._missing()
             return otherwise(self.namespace)
 
-        return self._calls.start(
-            FirstMessageCall(
-                lambda callback: self.topics.subscribe(kind, name, callback, self.group, depth=1),
-                convert=convert,
-                # The fallback result describes the robot, so the robot must be found first.
-                found=lambda: otherwise is None or robots[self.robots.current].service_is_ready(),
-                otherwise=unanswered,
-                timeout=timeout,
-                discovery_timeout=self._discovery_timeout,
-                missing=self._missing,
-            )
+        def subscribe(callback: Callable[[Any], None]) -> Callable[[], None]:
+            with errors_to(call.fail):
+                return self.topics.subscribe(kind, name, callback, self.group, depth=1)
+
+        call: FirstMessageCall[T] = FirstMessageCall(
+            subscribe,
+            convert=convert,
+            # The fallback result describes the robot, so the robot must be found first.
+            found=lambda: otherwise is None or robots[self.robots.current].service_is_ready(),
+            otherwise=unanswered,
+            timeout=timeout,
+            discovery_timeout=self._discovery_timeout,
+            missing=self._missing,
         )
+        return self._calls.start(call)
 
     def listen(
         self,
@@ -415,6 +418,7 @@ class RobotConnection:
         for watch in tuple(self._watches):
             watch.close()
         self._calls.close()
+        self.topics.refusals.close()
         while self._clients:
             for client in self._clients.popitem()[1]:
                 self.node.destroy_client(client)

@@ -2,14 +2,8 @@
 
 from __future__ import annotations
 
-import time
-
-import rclpy
-from rclpy.context import Context
 from rclpy.node import Node, NodeNameNonExistentError
 from rclpy.utilities import get_rmw_implementation_identifier
-
-from swarm_consensus.core.ros.participant import destroy_last_node
 
 # OMG vendor ids, with which every participant's GUID starts (RTPS 2.5, 9.3.1.5).
 _VENDORS = {
@@ -35,29 +29,6 @@ def robots_there(node: Node) -> list[str]:
             if SERVICE_TYPE in types
         }
     return sorted(found)
-
-
-def find_robots(timeout_s: float) -> list[str]:
-    """
-    Return the namespaces of all robots in the domain, once discovery has settled.
-
-    :param timeout_s: time to wait if no robot is found, s.
-    """
-    context = Context()
-    rclpy.init(context=context)
-    node = rclpy.create_node('swarm_finder', context=context, start_parameter_services=False)
-    try:
-        found: list[str] = []
-        settled_at = time.monotonic() + timeout_s
-        while time.monotonic() < settled_at:
-            there = robots_there(node)
-            if there != found:
-                found, settled_at = there, time.monotonic() + SETTLED_S
-            time.sleep(0.05)
-        return found
-    finally:
-        destroy_last_node(node)
-        context.try_shutdown()
 
 
 def foreign(node: Node, topic: str) -> str:

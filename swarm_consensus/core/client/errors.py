@@ -16,6 +16,10 @@ class RobotNotFoundError(SwarmClientError):
     """The consensus_node was not found, or it does not offer the requested interface."""
 
 
+class TopicRefusedError(SwarmClientError):
+    """A robot refuses a topic to the station in use; the message names the missing right."""
+
+
 class ClientClosedError(SwarmClientError):
     """The client was closed, or its thread has failed, before the request was answered."""
 

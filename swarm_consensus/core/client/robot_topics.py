@@ -15,6 +15,7 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.subscription import Subscription
 
 from swarm_consensus.core.client.failover import Robots
+from swarm_consensus.core.client.refusals import TopicRefusals
 from swarm_consensus.core.client.watches import NO_EVENTS
 
 _failed: ContextVar[Callable[[Exception], object] | None] = ContextVar('failed', default=None)
@@ -52,9 +53,13 @@ class RobotTopics:
     Subscribes to topics of robots.
 
     :param prefixes: topic name prefixes, one per robot.
+    :param group: the client's own callback group.
     """
 
-    def __init__(self, node: Node, robots: Robots, prefixes: Sequence[str]) -> None:
+    def __init__(
+        self, node: Node, robots: Robots, prefixes: Sequence[str], group: CallbackGroup
+    ) -> None:
+        self.refusals = TopicRefusals(node, group)
         self._node = node
         self._robots = robots
         self._prefixes = prefixes
@@ -75,7 +80,7 @@ class RobotTopics:
         Subscribe to a topic of the current robot; return an unsubscribe function.
 
         After a failover, the new robot's past messages are delivered too, so the callback can catch
-        up.
+        up. A refusal of the topic goes to the enclosing `errors_to`, or else to the log.
 
         :param past: also receive messages published before the subscription.
         :param latched: False if robots keep no history on this topic; a subscription that requested
@@ -83,10 +88,18 @@ class RobotTopics:
         :param moved: called after a failover, before the new robot's first message.
         """
         callback = guarded(callback)
+        refused = _failed.get() or (lambda error: self._node.get_logger().error(str(error)))
 
-        def begin(past: bool) -> Subscription:
+        def begin(past: bool) -> Callable[[], None]:
             place = self._robots.current
-            return self.subscribe_at(place, kind, name, callback, group, depth=depth, past=past)
+            made = self.subscribe_at(place, kind, name, callback, group, depth=depth, past=past)
+            unwatch = self.refusals.watch(made.topic_name, refused)
+
+            def end() -> None:
+                unwatch()
+                self._node.destroy_subscription(made)
+
+            return end
 
         held = [begin(past and latched)]
         # `moved` or another thread may unsubscribe during a move, which empties `held`.
@@ -96,7 +109,7 @@ class RobotTopics:
             with lock:
                 if not held:
                     return
-                self._node.destroy_subscription(held[0])
+                held[0]()
                 if moved is not None:
                     moved()
                 if held:
@@ -107,7 +120,7 @@ class RobotTopics:
         def stop() -> None:
             forget()
             with lock:
-                self._node.destroy_subscription(held.pop())
+                held.pop()()
 
         return stop
 

@@ -55,6 +55,8 @@ def refuse(response: Any, reason: str) -> Any:
         response.status = int(Status.REFUSED)
     if 'reason' in fields:
         response.reason = reason
+    elif 'state' in fields and hasattr(response.state, 'reason'):
+        response.state.reason = reason
     return response
 
 

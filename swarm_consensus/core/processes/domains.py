@@ -7,12 +7,13 @@ stay isolated. A lock is released when its process exits, even after a crash.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 import fcntl
 import os
 from pathlib import Path
 import random
+import socket
 import tempfile
 import zlib
 
@@ -21,6 +22,7 @@ from swarm_consensus.core.settings.network_parameters import NetworkSettings
 # 0 is the default ROS domain. Above 101, the DDS ports overlap Linux's ephemeral ports (32768 and
 # up).
 DOMAIN_IDS = range(1, 102)
+DOMAIN_ID_MAX = 232
 # Distance between the domains of a graph and its link; both stay below 102 if the first does.
 _LINK_OFFSET = 50
 
@@ -49,23 +51,38 @@ def domain_for(swarm: str) -> int:
     return DOMAIN_IDS[zlib.crc32(swarm.encode()) % len(DOMAIN_IDS)]
 
 
-def _lock_folder() -> Path:
+def lock_folder() -> Path:
+    """Return the directory in which the processes of this user coordinate."""
     folder = Path(tempfile.gettempdir()) / f'swarm_consensus_domains_{os.getuid()}'
     folder.mkdir(mode=0o700, exist_ok=True)
     return folder
 
 
+def _has_participant(domain_id: int) -> bool:
+    """Return whether a discovery port of a domain's first participants is bound (RTPS 9.6.2.3)."""
+    for offset in (0, *range(10, 26, 2)):
+        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
+            try:
+                probe.bind(('', 7400 + 250 * domain_id + offset))
+            except OSError:
+                return True
+    return False
+
+
 @contextmanager
-def reserve_domain_id() -> Iterator[int]:
+def reserve_domain_id(avoid: Collection[int] = ()) -> Iterator[int]:
     """
     Reserve a domain id for the duration of the context.
 
+    :param avoid: ids not to reserve, besides those that other programs use now.
     :raises RuntimeError: when all ids are in use.
     """
-    folder = _lock_folder()
+    folder = lock_folder()
     # Try ids in random order, since a just-released domain may still have exiting processes. No
     # result depends on the id, so no seed is needed.
     for domain_id in random.SystemRandom().sample(DOMAIN_IDS, len(DOMAIN_IDS)):
+        if domain_id in avoid or _has_participant(domain_id):
+            continue
         # The lock also covers the domain of the link.
         with open(folder / str(domain_id % _LINK_OFFSET), 'w') as lock:
             try:

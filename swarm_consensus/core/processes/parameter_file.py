@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+import hashlib
 import json
+import os
 from pathlib import Path
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.processes.domains import lock_folder
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.parameter import Value
@@ -112,6 +115,22 @@ def tool_environment(
     """
     files = middleware.files(network, hears_itself, robots)
     return middleware.environment(network, robots) | _written(files, folder, 'tools')
+
+
+def lasting_tool_environment(network: NetworkSettings) -> dict[str, str]:
+    """
+    Like `tool_environment`, for a process that may be killed and cannot remove its files.
+
+    The files are named after their content, so that all such processes share a few.
+    """
+    variables = middleware.environment(network)
+    for variable, content in middleware.files(network).items():
+        path = lock_folder() / f'profile_{hashlib.sha256(content.encode()).hexdigest()[:16]}.xml'
+        # Another process may be reading the file.
+        part = path.with_suffix(f'.{os.getpid()}')
+        part.write_text(content, encoding='utf-8')
+        variables[variable] = str(part.replace(path))
+    return variables
 
 
 def _written(files: Mapping[str, str], folder: Path, stem: str) -> dict[str, str]:

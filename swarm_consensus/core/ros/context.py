@@ -39,14 +39,19 @@ def init_ros(**options: Any) -> None:
         raise NoLogFolderError(str(error).partition(', at ')[0]) from None
 
 
-def make_context() -> Context:
+def make_context(domain_id: int | None = None) -> Context:
     """
     Return a new initialized context, for a non-node program that handles its own signals.
 
-    The domain and the middleware come from the environment.
+    The middleware comes from the environment, and so does the domain if it is None.
     """
     context = Context()
-    init_ros(args=[], context=context, signal_handler_options=SignalHandlerOptions.NO)
+    init_ros(
+        args=[],
+        context=context,
+        domain_id=domain_id,
+        signal_handler_options=SignalHandlerOptions.NO,
+    )
     return context
 
 

@@ -86,6 +86,12 @@ def parse_swarm(
     return _finished(draft, file, coming)
 
 
+def guest_of(swarm: Swarm, name: str) -> Robot:
+    """Return the settings of a guest that runs on another machine."""
+    common = swarm.source.common
+    return _robot(common.named(replace(common.name, value=name)), swarm.file.parent)
+
+
 def _strangers(draft: SwarmDraft, robots: Collection[str]) -> list[Problem]:
     known = [text(robot.name) for robot in draft.robots]
     strangers = [name for name in robots if name not in known]

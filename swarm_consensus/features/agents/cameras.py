@@ -112,9 +112,13 @@ async def _look(cameras: Cameras, loop: Loop, robot: str, camera: str, timeout: 
         problems,
         group,
     )
+    refusals: list[Exception] = []
+    unwatch = cameras._connection.topics.refusals.watch(found[camera], refusals.append)
     try:
         deadline = time.monotonic() + timeout
         while not came:
+            if refusals:
+                raise CameraError(f'REFUSED: {refusals[0]}')
             if time.monotonic() > deadline:
                 raise CameraError(
                     f'NO PICTURE: {found[camera]} is there, but sent none within {timeout:g} s'
@@ -122,6 +126,7 @@ async def _look(cameras: Cameras, loop: Loop, robot: str, camera: str, timeout: 
             subscription.look_for_publisher()
             await loop.sleep(LOOK_S)
     finally:
+        unwatch()
         subscription.destroy()
     others = tuple(each for each in found if each != camera)
     return Shot(namespace.strip('/'), camera, others, *came[0])

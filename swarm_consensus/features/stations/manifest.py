@@ -1,12 +1,15 @@
 """Manifest of the stations."""
 
-from swarm_consensus.core.manifest import Manifest, MessageKind, RuntimePart
+from swarm_consensus.core.manifest import Executable, Manifest, MessageKind, RuntimePart
 from swarm_consensus.core.transport.frame import TrafficClass
 
 FORMAT = 16
+STATION_NODE = 'station_node'
 
 MANIFEST = Manifest(
     name='stations',
+    requires=('access',),
+    executables=(Executable(STATION_NODE, 'node.station_node'),),
     runtime=(
         RuntimePart(
             'runtime.feature:StationsFeature',

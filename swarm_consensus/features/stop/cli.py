@@ -4,24 +4,29 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+from collections.abc import Iterable, Sequence
 import os
 import sys
 import time
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli.asking import add_file_arguments
 from swarm_consensus.core.cli.arguments import seconds
 from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:
-    from swarm_consensus.client import FleetMotion, RobotMotion
+    from swarm_consensus.client import FleetMotion
 
 FIND_S = 5.0
+# A station may have to start first.
+FIND_WITH_FILE_S = 10.0
 # Initial timeout for querying the active stops.
 LOOK_S = 1.0
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
+    add_file_arguments(parser, positional=True)
     parser.add_argument(
         '--robot', nargs='+', help='robots to send the request to (default: all discovered robots)'
     )
@@ -50,54 +55,86 @@ def run(arguments: argparse.Namespace) -> int:
         return 2
     # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
-    # Imported late, so that `swarm --help` does not wait for ROS.
-    from swarm_consensus.core.client.discovery import find_robots
-
-    robots = arguments.robot or find_robots(max(FIND_S, arguments.timeout))
-    if not robots:
-        print('no robot is found; is ROS_DOMAIN_ID that of the robots?', file=sys.stderr)
+    try:
+        if arguments.release or arguments.release_alone:
+            return _release(arguments)
+        return _stop(arguments)
+    except ValueError as error:
+        print(escaped(str(error)), file=sys.stderr)
         return 1
-    release = arguments.release or arguments.release_alone
-    return asyncio.run((_release if release else _stop)(robots, arguments))
 
 
-async def _tell_all(robots: list[str], stop: bool, timeout: float) -> list[FleetMotion]:
+def _listed(arguments: argparse.Namespace) -> dict[str, str]:
+    """Return the namespace of each robot in the swarm.yaml, if one is given."""
+    robots = () if arguments.described is None else arguments.described.robots
+    return {robot.name: robot.namespace for robot in robots}
+
+
+def _named(arguments: argparse.Namespace) -> list[str]:
+    """Return the namespaces of --robot."""
+    from swarm_consensus.core.client.given import namespace_of
+
+    listed = _listed(arguments)
+    return [listed.get(name) or namespace_of(name) for name in arguments.robot or ()]
+
+
+def _tell_all(
+    arguments: argparse.Namespace, domains: Sequence[int | None], stop: bool, timeout: float
+) -> dict[str, FleetMotion]:
     """
     Send the request to each robot directly, since the swarm may be partitioned.
 
     :param stop: False only queries the robots' motion.
+    :returns: the answers by namespace; none if no robot is found.
     """
-    from swarm_consensus.client import FleetMotion, SwarmClient, SwarmClientError
+    # Imported late, so that `swarm --help` does not wait for ROS.
+    from swarm_consensus.cli._all_robots import ask_all_robots
+    from swarm_consensus.client import FleetMotion
 
-    async def tell(robot: str) -> FleetMotion:
-        try:
-            async with SwarmClient.connect(robot) as client:
-                ask = client.fleet.stop if stop else client.fleet.motion
-                return await ask(timeout=timeout)
-        except (SwarmClientError, ValueError) as error:
-            return FleetMotion(False, str(error))
+    results = ask_all_robots(
+        lambda client: (client.fleet.stop if stop else client.fleet.motion)(timeout=timeout),
+        lambda answer: bool(answer.robots),
+        domains=domains,
+        named=_named(arguments),
+        expected=_listed(arguments).values(),
+        find_s=max(FIND_S if arguments.described is None else FIND_WITH_FILE_S, arguments.timeout),
+    )
+    if not results:
+        hint = '; is ROS_DOMAIN_ID that of the robots?' if arguments.described is None else ''
+        print(f'no robot is found{hint}', file=sys.stderr)
+    return {
+        namespace: each if isinstance(each, FleetMotion) else FleetMotion(False, str(each))
+        for namespace, each in results.items()
+    }
 
-    return await asyncio.gather(*map(tell, robots))
 
-
-async def _stop(robots: list[str], arguments: argparse.Namespace) -> int:
-    answers = await _tell_all(robots, not arguments.look, arguments.timeout)
-    lines, all_at_rest = report(answers)
-    print('\n'.join(map(escaped, lines)))
+def _stop(arguments: argparse.Namespace) -> int:
+    # A robot on this host is also asked on its own graph, in case the station fails.
+    found = _tell_all(arguments, arguments.domains, not arguments.look, arguments.timeout)
+    answers = list(found.values())
+    if not answers and arguments.described is None:
+        return 1
+    # Without any answer, the file tells which robots are not heard.
+    unanswered = () if any(answer.robots for answer in answers) else _listed(arguments)
+    lines, all_at_rest = report(answers, unanswered)
+    print('\n'.join(map(escaped, lines)), flush=True)
     for reason in sorted({answer.reason for answer in answers if answer.reason}):
         print(escaped(reason), file=sys.stderr)
     return 0 if all_at_rest else 1
 
 
-def report(answers: list[FleetMotion]) -> tuple[list[str], bool]:
+def report(answers: list[FleetMotion], unheard: Iterable[str] = ()) -> tuple[list[str], bool]:
     """
     Return report lines for the robots and stops, and whether all robots are at rest.
 
     The answers are merged, since a robot missing from one may appear in another.
+
+    :param unheard: further robots to list.
     """
+    from swarm_consensus.client import RobotMotion
     from swarm_consensus.features.stop.protocol.messages import HELD
 
-    robots: dict[str, RobotMotion] = {}
+    robots = {robot: RobotMotion(robot, None, '') for robot in unheard}
     for answer in answers:
         for each in answer.robots:
             known = robots.get(each.robot)
@@ -112,33 +149,46 @@ def report(answers: list[FleetMotion]) -> tuple[list[str], bool]:
         at_rest = at_rest and word == 'at rest'
         lines.append(f'{robot:<16} {word}{f": {reason}" if reason else ""}')
     stops = sorted({stop for answer in answers for stop in answer.stops})
-    lines.append(f'stops in force: {", ".join(stops) or "none"}')
+    none = 'none' if any(answer.robots for answer in answers) else 'unknown'
+    lines.append(f'stops in force: {", ".join(stops) or none}')
     return lines, at_rest
 
 
-async def _look(robots: list[str], timeout: float) -> list[FleetMotion]:
+def _look(arguments: argparse.Namespace) -> dict[str, FleetMotion]:
     """Query the active stops, retrying with a longer timeout if no robot answers."""
-    end = time.monotonic() + timeout
+    end = time.monotonic() + arguments.timeout
     look = LOOK_S
     while True:
-        answers = await _tell_all(robots, False, min(look, timeout))
-        if any(not each.reason for each in answers) or time.monotonic() >= end:
+        answers = _tell_all(arguments, arguments.domains[:1], False, min(look, arguments.timeout))
+        if any(not each.reason for each in answers.values()) or time.monotonic() >= end:
             return answers
         look *= 2
 
 
-async def _release(robots: list[str], arguments: argparse.Namespace) -> int:
+def _release(arguments: argparse.Namespace) -> int:
+    if arguments.release_alone:
+        return asyncio.run(_release_at(_named(arguments), [], [], arguments))
+    # Release stops by name, so that a stop issued in the meantime stays active.
+    answers = _look(arguments)
+    if not answers:
+        return 1
+    stops = sorted({stop for answer in answers.values() for stop in answer.stops})
+    failed = [] if stops else sorted({each.reason for each in answers.values() if each.reason})
+    robots = (_named(arguments) or list(answers)) if stops else []
+    return asyncio.run(_release_at(robots, stops, failed, arguments))
+
+
+async def _release_at(
+    robots: list[str], stops: list[str], failed: list[str], arguments: argparse.Namespace
+) -> int:
+    """
+    Release stops at each robot in turn, and print the result.
+
+    :param failed: the errors so far.
+    """
     from swarm_consensus.client import Status, SwarmClient, SwarmClientError
 
     released: set[str] = set()
-    failed: list[str] = []
-    stops: list[str] = []
-    if not arguments.release_alone:
-        # Release stops by name, so that a stop issued in the meantime stays active.
-        answers = await _look(robots, arguments.timeout)
-        stops = sorted({stop for answer in answers for stop in answer.stops})
-        if not stops:
-            robots, failed = [], sorted({each.reason for each in answers if each.reason})
     guests: list[str] = []
 
     async def release(robot: str, alone: bool) -> None:
@@ -153,7 +203,7 @@ async def _release(robots: list[str], arguments: argparse.Namespace) -> int:
         if guest and not alone:
             guests.append(robot)
         elif answer.status is not Status.DECIDED:
-            failed.append(f'{robot}: {answer.status.name}: {answer.reason}')
+            failed.append(f'{robot.lstrip("/")}: {answer.status.name}: {answer.reason}')
 
     for robot in robots:
         await release(robot, arguments.release_alone)

@@ -25,7 +25,7 @@ BELL = '\a'
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    add_robot_arguments(parser, timeout=10.0)
+    add_robot_arguments(parser, timeout=10.0, positional_file=True)
 
 
 def run(arguments: argparse.Namespace) -> int:

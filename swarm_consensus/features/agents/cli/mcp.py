@@ -4,13 +4,10 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-from pathlib import Path
 import sys
 
 from swarm_consensus.cli.asking import add_robot_arguments
-from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_checks import rule_warnings
-from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.agents.settings import AssistantSettings
 
 MISSING = 'swarm mcp needs the MCP SDK: pip install mcp~=2.4'
@@ -18,13 +15,8 @@ MISSING = 'swarm mcp needs the MCP SDK: pip install mcp~=2.4'
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    parser.add_argument(
-        'file',
-        type=Path,
-        nargs='?',
-        help='swarm.yaml that grants changes (default: read-only access)',
-    )
-    add_robot_arguments(parser, timeout=30.0)
+    parser.epilog = 'FILE grants the changes; without it, access is read-only.'
+    add_robot_arguments(parser, timeout=30.0, positional_file=True)
     parser.add_argument(
         '--port', type=int, help='serve http://127.0.0.1:PORT/mcp instead of using stdin and stdout'
     )
@@ -33,12 +25,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
     settings = AssistantSettings()
-    if arguments.file is not None:
-        try:
-            described = load_swarm(arguments.file)
-        except SwarmFileError as error:
-            print(error, file=sys.stderr)
-            return 1
+    if (described := arguments.described) is not None:
         settings = AssistantSettings.from_values(described.agents)
         for warning in rule_warnings(described):
             print(warning, file=sys.stderr)

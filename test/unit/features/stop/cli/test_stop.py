@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from swarm_consensus.cli import _all_robots
 from swarm_consensus.client import (
     FleetMotion,
     Motion,
@@ -28,7 +29,7 @@ class MadeUp:
         # Number of requests that time out.
         self.late = late
 
-    async def motion(self, *, timeout: float) -> FleetMotion:
+    def motion(self, *, timeout: float) -> FleetMotion:
         if self.late:
             self.late -= 1
             return FleetMotion(False, f'no answer within {timeout:g} s')
@@ -56,6 +57,13 @@ def test_a_release_leaves_a_stop_that_is_called_meanwhile(
     """A stop raised during a release stays active, even if the first status queries time out."""
     made_up = MadeUp(late)
     monkeypatch.setattr(SwarmClient, 'connect', lambda robot: made_up)
+    monkeypatch.setattr(
+        _all_robots,
+        'ask_all_robots',
+        lambda question, _, named, **more: {
+            each: question(SimpleNamespace(fleet=made_up)) for each in named
+        },
+    )
     parser = argparse.ArgumentParser()
     stop.add_arguments(parser)
     assert stop.run(parser.parse_args(['--release', '--robot', 'r1', 'r2', 'r3'])) == 0

@@ -1,0 +1,115 @@
+"""What a station reports about itself: in its log, on /diagnostics, and to clients."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+import time
+
+from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
+from rclpy.node import Node
+
+from swarm_consensus.core.client.refusals import REFUSALS_TOPIC
+from swarm_consensus.core.ros.qos import reliable_qos
+from swarm_consensus.features.stations.node.mirrors import RobotMirrors
+
+PERIOD_S = 1.0
+# Time to hear the robots after the start, before their absence is a problem.
+START_S = 3.0
+# A problem that persists is not logged again. One that recurs is, at most this often.
+REPEAT_S = 30.0
+NAMED_MAX = 5
+
+
+def _named(names: Sequence[str]) -> str:
+    more = len(names) - NAMED_MAX
+    return ', '.join(names[:NAMED_MAX]) + (f' and {more} more' if more > 0 else '')
+
+
+def _by_reason(reasons: Mapping[str, str], verdict: str) -> list[str]:
+    names: dict[str, list[str]] = {}
+    for name, reason in sorted(reasons.items()):
+        names.setdefault(reason, []).append(name)
+    return [f'{verdict}: {_named(each)}: {reason}' for reason, each in names.items()]
+
+
+class StationReport:
+    """
+    Publishes the state of a station, and logs its changes.
+
+    :param link_problems: returns what impairs the link.
+    """
+
+    def __init__(
+        self, node: Node, swarm: str, name: str, link_problems: Callable[[], Iterable[str]]
+    ) -> None:
+        self._node, self._swarm, self._name, self._link_problems = node, swarm, name, link_problems
+        self._diagnostics = node.create_publisher(DiagnosticArray, '/diagnostics', reliable_qos(10))
+        self._refusals = node.create_publisher(DiagnosticStatus, REFUSALS_TOPIC, reliable_qos(10))
+        self._started_at = time.monotonic() + START_S
+        self._due_at = 0.0
+        self._refused: dict[str, str] = {}
+        self._summary = ''
+        # When each problem was last seen.
+        self._seen: dict[str, float] = {}
+
+    def warn(self, text: str) -> None:
+        """Log a problem, unless it has occurred lately."""
+        if text not in self._seen:
+            self._node.get_logger().warning(text)
+        self._seen[text] = time.monotonic()
+
+    def update(self, mirrors: RobotMirrors) -> None:
+        """Publish if that is due; call it often, since new refusals are due at once."""
+        now, refused = time.monotonic(), mirrors.refusals()
+        if refused and (refused != self._refused or now >= self._due_at):
+            self._refusals.publish(self._status(DiagnosticStatus.WARN, 'refused', refused))
+        self._refused = refused
+        if now >= self._due_at:
+            self._due_at = now + PERIOD_S
+            self._seen = {text: at for text, at in self._seen.items() if now - at < REPEAT_S}
+            self._diagnose(mirrors, started=now >= self._started_at)
+
+    def _diagnose(self, mirrors: RobotMirrors, started: bool) -> None:
+        problems = list(self._link_problems())
+        if started and not mirrors.heard:
+            problems.append('no robot is heard')
+        problems += _by_reason(mirrors.lost, 'not heard')
+        problems += _by_reason(self._refused, 'refused')
+        problems += mirrors.problems()
+        for problem in problems:
+            self.warn(problem)
+        summary = f'mirrors {_named(mirrors.mirrored) or "no robot"}'
+        if mirrors.local:
+            summary += f'; on this graph already: {_named(mirrors.local)}'
+        if summary != self._summary and (started or mirrors.heard):
+            self._summary = summary
+            self._node.get_logger().info(summary)
+        level = DiagnosticStatus.WARN if problems or not mirrors.heard else DiagnosticStatus.OK
+        if started and not mirrors.heard:
+            level = DiagnosticStatus.ERROR
+        values = {
+            'swarm': self._swarm,
+            'mirrored': ' '.join(mirrors.mirrored),
+            'on this graph': ' '.join(mirrors.local),
+            'not heard': ' '.join(sorted(mirrors.lost)),
+            'open calls': str(len(mirrors.calls)),
+        }
+        message = DiagnosticArray(
+            status=[self._status(level, '; '.join(problems) or summary, values)]
+        )
+        message.header.stamp = self._node.get_clock().now().to_msg()
+        self._diagnostics.publish(message)
+
+    def _status(self, level: bytes, text: str, values: Mapping[str, str]) -> DiagnosticStatus:
+        return DiagnosticStatus(
+            level=level,
+            name=f'{self._node.get_name()}: station',
+            message=text,
+            hardware_id=self._name,
+            values=[KeyValue(key=key, value=value) for key, value in values.items()],
+        )
+
+    def destroy(self) -> None:
+        """Destroy the publishers."""
+        self._node.destroy_publisher(self._diagnostics)
+        self._node.destroy_publisher(self._refusals)

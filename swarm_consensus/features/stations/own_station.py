@@ -1,0 +1,75 @@
+"""Gives a command a station: the running one, or its own for as long as it runs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+import select
+import signal
+import sys
+import threading
+
+from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.processes.child_process import ChildProcess
+from swarm_consensus.core.processes.domains import (
+    graph_domain,
+    link_domain,
+    lock_folder,
+    reserve_domain_id,
+)
+from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.features.stations.identity import station_identity
+from swarm_consensus.features.stations.registry import running_station
+from swarm_consensus.features.stations.station_settings import compose_station
+
+# Time for a station to end its sessions and leave the link; it is killed after that.
+END_S = 1.0
+_LOG_FORMAT = {'RCUTILS_COLORIZED_OUTPUT': '0', 'RCUTILS_CONSOLE_OUTPUT_FORMAT': '{message}'}
+
+
+@contextmanager
+def station_domain(swarm: Swarm, name: str) -> Iterator[int]:
+    """
+    Yield the domain of a station's graph; use it in the main thread.
+
+    A new station starts in the background, and its warnings go to stderr. It is killed if this
+    process is.
+
+    :param name: name of the key to use; '' for any.
+    :raises ValueError: no station can start; the message says why.
+    """
+    link = link_domain(swarm.network)
+    running = running_station(swarm, link)
+    if running is not None and name in ('', running.name):
+        yield running.domain_id
+        return
+    name, _ = station_identity(swarm, name)
+    with reserve_domain_id(avoid=(graph_domain(swarm.network), link)) as domain:
+        # The reservation covers the directory, so a killed command leaves no new files behind.
+        folder = lock_folder() / f'station_files_{domain}'
+        folder.mkdir(exist_ok=True)
+        spec = compose_station(swarm, domain, name, exclusive=True)
+        (command,) = node_commands([spec], folder, log_level='warn', environment=_LOG_FORMAT)
+        station = ChildProcess(command)
+        printer = threading.Thread(target=_print_output, args=(station,), daemon=True)
+        printer.start()
+        try:
+            yield domain
+        finally:
+            station.signal(signal.SIGINT)
+            printer.join(END_S)
+            station.signal(signal.SIGKILL)
+            printer.join()
+            while station.exit_code() is None:
+                select.select([station.pidfd], (), (), END_S)
+            station.release()
+
+
+def _print_output(station: ChildProcess) -> None:
+    ended = False
+    while not ended:
+        select.select([station.output], (), ())
+        lines, ended = station.read_lines()
+        for line in lines:
+            print(f'station: {escaped(line)}', file=sys.stderr, flush=True)
