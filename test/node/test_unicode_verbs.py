@@ -73,6 +73,7 @@ COMMANDS: dict[str, dict[str, str]] = {
     'state put': {'key': NEW, 'value': 'v'},
     'state remove': {'key': NEW},
     'state watch': {},
+    'station': {'file': 'missing.yaml'},
     'stop': {},
     'tasks add': {'task': NEW, 'x': '1', 'y': '1'},
     'tasks cancel': {'task': NEW},
