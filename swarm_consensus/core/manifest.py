@@ -7,7 +7,7 @@ strings, so declaring a feature does not import it.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import cache
 from importlib import import_module
@@ -49,6 +49,7 @@ class Part:
 
     :param factory: takes a `PartContext` and returns a `NodePart`, or None if none is needed.
     :param enabled_by: the part is imported only if one of these parameters is set; () for always.
+    :param enabled_if: a further condition on the parameter values.
     :param validator: takes the parameter values, the `RuntimeConfig` and a function that resolves
         topic names; raises ValueError. `swarm check` calls it too, so it must not import ROS.
     :param taps: whether the part taps the topics of other parts, and so is created before them.
@@ -61,6 +62,7 @@ class Part:
     validator: str = ''
     taps: bool = False
     replay: str = ''
+    enabled_if: Callable[[Mapping[str, Any]], bool] = lambda values: True
 
 
 @dataclass(frozen=True)

@@ -61,6 +61,13 @@ class CdrReader:
         self.at += count * size
         return values
 
+    def skip(self, size: int, count: int) -> None:
+        """Pass over numbers of one size."""
+        if count:
+            self.at += -(self.at - ORIGIN) % size + count * size
+        if self.at > len(self._data):
+            raise ValueError('the message ends in a number')
+
     def length(self) -> int:
         """Read a length prefix."""
         at = self.at + -(self.at - ORIGIN) % 4

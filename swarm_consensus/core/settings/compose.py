@@ -105,7 +105,9 @@ def _node(
 
 
 def _consensus(swarm: Swarm, robot: Robot) -> dict[str, Value]:
-    derived = {name: value for each in schemas() for name, value in each.consensus(robot).items()}
+    derived = {
+        name: value for each in schemas() for name, value in each.consensus(swarm, robot).items()
+    }
     owned = sections()['consensus'].owned
     parameters: dict[str, Value] = {
         'swarm': swarm.name,

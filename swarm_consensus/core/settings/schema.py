@@ -151,7 +151,7 @@ class YamlSchema:
     checks: tuple[Callable[[SwarmDraft], Iterable[Problem]], ...] = ()
     warnings: Callable[[Swarm], Iterable[str]] = lambda swarm: ()
     summary: Callable[[Swarm], Iterable[str]] = lambda swarm: ()
-    consensus: Callable[[Robot], Values] = lambda robot: {}
+    consensus: Callable[[Swarm, Robot], Values] = lambda swarm, robot: {}
     owned: Mapping[str, str] = field(default_factory=dict)
     loopback: tuple[str, ...] = ()
     code_problems: Callable[[Mapping[str, Any]], Iterable[str]] = lambda values: ()

@@ -85,6 +85,13 @@ EVENT_STREAMS: Mapping[str, str] = {
     'objects': '',
 }
 EVENT_STREAM_BYTES_MAX = 16 << 20
+# The changes that stations make. Only the gateway writes it.
+AUDIT = 'audit'
+
+
+def is_audited(values: Mapping[str, Any]) -> bool:
+    """Return whether a node with these parameters takes calls of stations, and keeps `AUDIT`."""
+    return bool(values.get('network.link', 'shared') != 'shared')
 
 
 def stream_parameter_name(stream: str, key: str) -> str:
@@ -99,6 +106,8 @@ def stream_settings(values: Mapping[str, Any]) -> dict[str, StreamSettings]:
         for name, topic in EVENT_STREAMS.items()
         if values['event_streams']
     }
+    if is_audited(values):
+        found[AUDIT] = StreamSettings()
     for name in values['streams']:
         own = StreamSettings.from_values(values, f'stream.{name}.')
         # Round up, because an age of 0 means no limit.

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from swarm_consensus.core.settings.draft import Setting, SwarmDraft, text
 from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.schema import YamlSchema
-from swarm_consensus.core.settings.swarm import Robot, Values
+from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
 
 
 def _shared_models_agree(draft: SwarmDraft) -> Iterator[Problem]:
@@ -27,7 +27,7 @@ def _shared_models_agree(draft: SwarmDraft) -> Iterator[Problem]:
                 )
 
 
-def _models(robot: Robot) -> Values:
+def _models(swarm: Swarm, robot: Robot) -> Values:
     """Return the parameters for a robot's shared models, listing each model once."""
     shared: dict[str, str] = {}
     trials: list[str] = []

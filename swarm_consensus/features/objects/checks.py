@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from swarm_consensus.core.settings.schema import YamlSchema
-from swarm_consensus.core.settings.swarm import Robot, Values
+from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
 from swarm_consensus.inference.image_topics import camera_info_topic
 
 
-def _tracks(robot: Robot) -> Values:
+def _tracks(swarm: Swarm, robot: Robot) -> Values:
     """Return the parameters that enable tracking if the robot's detectors provide positions."""
     placing = [
         inference.parameters

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from enum import Enum
+from functools import cached_property
 import hashlib
 from importlib import import_module
 import re
@@ -64,7 +65,7 @@ class Endpoint:
     action: str = ''
     part: ActionPart | None = None
 
-    @property
+    @cached_property
     def number(self) -> int:
         """The 32-bit number by which a call names the endpoint."""
         return int.from_bytes(hashlib.blake2b(self.key.encode(), digest_size=4).digest(), 'big')
@@ -105,6 +106,18 @@ def endpoints(topics: Iterable[str], renames: Mapping[str, str]) -> dict[int, En
     found += [each for each in map(_chosen, dict.fromkeys(topics)) if each.name not in taken]
     check_unique('endpoint number', ((each.number, each.key) for each in found))
     return {each.number: each for each in found}
+
+
+def gateway_endpoints(values: Mapping[str, Any], *_: object) -> dict[int, Endpoint]:
+    """
+    Return the endpoints for the parameter values of a consensus_node; also validates them.
+
+    :raises ValueError: a parameter is invalid.
+    """
+    renamed = dict(entry.partition(':')[::2] for entry in values['station_renames'])
+    for name in renamed.values():
+        validate_topic('station_renames', name)
+    return endpoints([*values['station_topics'], *values['station_cameras']], renamed)
 
 
 def mirrored_endpoints(swarm: Swarm, robot: Robot) -> dict[int, Endpoint]:
@@ -174,5 +187,9 @@ def _chosen(entry: str) -> Endpoint:
             "'scan:sensor_msgs/msg/LaserScan'"
         )
     validate_topic('station_topics', name)
-    right = LOOK if kind in _IMAGES.values() else READ_TOPICS.on(lambda _: (name,))
-    return Endpoint(entry, InterfaceKind.TOPIC, kind, name, newest(right))
+    if kind in _IMAGES.values():
+        offer = newest(LOOK)
+    else:
+        # Its publisher may be latched, as that of a map is.
+        offer = newest(READ_TOPICS.on(lambda _: (name,)), latched=True)
+    return Endpoint(entry, InterfaceKind.TOPIC, kind, name, offer)

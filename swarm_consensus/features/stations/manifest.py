@@ -1,6 +1,13 @@
 """Manifest of the stations."""
 
-from swarm_consensus.core.manifest import Executable, Manifest, MessageKind, RuntimePart
+from swarm_consensus.core.manifest import (
+    Executable,
+    Manifest,
+    MessageKind,
+    NodeSettings,
+    Part,
+    RuntimePart,
+)
 from swarm_consensus.core.transport.frame import TrafficClass
 
 FORMAT = 16
@@ -10,6 +17,14 @@ MANIFEST = Manifest(
     name='stations',
     requires=('access',),
     executables=(Executable(STATION_NODE, 'node.station_node'),),
+    consensus_settings=NodeSettings('settings:GatewaySettings'),
+    part=Part(
+        'node.gateway.part:Gateway',
+        enabled_if=lambda values: values['network.link'] != 'shared',
+        validator='endpoints:gateway_endpoints',
+        replay='settings:replay_arguments',
+    ),
+    schema='checks:SCHEMA',
     runtime=(
         RuntimePart(
             'runtime.feature:StationsFeature',

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarm_consensus.core.base.names import folded
+from swarm_consensus.core.transport.rights import covers
 from swarm_consensus.features.agents.texts import quoted
 
 
@@ -28,7 +29,7 @@ class Grants:
 
         :param name: name of the object to change.
         """
-        if _named(self._granted, tool, name):
+        if covers(self._granted, tool, name):
             return ''
         what = quoted(f'{tool}:{name}' if name else tool)
         return (
@@ -49,11 +50,3 @@ class Grants:
 
 def _folded_path(name: str) -> list[str]:
     return [part for part in map(folded, name.split('/')) if part]
-
-
-def _named(grants: Iterable[str], tool: str, name: str) -> bool:
-    for grant in grants:
-        granted, colon, below = grant.partition(':')
-        if granted == tool and (not colon or name == below or name.startswith(f'{below}/')):
-            return True
-    return False

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.node.node_part import LazyPart, PartContext
+from swarm_consensus.features.event_log.settings import is_audited
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
 if TYPE_CHECKING:
@@ -18,7 +19,11 @@ class StreamInterface(LazyPart['StreamServices']):
         super().__init__(context)
         self._serve(ReadRecords, 'read_records', self._forward(lambda part: part.on_read))
         self._serve(AppendRecords, 'append_records', self._forward(lambda part: part.on_append))
-        if context.values['event_streams'] or context.values['streams']:
+        if (
+            context.values['event_streams']
+            or context.values['streams']
+            or is_audited(context.values)
+        ):
             self.load()
 
     def create(self) -> StreamServices:

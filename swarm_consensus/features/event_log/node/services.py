@@ -32,7 +32,12 @@ from swarm_consensus.features.event_log.messages import (
     TrailRequest,
 )
 from swarm_consensus.features.event_log.node.capture import POLL_S, Capture
-from swarm_consensus.features.event_log.settings import EventLogSettings, stream_settings
+from swarm_consensus.features.event_log.settings import (
+    AUDIT,
+    EventLogSettings,
+    is_audited,
+    stream_settings,
+)
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
 if TYPE_CHECKING:
@@ -85,6 +90,9 @@ class StreamServices(NodePart):
             )
         for topic in self._topics:
             self._taps.add(topic, self._taker(topic))
+        self._is_audited = is_audited(context.values)
+        if self._is_audited:
+            context.audit.append(self._keep_audit)
 
     def _resolved(self, key: str) -> dict[str, str]:
         """Return the full names of the topics that a setting names, by stream."""
@@ -157,6 +165,12 @@ class StreamServices(NodePart):
         self, topic: str, kind: type, qos: str, messages: list[tuple[bytes, int]]
     ) -> None:
         self._hand_over(lambda store: store.keep_captured(topic, kind, qos, messages))
+
+    def _keep_audit(self, record: bytes, done: Callable[[str], None]) -> None:
+        if self._driver is None:
+            done(INACTIVE)
+        time_ns = time.time_ns()
+        self._hand_over(lambda store: store.keep_audit(record, time_ns, done))
 
     def _look(self) -> None:
         if self._capture is not None:
@@ -232,6 +246,10 @@ class StreamServices(NodePart):
         self, request: AppendRecords.Request, response: AppendRecords.Response
     ) -> AppendRecords.Response:
         """Serve `append_records`."""
+        if self._is_audited and request.stream == AUDIT:
+            response.status = int(Status.REFUSED)
+            response.reason = f'only the robot itself writes the stream {AUDIT}'
+            return response
         return await self._answer(response, lambda store, done: store.append(request, done))
 
     async def on_read(

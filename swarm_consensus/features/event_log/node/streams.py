@@ -41,7 +41,7 @@ from swarm_consensus.features.event_log.protocol.records import (
     StreamPage,
 )
 from swarm_consensus.features.event_log.runtime.feature import copy_sizes
-from swarm_consensus.features.event_log.settings import EventLogSettings, StreamSettings
+from swarm_consensus.features.event_log.settings import AUDIT, EventLogSettings, StreamSettings
 from swarm_consensus.features.event_log.store.book import StreamBook
 from swarm_consensus.features.event_log.store.copies import Copies
 from swarm_consensus.features.event_log.store.stream import Stream
@@ -56,6 +56,9 @@ from swarm_consensus.msg import Decision, MapObject, ObjectMap, StreamState, Tas
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
 OBJECTS = Channel('/objects', 'json')
+AUDIT_CHANNEL = Channel('/audit', 'json')
+# How long an audit record waits for a replicated stream to open after a boot.
+AUDIT_OPEN_S = 60.0
 # Minimum distance from the last recorded position; smaller moves are mostly noise.
 MOVED_M = 0.5
 
@@ -221,6 +224,15 @@ class StreamStore:
             self._worker.keep('mission_steps', partial(steps_append, news, time_ns))
         else:
             self._worker.keep('evidence', partial(evidence_append, news, self._robot, time_ns))
+
+    def keep_audit(self, record: bytes, time_ns: int, done: Callable[[str], None]) -> None:
+        """Queue an audit record; `done` gets '' once it is on the disk, or why it may not be."""
+
+        def tell(result: Appended | StreamRefusal) -> None:
+            done(result.reason if isinstance(result, StreamRefusal) else '')
+
+        append = RecordAppend((NewRecord(record, AUDIT_CHANNEL, published_ns=time_ns),))
+        self._worker.append(AUDIT, append, tell, wait_s=AUDIT_OPEN_S)
 
     def keep_map(self, serialized: bytes, time_ns: int) -> None:
         """Queue the changes in an object map for writing."""

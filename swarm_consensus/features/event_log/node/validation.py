@@ -7,7 +7,7 @@ from typing import Any
 
 from swarm_consensus.core.graph.topic_names import validate_topic
 from swarm_consensus.core.runtime.config import RuntimeConfig
-from swarm_consensus.features.event_log.settings import stream_settings
+from swarm_consensus.features.event_log.settings import AUDIT, is_audited, stream_settings
 
 
 def validate(
@@ -18,6 +18,11 @@ def validate(
     for name, settings in streams.items():
         for key in ('topic', 'play'):
             validate_topic(f'stream.{name}.{key}', getattr(settings, key))
+    if is_audited(values) and streams[AUDIT].topic:
+        raise ValueError(
+            f'stream.{AUDIT}.topic: this stream holds only the changes that stations make; give '
+            'your stream another name'
+        )
     captured = {resolve(each.topic): name for name, each in streams.items() if each.topic}
     for name, settings in streams.items():
         if settings.play and (topic := resolve(settings.play)) in captured:

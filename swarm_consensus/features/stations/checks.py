@@ -1,0 +1,34 @@
+"""Derives the parameters of the gateway from the rest of swarm.yaml."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from swarm_consensus.core.graph.topics import NAMES
+from swarm_consensus.core.settings.schema import YamlSchema
+from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
+
+
+def _gateway(swarm: Swarm, robot: Robot) -> Values:
+    if swarm.network.link == 'shared':
+        return {}
+    from swarm_consensus.features.stations.endpoints import cameras, renames
+
+    # consensus_node gets remapping rules for the names that it uses itself.
+    others = {name.key for name in NAMES if not name.ends}
+    renamed = [f'{key}:{name}' for key, name in renames(swarm).items() if key in others]
+    found = {'station_cameras': cameras(robot), 'station_renames': renamed}
+    return {name: entries for name, entries in found.items() if entries}
+
+
+def _warnings(swarm: Swarm) -> Iterator[str]:
+    robots = (*swarm.robots, *swarm.guests)
+    if swarm.network.link == 'shared' and any(x.consensus.get('station_topics') for x in robots):
+        yield '`station_topics` has no effect with `link: shared`, where every topic leaves a robot'
+
+
+SCHEMA = YamlSchema(
+    warnings=_warnings,
+    consensus=_gateway,
+    owned={'station_cameras': 'inference.topic', 'station_renames': 'topics'},
+)

@@ -1,0 +1,1 @@
+"""The gateway in consensus_node: it checks the calls of stations and passes them to the graph."""
