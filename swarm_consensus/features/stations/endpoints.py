@@ -114,10 +114,12 @@ def gateway_endpoints(values: Mapping[str, Any], *_: object) -> dict[int, Endpoi
 
     :raises ValueError: a parameter is invalid.
     """
-    renamed = dict(entry.partition(':')[::2] for entry in values['station_renames'])
+    renamed = dict(entry.partition(':')[::2] for entry in values.get('station_renames', ()))
     for name in renamed.values():
         validate_topic('station_renames', name)
-    return endpoints([*values['station_topics'], *values['station_cameras']], renamed)
+    return endpoints(
+        [*values.get('station_topics', ()), *values.get('station_cameras', ())], renamed
+    )
 
 
 def mirrored_endpoints(swarm: Swarm, robot: Robot) -> dict[int, Endpoint]:
