@@ -11,8 +11,8 @@ from typing import Any
 class Use(Enum):
     """What a right allows. An observer has the public rights; changes are audited."""
 
-    PUBLIC = 'read'
-    PRIVATE = 'read private data'
+    PUBLIC = 'public'
+    PRIVATE = 'private'
     CHANGE = 'change'
 
 

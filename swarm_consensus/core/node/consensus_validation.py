@@ -25,7 +25,9 @@ def enabled_parts(values: Mapping[str, Any]) -> Iterator[tuple[Manifest, Part]]:
     """Yield the features' parts that these parameters enable."""
     for manifest in manifests():
         part = manifest.part
-        if part and (not part.enabled_by or any(values[name] for name in part.enabled_by)):
+        if part is None or not part.enabled_if(values):
+            continue
+        if not part.enabled_by or any(values[name] for name in part.enabled_by):
             yield manifest, part
 
 

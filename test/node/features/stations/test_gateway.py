@@ -5,6 +5,7 @@ import json
 import os
 import struct
 import threading
+import time
 from types import SimpleNamespace
 import uuid
 
@@ -15,9 +16,8 @@ from rclpy.node import Node
 from rclpy.qos import qos_profile_sensor_data
 from sensor_msgs.msg import Image
 from std_msgs.msg import String
-from swarm_testing.bare_station import BareStation, CallFailedError
+from swarm_testing.bare_station import WAIT_S, BareStation, CallFailedError
 from swarm_testing.keyed_swarm import swarm_keys, write_keys_section
-from swarm_testing.patience import wait_until
 from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
 from unique_identifier_msgs.msg import UUID
 
@@ -69,6 +69,13 @@ def fleet(tmp_path_factory):
         for station in stations.values():
             station.wait_for_robot()
         yield SimpleNamespace(**stations, node=node)
+
+
+def wait_until(condition):
+    deadline = time.monotonic() + WAIT_S
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.05)
 
 
 def refused(reason):

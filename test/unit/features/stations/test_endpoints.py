@@ -18,10 +18,11 @@ swarm: s
 robots: 2
 network: {link: private}
 subjects:
-  animal: {labels: [cat, dog]}
+  animal: {labels: [cat, dog], deadline: 100}
 topics: {propose: suggest, decide: choose, odom: /wheel/odom}
 judges:
-  - {subject: animal, question: Which, url: "http://localhost:1", model: m, input: compressed_image}
+  - {subject: animal, question: Which, model: m, input: compressed_image,
+     endpoint: "http://localhost:1"}
 consensus:
   station_topics: ["/map:nav_msgs/msg/OccupancyGrid"]
 """

@@ -1,0 +1,47 @@
+"""Audit records: their content, and what happens if the disk does not take them."""
+
+import json
+
+from diagnostic_msgs.msg import DiagnosticStatus
+
+from swarm_consensus.features.stations.node.gateway.audit import WAITING_MAX, Audit
+from swarm_consensus.features.stations.node.gateway.diagnostics import GatewayCounts
+from swarm_consensus.srv import KeyValue, Remember, Stop
+
+
+def test_a_record_is_short_and_names_the_status_and_result():
+    records = []
+    audit = Audit(lambda record, _: records.append(json.loads(record)), None, print)
+    request = Remember.Request(text='x' * 9000, picture=bytes(9000), place=[float('nan')] * 9000)
+    record = audit.begin(7, 'olga', 'remember', (), request)
+    record(KeyValue.Response(status=5, result=KeyValue.Response.CONFLICT))
+    assert len(json.dumps(records[0], allow_nan=False)) < 500
+    assert records[0]['arguments']['picture'] == '9000 bytes'
+    assert records[1]['outcome'] == {'status': 'refused', 'result': 'conflict'}
+
+
+def test_a_record_that_the_disk_refuses_is_logged_and_reported_until_one_is_written():
+    logged, problems = [], ['No space left on device', '']
+    audit = Audit(lambda _, done: done(problems.pop(0)), None, logged.append)
+    record = audit.begin(7, 'otto', 'stop', (), Stop.Request())
+    status = GatewayCounts().status('node', 'robot_1', 0, audit)
+    assert status.level == DiagnosticStatus.WARN and 'No space left' in status.message
+    assert '"station":"otto"' in logged[0]
+    record(Stop.Response())
+    assert GatewayCounts().status('node', 'robot_1', 0, audit).level == DiagnosticStatus.OK
+    assert (audit.lost, audit.written) == (1, 1)
+
+
+def test_a_disk_that_hangs_holds_a_bounded_number_of_records():
+    waiting, logged = [], []
+    audit = Audit(lambda record, _: waiting.append(record), None, logged.append)
+    for call in range(WAITING_MAX + 3):
+        audit.begin(call, 'otto', 'stop', (), Stop.Request())
+    assert (len(waiting), len(logged), audit.lost) == (WAITING_MAX, 3, 3)
+
+
+def test_a_flood_of_refusals_is_counted_but_logs_one_harmless_line():
+    counts = GatewayCounts()
+    lines = [counts.count_refusal('otto', 'propose', 'a\n\x1b[2J' * 1000) for _ in range(1000)]
+    assert counts.refused == 1000 and not any(lines[1:])
+    assert lines[0].isprintable() and len(lines[0]) <= 300
