@@ -63,13 +63,13 @@ class _Walk:
     def message(self, kind: Any) -> None:
         for field in kind.SLOT_TYPES:
             if not isinstance(field, AbstractNestedType):
-                self._values(field, 1)
+                self._values(kind, field, 1)
             elif isinstance(field, Array):
-                self._values(field.value_type, field.size)
+                self._values(kind, field.value_type, field.size)
             else:
-                self._values(field.value_type, self._reader.length())
+                self._values(kind, field.value_type, self._reader.length())
 
-    def _values(self, kind: Any, count: int) -> None:
+    def _values(self, owner: type, kind: Any, count: int) -> None:
         if isinstance(kind, BasicType):
             self._reader.skip(_SIZES[kind.typename], count)
             return
@@ -82,6 +82,8 @@ class _Walk:
                     raise ValueError('a string contains a NUL')
             return
         assert isinstance(kind, NamespacedType), 'no offered request has a wide string'
-        nested = getattr(import_module('.'.join(kind.namespaces)), kind.name)
+        # The package of an action does not export its goal.
+        module = owner.__module__ if 'action' in kind.namespaces else '.'.join(kind.namespaces)
+        nested = getattr(import_module(module), kind.name)
         for _ in range(count):
             self.message(nested)
