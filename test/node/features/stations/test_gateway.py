@@ -22,11 +22,12 @@ from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
 from unique_identifier_msgs.msg import UUID
 
 from swarm_consensus.action import Decide, RunMission
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.context import make_context
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.stations.endpoints import WITH_HISTORY
-from swarm_consensus.msg import Decision, RobotMotion
+from swarm_consensus.msg import RobotMotion
 from swarm_consensus.srv import KeyValue
 
 ROBOTS = ['robot_1']
@@ -111,7 +112,7 @@ def new_id():
 
 def test_a_change_needs_its_right_and_is_audited_under_the_name_of_the_key(fleet):
     decision = fleet.pia.ask('propose', subject='mode/night', choice='on', timeout=20.0).decision
-    assert decision.status == Decision.DECIDED
+    assert decision.status == Status.DECIDED
     before = int(counters(fleet)['calls refused'])
     with refused('lacks the right `propose:speed`'):
         fleet.pia.ask('propose', subject='speed', choice='high')
@@ -129,7 +130,7 @@ def test_a_change_needs_its_right_and_is_audited_under_the_name_of_the_key(fleet
 
 def test_an_operator_cannot_write_the_audit(fleet):
     response = fleet.olga.ask('append_records', stream='audit', data=b'{}', sizes=[2])
-    assert response.status == Decision.REFUSED
+    assert response.status == Status.REFUSED
     assert audit_of(fleet, 'append_records')[1]['outcome']['status'] == 'refused'
 
 

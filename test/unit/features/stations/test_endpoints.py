@@ -18,7 +18,7 @@ swarm: s
 robots: 2
 network: {link: private}
 subjects:
-  animal: {labels: [cat, dog], deadline: 100}
+  animal: {labels: [cat, dog], deadline: 100, evidence_age_max: 100}
 topics: {propose: suggest, decide: choose, odom: /wheel/odom}
 judges:
   - {subject: animal, question: Which, model: m, input: compressed_image,
