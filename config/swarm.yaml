@@ -519,6 +519,9 @@ consensus:
   # out isolated false detections. The probability that its object exists can be lower. Between 0
   # and 0.999.
   #tracks_existence_min: 0.8
+  # Further topics that stations may subscribe to, each as name and type, such as
+  # `scan:sensor_msgs/msg/LaserScan`. Images need the right `look`, others `read_topics`.
+  #station_topics: []
 
 # One inference_node for each entry. For each:
 inference:
