@@ -147,7 +147,7 @@ def main() -> int:
     try:
         topics = _join(settings, context)
     except (_rclpy.RCLError, OSError) as error:
-        print(str(error).partition(', at ')[0], flush=True)
+        print(*str(error).partition(', at ')[0].split(), flush=True)
         return 1
     print(READY, flush=True)
     closed = threading.Event()

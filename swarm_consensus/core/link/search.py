@@ -35,9 +35,21 @@ def described(network: NetworkSettings) -> str:
     return f'`link: {network.link}` in domain {link_domain(network)}'
 
 
+def _reach(network: NetworkSettings) -> str:
+    """Return the setting that determines where a link looks for robots."""
+    if network.zenoh_config:
+        return network.zenoh_config
+    if network.routers:
+        return f'`routers: [{", ".join(network.routers)}]`'
+    return f'`discovery: {network.discovery}`'
+
+
 def other_links(network: NetworkSettings) -> list[NetworkSettings]:
     """Return the links of robots whose swarm.yaml has another `link`, or no `link_domain_id`."""
-    kinds = ('shared', 'private', 'zenoh') if find_spec('zenoh') else ('shared', 'private')
+    kinds = ['zenoh'] if find_spec('zenoh') else []
+    # A member that uses TLS opens no port without it.
+    if not network.certificates:
+        kinds = ['shared', 'private', *kinds]
     candidates = [replace(network, link=kind) for kind in kinds]  # type: ignore[arg-type]
     candidates.append(replace(network, link_domain_id=-1))
     distinct = {described(each): each for each in candidates}
@@ -109,8 +121,8 @@ class LinkSearch:
             )
         if overdue and len(heard) == 1:
             return (
-                f'no robot is heard on {own} with `discovery: {settings.network.discovery}`: they '
-                'are off or out of range, or `network` differs in their swarm.yaml',
+                f'no robot is heard on {own} with {_reach(settings.network)}: they are off or out '
+                'of range, or `network` differs in their swarm.yaml',
             )
         return ()
 

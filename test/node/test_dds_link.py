@@ -1,0 +1,128 @@
+"""The private link by itself: members in this process, and their relays on loopback."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+import re
+import signal
+import threading
+import time
+
+import pytest
+from swarm_testing.patience import WAIT_S
+
+from swarm_consensus.core.link import dds_link
+from swarm_consensus.core.link.port import FrameLink, open_link
+from swarm_consensus.core.runtime.events import FramesOutOfReach
+from swarm_consensus.core.transport.frame import Frame, FrameHeader, TrafficClass
+
+VALUES = {'swarm': 'field', 'robots': ['a', 'b'], 'network.link': 'private'}
+
+
+@pytest.fixture
+def join(ros_environment) -> Iterator[Callable[..., FrameLink]]:
+    links = []
+
+    def opened(name, role='robot', reaches=None, **values):
+        links.append(link := open_link({**VALUES, 'robot': name, **values}, role, reaches))
+        return link
+
+    yield opened
+    for link in links:
+        link.destroy()
+
+
+def frame(to: str, batch: bytes, kind: int = TrafficClass.LOG, sender: str = 'a') -> Frame:
+    return Frame(FrameHeader(1, kind, 1, sender, f'>{to}' if to else '', 1, 1, 1), batch)
+
+
+def until(condition: Callable[[], object]) -> None:
+    deadline_s = time.monotonic() + WAIT_S
+    while not condition():
+        assert time.monotonic() < deadline_s
+        time.sleep(0.02)
+
+
+def deliver(sender: FrameLink, sent: Frame, receiver: FrameLink) -> list[bytes]:
+    """Repeat a frame until it arrives, and return all batches that the receiver has got."""
+    batches: list[bytes] = []
+
+    def arrived() -> bool:
+        sender.send([sent])
+        receiver.wait(0.1)
+        batches.extend(each.batch for each in receiver.take(1000))
+        return sent.batch in batches
+
+    until(arrived)
+    return batches
+
+
+def test_a_direct_frame_reaches_its_receiver_and_a_listener_and_no_other_robot(join):
+    members = ('a',), ('b',), ('guest',), ('laptop', 'station'), ('', 'listener')
+    with ThreadPoolExecutor() as pool:
+        a, b, guest, laptop, listener = pool.map(lambda member: join(*member), members)
+    for receiver in (b, guest, laptop, listener):
+        deliver(a, frame('', b'to all'), receiver)
+
+    for name, receiver in (('b', b), ('laptop', laptop)):
+        deliver(a, frame(name, name.encode()), receiver)
+        deliver(a, frame(name, name.encode()), listener)
+    deliver(laptop, frame('a', b'from laptop', sender='laptop'), a)
+    large = frame('laptop', bytes(60_000), TrafficClass.BULK)
+    deliver(a, large, laptop)
+    assert set(deliver(a, frame('', b'last'), guest)) <= {b'to all', b'last'}
+    assert set(deliver(a, frame('', b'last'), b)) <= {b'to all', b'b', b'last'}
+
+    deliver(a, frame('guest', b'guest'), guest)
+    deliver(guest, frame('b', b'from guest', sender='guest'), b)
+    assert a.problems() == ()
+
+
+def test_a_relay_that_dies_or_hangs_is_reported_and_replaced(join, monkeypatch):
+    monkeypatch.setattr(dds_link, 'STUCK_S', 0.2)
+    a, b = join('a'), join('b')
+    deliver(a, frame('b', b'first'), b)
+
+    b._relay.kill()
+    until(b.problems)
+    assert b.problems() == ('the DDS link is down and restarts: its process was ended by signal 9',)
+    deliver(a, frame('b', b'second'), b)
+
+    a._relay.send_signal(signal.SIGSTOP)
+    until(lambda: a.send([frame('b', bytes(1000))] * 100) or a.problems())
+    deliver(a, frame('b', b'third'), b)
+    assert a.problems() == b.problems() == ()
+
+
+def test_urgent_frames_come_first_and_a_simulated_radio_applies(join):
+    a, b = join('a'), join('b', reaches=lambda sender: sender != 'far')
+    deliver(a, frame('', b'first'), b)
+    time.sleep(0.3)
+    b.forget()
+
+    a.send([frame('', b'bulk', TrafficClass.BULK), frame('', b'belief', TrafficClass.BELIEF)])
+    a.send([frame('', b'lost', sender='far'), frame('', b'log')])
+    b.wait(WAIT_S)
+    time.sleep(0.5)
+    b.wait(WAIT_S)
+    *arrived, lost = b.take(10)
+    assert [each.batch for each in arrived] == [b'log', b'belief', b'bulk']
+    assert lost == FramesOutOfReach(1)
+
+    threading.Timer(0.05, b.wake).start()
+    b.wait(10 * WAIT_S)
+    assert b.take(10) == []
+
+
+def test_a_link_that_cannot_start_says_why(join):
+    # The resolver refuses this name without asking a name server.
+    link = join('a', **{'network.static_peers': ['no..host']})
+    until(lambda: 'has not started' not in link.problems()[0])
+    assert re.match('the DDS link is down and restarts: .*no..host', link.problems()[0])
+
+
+def test_frames_that_no_socket_can_hold_are_refused(join, monkeypatch):
+    monkeypatch.setattr(dds_link, '_QUEUE_BYTES', 10_000)
+    with pytest.raises(ValueError, match=r'frame_bytes_max is too large .* net\.core\.wmem_max'):
+        join('a')
