@@ -45,6 +45,7 @@ MODULES = {
     'fusion_rounds': 'bench.fusion_rounds',
     'traffic': 'bench.traffic',
     'radio': 'bench.radio',
+    'link': 'bench.link',
     'in_process': 'bench.in_process',
     'overload': 'bench.overload',
     'models': 'bench.features.models.models',

@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
+from collections import deque
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import replace
+from itertools import repeat
 import sys
+import threading
 import time
 
 from swarm_consensus.core.cli.printing import escaped
@@ -14,6 +19,7 @@ from swarm_consensus.core.runtime.events import FrameArrived
 from swarm_consensus.core.settings.swarm import Swarm
 
 _FRAMES_PER_TAKE = 1000
+_WAIT_S = 0.2
 
 
 class LinkFrames:
@@ -36,9 +42,9 @@ class LinkFrames:
         """Leave the link."""
         self._link.destroy()
 
-    def take(self, timeout_s: float) -> list[FrameArrived]:
-        """Wait for frames and return them; their signatures are not checked."""
-        self._link.wait(timeout_s)
+    def take(self) -> list[FrameArrived]:
+        """Wait briefly for frames and return them; their signatures are not checked."""
+        self._link.wait(_WAIT_S)
         frames = [x for x in self._link.take(_FRAMES_PER_TAKE) if isinstance(x, FrameArrived)]
         problems = self._link.problems()
         if frames:
@@ -50,6 +56,27 @@ class LinkFrames:
                 _report(problem)
         self._reported = problems
         return frames
+
+
+@contextmanager
+def collecting(frames: LinkFrames) -> Iterator[Callable[[], list[tuple[int, FrameArrived]]]]:
+    """Listen in a thread; yields a function that returns the new frames, with their times."""
+    arrived: deque[tuple[int, FrameArrived]] = deque()
+    done = threading.Event()
+
+    def collect() -> None:
+        while not done.is_set():
+            taken = frames.take()
+            arrived.extend(zip(repeat(time.time_ns()), taken))
+
+    thread = threading.Thread(target=collect, name='frames', daemon=True)
+    thread.start()
+    try:
+        yield lambda: [arrived.popleft() for _ in range(len(arrived))]
+    finally:
+        done.set()
+        thread.join()
+        frames.close()
 
 
 def _report(text: str) -> None:

@@ -35,7 +35,6 @@ from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane
 _EXPANDER = Expander()
 # Interval for polling the ROS graph for the inbox topics of new robots.
 _GRAPH_PERIOD_S = 0.25
-_WAIT_S = 0.2
 # Larger than the maximum `frame_bytes_max` plus a signature.
 _BATCH_BYTES_MAX = 1 << 20
 _LANES_MAX = 256
@@ -220,7 +219,7 @@ def run(arguments: argparse.Namespace) -> int:
         return 1
     with closing(frames):
         while not printer.done:
-            for frame in frames.take(_WAIT_S):
+            for frame in frames.take():
                 printer.show(frame)
     return 0
 
@@ -264,7 +263,7 @@ def _echo_graph(printer: _Printer) -> None:
         silence = warn_of_silence(lambda: printer.heard, '/swarm/frames/*')
         try:
             while not printer.done and rclpy.ok():
-                executor.spin_once(timeout_sec=_WAIT_S)
+                executor.spin_once(timeout_sec=0.2)
         finally:
             silence.cancel()
             executor.shutdown()

@@ -3,17 +3,24 @@
 from __future__ import annotations
 
 import argparse
+from collections.abc import Callable, Iterable
 import os
 from pathlib import Path
 import signal
 import sys
 import threading
+from typing import TYPE_CHECKING
 
+from swarm_consensus.cli.asking import add_file_arguments
 from swarm_consensus.core.cli.arguments import seconds
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.runtime.events import FrameArrived
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
+    add_file_arguments(parser, positional=True)
     what = parser.add_mutually_exclusive_group(required=True)
     what.add_argument('-o', '--output', type=Path, help='output .mcap file, which must not exist')
     what.add_argument(
@@ -41,6 +48,23 @@ def run(arguments: argparse.Namespace) -> int:
         return 2
     if arguments.mend is not None:
         return _mend(arguments.mend)
+    swarm = arguments.described
+    if swarm is None or swarm.network.link == 'shared':
+        return _record(arguments, tuple)
+    from swarm_consensus.cli._link_frames import LinkFrames, collecting
+
+    try:
+        frames = LinkFrames(swarm)
+    except ValueError as error:
+        print(error, file=sys.stderr)
+        return 1
+    with collecting(frames) as of_link:
+        return _record(arguments, of_link)
+
+
+def _record(
+    arguments: argparse.Namespace, of_link: Callable[[], Iterable[tuple[int, FrameArrived]]]
+) -> int:
     from swarm_consensus.cli.echo import Lanes, describe
     from swarm_consensus.core.cli.silence import warn_of_silence
     from swarm_consensus.views.live.bag import Bag, record
@@ -71,7 +95,12 @@ def run(arguments: argparse.Namespace) -> int:
     problem = None
     lanes: Lanes = {}
     try:
-        record(bag, stop, lambda frame: describe(frame.header, frame.batch, frame.signature, lanes))
+        record(
+            bag,
+            stop,
+            lambda frame: describe(frame.header, frame.batch, frame.signature, lanes),
+            of_link,
+        )
     except OSError as error:
         problem = error
     finally:

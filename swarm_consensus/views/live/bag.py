@@ -7,7 +7,7 @@ are recorded too.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import cache
 from pathlib import Path
 import threading
@@ -27,7 +27,7 @@ from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.definitions import definition
 from swarm_consensus.core.ros.offered_qos import qos_text
 from swarm_consensus.core.ros.participant import destroy_last_node
-from swarm_consensus.core.ros.serialized import frame_from_serialized
+from swarm_consensus.core.ros.serialized import frame_from_serialized, frame_to_serialized
 from swarm_consensus.core.runtime.events import FrameArrived
 from swarm_consensus.features.event_log.protocol.records import QOS_KEY
 from swarm_consensus.views.live.graph import BELIEF, MARKERS, MESSAGES, WORKER, pictures, topics_of
@@ -38,6 +38,7 @@ FLUSH_S = 1.0
 FRAME = MESSAGES + 'Frame'
 TEXT = 'std_msgs/msg/String'
 DECODED = '/swarm/frames/decoded'
+OF_LINK = '/swarm/frames/link'
 _BEST_EFFORT = QoSProfile(depth=1000, reliability=ReliabilityPolicy.BEST_EFFORT)
 _RELIABLE = QoSProfile(depth=1000, reliability=ReliabilityPolicy.RELIABLE)
 _LATCHED = QoSProfile(
@@ -119,11 +120,17 @@ class Bag:
         return len(self._channels)
 
 
-def record(bag: Bag, stop: threading.Event, describe: Callable[[FrameArrived], list[str]]) -> None:
+def record(
+    bag: Bag,
+    stop: threading.Event,
+    describe: Callable[[FrameArrived], list[str]],
+    of_link: Callable[[], Iterable[tuple[int, FrameArrived]]] = tuple,
+) -> None:
     """
     Record received messages until `stop` is set.
 
     :param describe: returns a frame's contents as lines of text.
+    :param of_link: returns the new frames of a link outside the graph, each with its arrival time.
     :raises OSError: the disk is full.
     """
     context = make_context()
@@ -136,6 +143,10 @@ def record(bag: Bag, stop: threading.Event, describe: Callable[[FrameArrived], l
     def offered(topic: str) -> str:
         return qos_text(each.qos_profile for each in node.get_publishers_info_by_topic(topic))
 
+    def write_decoded(frame: FrameArrived, time_ns: int) -> None:
+        text = String(data='\n'.join(describe(frame)))
+        bag.write(DECODED, TEXT, serialize_message(text), time_ns)
+
     def receive(topic: str, kind: str) -> Callable[[bytes], None]:
         def take(data: bytes) -> None:
             now_ns = time.time_ns()
@@ -143,8 +154,7 @@ def record(bag: Bag, stop: threading.Event, describe: Callable[[FrameArrived], l
             if kind == FRAME:
                 frame = frame_from_serialized(data)
                 if isinstance(frame, FrameArrived):
-                    text = String(data='\n'.join(describe(frame)))
-                    bag.write(DECODED, TEXT, serialize_message(text), now_ns)
+                    write_decoded(frame, now_ns)
 
         return take
 
@@ -175,6 +185,10 @@ def record(bag: Bag, stop: threading.Event, describe: Callable[[FrameArrived], l
         flushed_s = time.monotonic()
         while not stop.is_set():
             executor.spin_once(timeout_sec=0.2)
+            for time_ns, frame in of_link():
+                data = frame_to_serialized(frame.header, frame.batch, frame.signature)
+                bag.write(OF_LINK, FRAME, data, time_ns)
+                write_decoded(frame, time_ns)
             if time.monotonic() - flushed_s >= FLUSH_S:
                 flushed_s = time.monotonic()
                 bag.flush()
