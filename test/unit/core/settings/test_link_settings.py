@@ -1,0 +1,104 @@
+"""What `network.link` does to the environment and parameters of the nodes, and its mistakes."""
+
+from __future__ import annotations
+
+import pytest
+
+from swarm_consensus.cli.main import main
+from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.processes.domains import DOMAIN_IDS, link_domain
+from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.network_parameters import NetworkSettings, network_from
+from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.swarm_file import parse_swarm
+
+FILE = """\
+swarm: team
+robots: 2
+subjects: {mode: {level: committed}}
+velocity_gate: {enabled: true}
+network: {%s}
+"""
+FAR = 'discovery: subnet, static_peers: [10.0.0.9], interface: wlan0, domain_id: 3'
+
+
+def nodes(network: str):
+    return compose(parse_swarm(FILE % network, 'swarm.yaml'), 'robot_1')
+
+
+@pytest.mark.parametrize('link', ['private', 'zenoh'])
+@pytest.mark.parametrize('used', ['default', 'rmw_fastrtps_cpp', 'rmw_cyclonedds_cpp'])
+def test_the_reach_of_the_file_goes_to_the_link_and_no_node_gets_it(link, used, monkeypatch):
+    monkeypatch.setenv('ROS_STATIC_PEERS', '10.0.0.8')
+    monkeypatch.setenv(middleware.FASTDDS_PROFILES[0], 'of_the_user.xml')
+    consensus, gate = nodes(f'link: {link}, middleware: {used}, {FAR}')
+
+    assert network_from(consensus.parameters) == NetworkSettings(
+        3, 'subnet', ('10.0.0.9',), 'wlan0', used, link=link
+    )
+    for node in (consensus, gate):
+        settings = ' '.join([*node.environment.values(), *node.files.values()])
+        assert not any(word in settings for word in ('wlan0', '10.0.0', 'SUBNET', 'ignore_local'))
+        assert node.environment['ROS_STATIC_PEERS'] == ''
+        assert node.environment['ROS_DOMAIN_ID'] == '3'
+        if used != 'rmw_fastrtps_cpp':
+            assert '<NetworkInterface address="127.0.0.1"/>' in settings
+        if used != 'rmw_cyclonedds_cpp':
+            assert '<interfaceWhiteList><address>127.0.0.1</address>' in settings
+
+
+def test_the_shared_link_adds_no_parameter():
+    assert not [name for name in nodes(FAR)[0].parameters if name.startswith('network.')]
+
+
+def test_the_default_domain_of_a_link_is_another_safe_one(monkeypatch):
+    for domain in (0, *DOMAIN_IDS):
+        found = link_domain(NetworkSettings(domain, link='private'))
+        assert found in DOMAIN_IDS and found != domain
+    monkeypatch.setenv('ROS_DOMAIN_ID', '7')
+    assert link_domain(NetworkSettings(link='private')) == 57
+    assert link_domain(NetworkSettings(link='private', link_domain_id=0)) == 0
+
+
+@pytest.mark.parametrize(
+    ('network', 'message'),
+    [
+        ('link_domain_id: 4', 'link_domain_id has no effect with `link: shared`'),
+        ('graph_interface: eth0', 'graph_interface has no effect with `link: shared`'),
+        ('link: private, domain_id: 4, link_domain_id: 4', 'link_domain_id is the domain of the'),
+        (f'link: private, {FAR}, graph_interface: wlan0', 'graph_interface is the interface of'),
+        ('link: private, discovery: system_default', 'discovery is "system_default", but'),
+        ('link: privat, link_domain_id: 4', 'link is .* did you mean "private"'),
+    ],
+)
+def test_a_mistake_gets_one_message(network, message):
+    with pytest.raises(SwarmFileError, match=f'^swarm.yaml:5: network.{message}') as caught:
+        nodes(network)
+    assert len(str(caught.value).splitlines()) == 1
+
+
+@pytest.mark.parametrize(
+    ('network', 'warning'),
+    [
+        ('', 'its router accepts every host'),
+        ('link: private, discovery: subnet', 'its router accepts every host'),
+        ('discovery: subnet', 'ignores `discovery`'),
+    ],
+)
+def test_rmw_zenoh_is_accepted_with_a_warning(network, warning):
+    swarm = parse_swarm(FILE % f'middleware: rmw_zenoh_cpp, {network}', 'swarm.yaml')
+    for node in compose(swarm):
+        assert node.environment['RMW_IMPLEMENTATION'] == 'rmw_zenoh_cpp'
+        assert not node.files and 'CYCLONEDDS_URI' not in node.environment
+    assert any(warning in each for each in middleware.warnings(swarm.network, 2, 2))
+
+
+@pytest.mark.parametrize(('link', 'warns'), [('shared', True), ('private', False)])
+def test_check_warns_that_keys_leave_the_services_of_a_shared_graph_open(
+    link, warns, tmp_path, capsys
+):
+    file = tmp_path / 'swarm.yaml'
+    file.write_text(FILE % f'link: {link}' + 'keys: {folder: keys}\n')
+    assert main(['keys', str(file)]) == 0
+    assert main(['check', str(file)]) == 0
+    assert ('services are open' in capsys.readouterr().err) is warns
