@@ -101,7 +101,7 @@ class ZenohLink:
 
     def problems(self) -> tuple[str, ...]:
         """Return why routers or peers cannot be reached."""
-        return self._keeper.problems
+        return self._keeper.problems()
 
     def _subscribe(self, session: zenoh.Session) -> None:
         swarm, name = self._settings.swarm, self._settings.name

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
 import re
 import time
 
@@ -17,14 +17,36 @@ SCOUT_S = 0.2
 PEERS_PROBED_MAX = 2
 
 
-def connection_problem(settings: LinkSettings, kind: str, endpoint: str) -> str:
-    """
-    Try to connect, and return why that fails, or ''.
+def connection_problems(
+    settings: LinkSettings, addresses: Mapping[str, str], is_own: Callable[[zenoh.ZenohId], bool]
+) -> Iterator[str]:
+    """Yield why a member has no connection to its routers, or to peers that it can see or names."""
+    network = settings.network
+    if network.interface and not addresses:
+        yield f'network.interface is {network.interface}, which is down or has no IPv4 address'
+        return
+    kind, endpoints = 'router', config.router_endpoints(network)
+    if network.zenoh_config:
+        kind, endpoints = 'endpoint', config.file_endpoints(network)
+    elif not endpoints:
+        seen = [] if network.discovery == 'off' else _scouted(settings, addresses, is_own)
+        kind = 'peer'
+        endpoints = (seen or config.static_endpoints(network, addresses))[:PEERS_PROBED_MAX]
+    for endpoint in endpoints:
+        if kind == 'peer' and config.uses_tls(endpoint) != bool(network.certificates):
+            user = 'this member' if network.certificates else 'that peer'
+            yield (
+                f'the Zenoh peer {_short(endpoint)} is not connected, because only {user} uses '
+                'TLS; set network.certificates on all robots and stations, or on none'
+            )
+        elif problem := _connection_problem(settings, kind, endpoint):
+            yield problem
 
-    :param kind: what the message calls the other side, such as 'router'.
-    """
+
+def _connection_problem(settings: LinkSettings, kind: str, endpoint: str) -> str:
+    """Try to connect, and return why that fails, or ''."""
     try:
-        zenoh.open(config.session_config(settings, config.probe_options(endpoint))).close()
+        zenoh.open(config.probe_config(settings, endpoint)).close()
     except zenoh.ZError as error:
         cause = config.cause_of(error)
         return f'the Zenoh {kind} {_short(endpoint)} {_meaning(settings, cause)} ({cause})'
@@ -53,24 +75,9 @@ def _meaning(settings: LinkSettings, cause: str) -> str:
     return 'cannot be reached'
 
 
-def peer_problems(settings: LinkSettings, addresses: Mapping[str, str]) -> tuple[str, ...]:
-    """Return why a member has no connection to the peers that it can see or that are named."""
-    network = settings.network
-    found = [] if network.discovery == 'off' else _scouted(settings, addresses)
-    problems = []
-    for endpoint in (found or config.static_endpoints(network, addresses))[:PEERS_PROBED_MAX]:
-        if config.uses_tls(endpoint) == bool(network.certificates):
-            problems.append(connection_problem(settings, 'peer', endpoint))
-        else:
-            users = 'this member uses' if network.certificates else 'it uses'
-            problems.append(
-                f'the Zenoh peer {_short(endpoint)} is not connected, because only {users} TLS; '
-                'set network.certificates on all robots and stations, or on none'
-            )
-    return tuple(filter(None, problems))
-
-
-def _scouted(settings: LinkSettings, addresses: Mapping[str, str]) -> list[str]:
+def _scouted(
+    settings: LinkSettings, addresses: Mapping[str, str], is_own: Callable[[zenoh.ZenohId], bool]
+) -> list[str]:
     """Return an endpoint of each peer that answers by multicast."""
     options = config.scouting_options(settings.network, addresses)
     scout = zenoh.scout(what='peer', config=config.session_config(settings, options))
@@ -79,7 +86,7 @@ def _scouted(settings: LinkSettings, addresses: Mapping[str, str]) -> list[str]:
         hellos = list(iter(scout.try_recv, None))
     finally:
         scout.stop()
-    return sorted({hello.locators[0] for hello in hellos if hello.locators})
+    return sorted({x.locators[0] for x in hellos if x.locators and not is_own(x.zid)})
 
 
 def _short(endpoint: str) -> str:

@@ -50,6 +50,12 @@ _NO_DISCOVERY: Options = {
 }
 
 
+def stays_on_loopback(network: NetworkSettings) -> bool:
+    """Return whether the link reaches no other host."""
+    outside = network.static_peers or network.routers or network.zenoh_config
+    return network.discovery in ('localhost', 'off') and not outside
+
+
 def scouting_options(network: NetworkSettings, addresses: Mapping[str, str]) -> Options:
     """
     Return where to look for peers by multicast.
@@ -72,7 +78,7 @@ def peer_options(
     host = '0.0.0.0'
     if network.interface:
         host = next(iter(addresses.values()), LOOPBACK)
-    elif network.discovery in ('localhost', 'off') and not network.static_peers:
+    elif stays_on_loopback(network):
         host = LOOPBACK
     port = LISTENING_PORT + link_domain(network) if fixed_port else 0
     return {
@@ -145,11 +151,18 @@ def client_options(router: str) -> Options:
     }
 
 
-def probe_options(endpoint: str) -> Options:
-    """Return the options of a session that fails to open with the cause of a failed connection."""
+def file_endpoints(network: NetworkSettings) -> list[str]:
+    """Return the endpoints to which the file `zenoh_config` connects, in any mode."""
+    listed = zenoh.Config.from_file(network.zenoh_config).get_json('connect/endpoints')
+    return re.findall(r'"(\w+/[^"]+)"', listed)
+
+
+def probe_config(settings: LinkSettings, endpoint: str) -> zenoh.Config:
+    """Return a configuration that fails to open with the cause of a failed connection."""
+    config = session_config(settings, {})
     # A client reports only that it could not connect.
     connect = {'endpoints': [endpoint], 'timeout_ms': 0, 'exit_on_failure': True}
-    return {**_NO_DISCOVERY, 'mode': 'peer', 'connect': connect}
+    return _with(config, {**_NO_DISCOVERY, 'mode': 'peer', 'connect': connect})
 
 
 def session_config(settings: LinkSettings, options: Options) -> zenoh.Config:
@@ -170,6 +183,10 @@ def session_config(settings: LinkSettings, options: Options) -> zenoh.Config:
         options['qos/publication'] = [{'key_exprs': [f'{KEY_ROOT}/**'], 'config': quality}]
     if network.certificates:
         options |= _tls_options(settings)
+    return _with(config, options)
+
+
+def _with(config: zenoh.Config, options: Options) -> zenoh.Config:
     for path, option in options.items():
         config.insert_json5(path, json.dumps(option))
     return config

@@ -1,5 +1,6 @@
 """
 Keeps a Zenoh session open, in a thread of its own, because opening and closing may take seconds.
+A second thread looks for the cause while there is no connection, so that it delays no retry.
 
 A session is replaced when waiting would take longer: Zenoh reads the host's addresses only when it
 opens, scouts only every 8 s, and its connections back off exponentially during an outage.
@@ -14,7 +15,7 @@ import zenoh
 
 from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.link.zenoh import config
-from swarm_consensus.core.link.zenoh.causes import connection_problem, peer_problems
+from swarm_consensus.core.link.zenoh.causes import connection_problems
 from swarm_consensus.core.ros.host_addresses import interface_addresses
 
 CHECK_PERIOD_S = 0.5
@@ -22,6 +23,9 @@ CHECK_PERIOD_S = 0.5
 UNANSWERED_MAX = 4
 # A session without any connection is replaced after this many periods.
 UNCONNECTED_MAX = 10
+# Periods between two searches for the cause of a missing connection.
+DIAGNOSIS_PERIODS = 4
+PORT_TRIES, PORT_RETRY_S = 15, 0.1
 
 
 class SessionKeeper:
@@ -39,92 +43,117 @@ class SessionKeeper:
         self.session: zenoh.Session | None = None
         # The user of the session sets these, and each check clears them.
         self.has_sent = self.has_received = False
-        self.problems: tuple[str, ...] = ()
+        self._connected = False
+        self._open_problem = ''
+        self._causes: tuple[str, ...] = ()
+        self._had_fixed_port = False
         self._closing = threading.Event()
-        self._thread = threading.Thread(target=self._run, name='zenoh', daemon=True)
-        self._thread.start()
+        self._threads = [
+            threading.Thread(target=work, name='zenoh', daemon=True)
+            for work in (self._keep_open, self._diagnose)
+        ]
+        for thread in self._threads:
+            thread.start()
 
     def close(self) -> None:
-        """Close the session and end the thread."""
+        """Close the session and end the threads."""
         self._closing.set()
-        self._thread.join()
+        for thread in self._threads:
+            thread.join()
 
-    def _run(self) -> None:
+    def problems(self) -> tuple[str, ...]:
+        """Return why there is no connection, as far as that is known."""
+        if problem := self._open_problem:
+            return (problem,)
+        return () if self._connected else self._causes
+
+    def _keep_open(self) -> None:
         while not self._closing.is_set():
             addresses = self._addresses()
-            session = self._open(addresses)
+            session = (
+                self._open_client() if self._settings.network.routers else self._open(addresses)
+            )
             if session is None:
                 self._closing.wait(CHECK_PERIOD_S)
                 continue
             with session:
                 self._opened(session)
                 self.session = session
-                alone = self._watch(session, addresses)
+                self._watch(session, addresses)
                 with self.lock:
                     self.session = None
-            if alone:
-                self.problems = peer_problems(self._settings, addresses)
+                self._connected = False
 
     def _addresses(self) -> dict[str, str]:
         """Return the address of each interface that the link may use, except loopback."""
         network = self._settings.network
-        if network.discovery in ('localhost', 'off') and not (
-            network.static_peers or network.routers or network.zenoh_config
-        ):
+        if config.stays_on_loopback(network):
             return {}
         found = interface_addresses().items()
         return dict(each for each in found if network.interface in ('', *each))
 
     def _open(self, addresses: Mapping[str, str]) -> zenoh.Session | None:
-        """Return a new session, or None after setting `problems`."""
+        """Return a new session of a peer, or None after setting the problem."""
         settings, network = self._settings, self._settings.network
-        if network.routers:
-            return self._open_client()
         # Only one member on a host can have the fixed port; stations leave it to the robot.
-        for fixed_port in (True, False) if settings.role == 'robot' else (False,):
-            options = config.peer_options(network, addresses, fixed_port=fixed_port)
+        # The previous session holds it for a moment after it was closed.
+        tries = PORT_TRIES if self._had_fixed_port else int(settings.role == 'robot')
+        for left in reversed(range(tries + 1)):
+            options = config.peer_options(network, addresses, fixed_port=bool(left))
             try:
-                return zenoh.open(config.session_config(settings, options))
+                session = zenoh.open(config.session_config(settings, options))
             except zenoh.ZError as error:
-                failure = f'Zenoh cannot open a session: {config.cause_of(error)}'
-        self.problems = (failure,)
+                problem = f'Zenoh cannot open a session: {config.cause_of(error)}'
+                if left > 1 and self._closing.wait(PORT_RETRY_S):
+                    break
+            else:
+                self._had_fixed_port, self._open_problem = bool(left), ''
+                return session
+        self._open_problem = problem
         return None
 
     def _open_client(self) -> zenoh.Session | None:
         """Connect to the first router that accepts this member."""
-        settings, routers = self._settings, config.router_endpoints(self._settings.network)
-        for router in routers:
+        for router in config.router_endpoints(self._settings.network):
+            options = config.client_options(router)
             try:
-                session = zenoh.open(config.session_config(settings, config.client_options(router)))
+                session = zenoh.open(config.session_config(self._settings, options))
             except zenoh.ZError:
+                # This error has no cause; `_diagnose` finds it.
                 if self._closing.is_set():
-                    return None
+                    break
             else:
-                self.problems = ()
+                self._connected = True
                 return session
-        found = (connection_problem(settings, 'router', router) for router in routers)
-        self.problems = tuple(filter(None, found))
         return None
 
-    def _watch(self, session: zenoh.Session, addresses: Mapping[str, str]) -> bool:
-        """Wait until the session must be closed; return True if that is for a lack of peers."""
-        network = self._settings.network
+    def _watch(self, session: zenoh.Session, addresses: Mapping[str, str]) -> None:
+        """Wait until the session must be closed."""
+        unconnected_max = 1 if self._settings.network.routers else UNCONNECTED_MAX
         # A member that has never heard another is merely the first; it has nothing to recover.
         heard = False
         unanswered = unconnected = 0
         while not self._closing.wait(CHECK_PERIOD_S):
             sent, received = self.has_sent, self.has_received
             self.has_sent = self.has_received = False
+            self._connected = bool(session.info.transports())
             heard |= received
             unanswered = 0 if received else unanswered + (heard and sent)
-            unconnected = 0 if session.info.transports() else unconnected + 1
+            unconnected = 0 if self._connected else unconnected + 1
             gained = set(self._addresses().values()) - set(addresses.values())
-            if not unconnected:
-                self.problems = ()
-            elif network.routers:
-                return False
-            if unanswered >= UNANSWERED_MAX or gained:
-                return False
-            if unconnected >= UNCONNECTED_MAX:
-                return True
-        return False
+            if gained or unanswered >= UNANSWERED_MAX or unconnected >= unconnected_max:
+                return
+
+    def _diagnose(self) -> None:
+        while not self._closing.wait(DIAGNOSIS_PERIODS * CHECK_PERIOD_S):
+            causes = []
+            if not self._connected:
+                for cause in connection_problems(self._settings, self._addresses(), self._is_own):
+                    if self._closing.is_set():
+                        return
+                    causes.append(cause)
+            self._causes = tuple(causes)
+
+    def _is_own(self, zid: zenoh.ZenohId) -> bool:
+        with self.lock:
+            return self.session is not None and str(self.session.zid()) == str(zid)

@@ -1,0 +1,92 @@
+"""The Zenoh link comes back by itself after faults of the network; members only send frames."""
+
+from __future__ import annotations
+
+import json
+import time
+
+import pytest
+from swarm_testing.fleet import on_hosts
+from swarm_testing.namespaces import Namespaces
+from swarm_testing.patience import WAIT_S
+from swarm_testing.zenoh_network import COMMAND, make_certificates
+
+NAMES = ('robot_1', 'robot_2', 'robot_3')
+ROUTER = '10.77.0.4'
+CUT_S = 12
+NETWORKS = {
+    'multicast': {'discovery': 'subnet'},
+    'interface': {'discovery': 'subnet', 'interface': 'radio', 'certificates': True},
+    'static_peers': {'static_peers': ['10.77.0.1', '10.77.0.2', '10.77.0.3']},
+    'router': {'routers': [ROUTER], 'certificates': True},
+    'quic_router': {'routers': [f'quic/{ROUTER}?mixed_rel=1'], 'certificates': True},
+}
+
+
+def hears(member, name):
+    return member.output.count(f'hears {name}') > member.output.count(f'lost {name}')
+
+
+def seconds_until(condition):
+    began = time.monotonic()
+    while not condition():
+        assert time.monotonic() - began < WAIT_S
+        time.sleep(0.02)
+    return time.monotonic() - began
+
+
+@pytest.mark.parametrize('kind', NETWORKS)
+def test_members_hear_each_other_again_after_each_fault(kind, processes, tmp_path, figure):
+    network = dict(NETWORKS[kind])
+    if 'certificates' in network:
+        network['certificates'] = str(make_certificates(tmp_path, ROUTER))
+    with on_hosts(processes, Namespaces(4)) as hosts:
+
+        def start(host):
+            with hosts.entered(host):
+                if host == len(NAMES):
+                    process = processes.start([*COMMAND, 'router', str(tmp_path)], 'router')
+                else:
+                    arguments = ['member', NAMES[host], json.dumps(network)]
+                    process = processes.start([*COMMAND, *arguments], NAMES[host])
+            process.wait_for_output('started')
+            return process
+
+        def recover(fault):
+            pairs = [(x, name) for x in members for name in NAMES if name != x.name]
+            took = seconds_until(lambda: all(hears(*pair) for pair in pairs))
+            figure(f'Zenoh, {kind}: all hear each other {took:.1f} s after {fault}')
+
+        def wait_until_lost():
+            seconds_until(lambda: not any(hears(each, NAMES[2]) for each in members))
+            seconds_until(lambda: not any(hears(members[2], each) for each in NAMES))
+
+        router = start(3) if 'routers' in network else None
+        hosts.take_address(2)
+        members = [start(host) for host in range(3)]
+        seconds_until(lambda: hears(members[0], NAMES[1]))
+        hosts.give_address(2, hosts.address(2))
+        recover('a late network')
+
+        hosts.cut_off([2])
+        time.sleep(CUT_S)
+        wait_until_lost()
+        hosts.heal()
+        recover(f'a cut of {CUT_S} s')
+
+        members[2].kill()
+        seconds_until(lambda: not any(hears(each, NAMES[2]) for each in members[:2]))
+        members[2] = start(2)
+        recover('a restart')
+
+        hosts.take_address(2)
+        wait_until_lost()
+        hosts.give_address(2, '10.77.0.99')
+        recover('a new address')
+
+        if router is not None:
+            router.kill()
+            wait_until_lost()
+            members[0].wait_for_output(f'{ROUTER}:7447')
+            start(3)
+            recover('a restart of the router')
