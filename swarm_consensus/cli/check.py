@@ -71,6 +71,10 @@ def run(arguments: argparse.Namespace) -> int:
     warnings = middleware.warnings(swarm.network, len(specs), len(swarm.robots))
     warnings += filter(None, [middleware.unasked(swarm.network)])
     warnings += rule_warnings(swarm)
+    if swarm.network.certificates:
+        from swarm_consensus.core.link.zenoh.checks import date_warnings
+
+        warnings += date_warnings(swarm.network.certificates, {spec.robot for spec in specs})
     if swarm.keys_folder and swarm.network.link == 'shared':
         warnings.append(
             f'{swarm.file.name}: warning: the keys protect frames, but services are open: on a '

@@ -40,12 +40,14 @@ class NetworkSettings(SettingsGroup):
     """For a robot with several computers, unless the link is `shared`: the internal network
     interface that its graph may use, by name or IPv4 address. Empty: only loopback."""
     routers: tuple[str, ...] = ()
-    """For `link: zenoh`: Zenoh routers to connect to, each `host` or `host:port`."""
+    """For `link: zenoh`: routers through which all frames travel, each `host`, `host:port` or an
+    endpoint of Zenoh. The first that answers is used. Empty: peer to peer."""
     certificates: str = ''
     """For `link: zenoh`: directory with `ca.pem`, `<name>.pem` and `<name>.key` for mutual TLS,
     relative to swarm.yaml. Empty: no TLS."""
     zenoh_config: str = ''
-    """For `link: zenoh`: a Zenoh configuration file, relative to swarm.yaml."""
+    """For `link: zenoh`: a Zenoh configuration file, relative to swarm.yaml, that replaces the
+    other keys of the link except `certificates`."""
 
 
 NETWORK_PARAMETERS = NetworkSettings.parameters()

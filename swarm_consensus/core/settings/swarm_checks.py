@@ -64,6 +64,7 @@ def check_files(
     """
     problems = []
     folders = [draft.sections[key].get('folder') for key in ('storage', 'keys')]
+    folders += map(draft.sections['network'].get, ('certificates', 'zenoh_config'))
     for robot in draft.robots:
         if robots is not None and text(robot.name) not in robots:
             continue
@@ -324,6 +325,9 @@ def _link_agrees(draft: SwarmDraft) -> Iterator[Problem]:
                 'is "system_default", but the private link does not use the configuration of ROS; '
                 'use `subnet` or `static_peers`'
             )
+    for key in ('routers', 'certificates', 'zenoh_config'):
+        if network.link != 'zenoh' and getattr(network, key):
+            wrong[key] = 'needs `link: zenoh`'
     for key, message in wrong.items():
         yield Problem(given[key].line, f'{given[key].path} {message}')
 

@@ -58,8 +58,12 @@ def check_certificate(files: CertificateFiles) -> None:
 
 
 def date_problem(files: CertificateFiles) -> str:
-    """Return why a checked certificate is invalid now, or ''. The clock may still be set."""
-    own, now = _certificates(files.certificate)[0], datetime.now(UTC)
+    """Return why a certificate is not valid now, or ''; the clock may yet be corrected."""
+    try:
+        own, now = _certificates(files.certificate)[0], datetime.now(UTC)
+    except (OSError, ValueError):
+        # `check_certificate` reports these.
+        return ''
     if hasattr(own, 'not_valid_before_utc'):
         start, end = own.not_valid_before_utc, own.not_valid_after_utc
     else:  # cryptography 41, as in Ubuntu 24.04

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from importlib.util import find_spec
 from pathlib import Path
 
 from swarm_consensus.core.link.settings import LinkSettings
-from swarm_consensus.core.link.zenoh.certificates import certificate_files, check_certificate
+from swarm_consensus.core.link.zenoh.certificates import (
+    certificate_files,
+    check_certificate,
+    date_problem,
+)
 from swarm_consensus.core.settings.problems import MachineError
 from swarm_consensus.core.settings.swarm_paths import missing
 
@@ -37,3 +42,9 @@ def check_zenoh(settings: LinkSettings) -> None:
     from swarm_consensus.core.link.zenoh.config import check_config
 
     check_config(settings)
+
+
+def date_warnings(folder: str, names: Iterable[str]) -> list[str]:
+    """Return a warning for each member whose certificate is here, but not valid now."""
+    found = (date_problem(certificate_files(folder, name)) for name in sorted(names))
+    return [f'warning: {problem}' for problem in found if problem]

@@ -93,7 +93,7 @@ def test_a_missing_package_is_a_warning_here_and_an_error_on_the_robot(check, mo
 
 def test_an_expired_certificate_is_named_but_does_not_keep_the_link_from_opening(check, tls):
     assert date_problem(certificate_files(str(tls), 'robot_1')) == ''
-    command = 'openssl x509 -in robot_1.pem -CA ca.pem -CAkey ca.key -days -1 -out expired.pem'
+    command = 'openssl x509 -in robot_1.pem -CA ca.pem -CAkey ca.key -days 0 -out expired.pem'
     subprocess.run(command.split(), cwd=tls, check=True, capture_output=True)
     (tls / 'expired.pem').replace(tls / 'robot_1.pem')
     code, printed = check(certificates='tls')
