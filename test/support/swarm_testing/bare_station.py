@@ -92,7 +92,7 @@ class BareStation:
         """Return whether an item or the end of a call is waiting."""
         return not self._news[call].empty()
 
-    def ask(self, key: str, **fields: Any) -> Any:
+    def ask(self, key: str, /, **fields: Any) -> Any:
         """Call a service, and return its response."""
         kind = self.endpoints[key].load_type()
         (item,) = self.items(self.open(key, serialize_message(kind.Request(**fields))))

@@ -28,11 +28,11 @@ from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.stations.endpoints import WITH_HISTORY
 from swarm_consensus.msg import RobotMotion
-from swarm_consensus.srv import KeyValue
+from swarm_consensus.srv import ChangeMission, KeyValue
 
 ROBOTS = ['robot_1']
 STATIONS = {'olga': 'operator', 'otto': 'observer', 'pia': 'pilot'}
-ROLES = {'pilot': ('propose:mode', 'read_missions', 'begin_mission:until_told')}
+ROLES = {'pilot': ('propose:mode', 'read_missions', 'begin_mission:decide_each')}
 CAMERA = '/camera/image:sensor_msgs/msg/Image'
 NOTES = 'notes:std_msgs/msg/String'
 SWARM = f"""
@@ -44,7 +44,7 @@ topics: {{propose: suggest, odom: wheel/odom}}
 consensus:
   event_streams: false
   station_topics: ["{CAMERA}", "{NOTES}"]
-  missions: ["swarm_testing.mission_code:until_told"]
+  missions: ["swarm_testing.mission_code:decide_each"]
 """
 
 
@@ -232,13 +232,18 @@ def test_a_goal_is_seen_and_cancelled_only_by_its_own_station(fleet):
 
 
 def test_cancelling_the_goal_of_a_mission_needs_the_right_to_cancel_the_mission(fleet):
-    goal_id, goal = new_id(), RunMission.Goal(mission='m1', name='until_told', timeout=20.0)
+    goal_id, goal = (
+        new_id(),
+        RunMission.Goal(mission='m1', name='decide_each', input='[]', timeout=20.0),
+    )
     with closing(fleet.pia.listen('run_mission/feedback')) as feedback:
         assert fleet.pia.ask('run_mission/send_goal', goal_id=goal_id, goal=goal).accepted
         assert next(feedback).goal_id == goal_id
     with refused('`cancel_mission:m1`'):
         fleet.pia.ask('run_mission/cancel_goal', goal_info=GoalInfo(goal_id=goal_id))
-    # Its code fails for lack of an input; the audit has the end although nobody asks for it.
+    signal = ChangeMission.Request.SIGNAL
+    fleet.olga.ask('change_mission', operation=signal, mission='m1', name='go', timeout=20.0)
+    # The audit has the end although no station asks for the result.
     request, outcome = audit_of(fleet, 'run_mission/send_goal')
     assert (request['station'], outcome['outcome']['state']['mission']) == ('pia', 'm1')
 
