@@ -96,7 +96,7 @@ def actions_of(
 
 def _names(context: LaunchContext, *arguments: str) -> list[str]:
     """Return the names in comma-separated arguments, without duplicates."""
-    joined = ','.join(argument(context, name) for name in arguments)
+    joined = ','.join(context.launch_configurations.get(name, '') for name in arguments)
     return list(dict.fromkeys(name.strip() for name in joined.split(',') if name.strip()))
 
 

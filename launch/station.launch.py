@@ -1,0 +1,61 @@
+"""
+Start a station, which offers the robots' topics and services on this host (docs/stations.md).
+
+    ros2 launch swarm_consensus station.launch.py swarm_file:=/path/to/swarm.yaml
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from launch import LaunchContext, LaunchDescription
+from launch.action import Action
+from launch.actions import DeclareLaunchArgument, OpaqueFunction
+
+from swarm_consensus.cli._launch import actions_of, argument
+from swarm_consensus.core.processes.domains import graph_domain
+from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.features.stations.identity import station_identity
+from swarm_consensus.features.stations.station_settings import compose_station, station_graph
+
+
+def generate_launch_description() -> LaunchDescription:
+    """Return the description that `ros2 launch` runs."""
+    return LaunchDescription(
+        [
+            DeclareLaunchArgument('swarm_file', description='The swarm.yaml of the robots.'),
+            DeclareLaunchArgument(
+                'name',
+                default_value='',
+                description="Name of the station's key; empty: the only one on this machine.",
+            ),
+            DeclareLaunchArgument(
+                'log_level',
+                default_value='info',
+                choices=['debug', 'info', 'warn', 'error', 'fatal'],
+                description='How much the nodes log.',
+            ),
+            DeclareLaunchArgument(
+                'respawn',
+                default_value='true',
+                choices=['true', 'false'],
+                description='Restart a node that died.',
+            ),
+            DeclareLaunchArgument(
+                'view',
+                default_value='false',
+                choices=['true', 'false'],
+                description='Also run view_node, which draws the swarm for RViz and Foxglove.',
+            ),
+            OpaqueFunction(function=_nodes),
+        ]
+    )
+
+
+def _nodes(context: LaunchContext) -> list[Action]:
+    """Return the actions for the station."""
+    swarm = load_swarm(argument(context, 'swarm_file'), robots=[])
+    name, _ = station_identity(swarm, argument(context, 'name'))
+    domain = graph_domain(swarm.network)
+    here = replace(swarm, network=station_graph(swarm.network, domain))
+    return actions_of(context, here, [compose_station(swarm, domain, name)], use_sim_time=False)

@@ -1,0 +1,267 @@
+"""The mirrors on a real ROS graph, with the station's runtime replaced by the test."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+import time
+from typing import Any
+
+import pytest
+from rclpy.node import Node
+from rclpy.serialization import serialize_message
+from std_msgs.msg import Bool
+from swarm_testing.patience import WAIT_S
+from swarm_testing.swarm_processes import shared_processes
+
+from swarm_consensus.client import Status, SwarmClient, TopicRefusedError
+from swarm_consensus.core.client.discovery import robots_there
+from swarm_consensus.core.ros.context import make_context, make_executor
+from swarm_consensus.core.ros.participant import destroy_last_node
+from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
+from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.features.stations.endpoints import LIVE_ONLY, WITH_HISTORY, mirrored_endpoints
+from swarm_consensus.features.stations.messages import (
+    CallEnded,
+    CallStatus,
+    ItemArrived,
+    OpenCall,
+    RobotHeard,
+    RobotLost,
+)
+from swarm_consensus.features.stations.node.mirrors import RobotMirrors
+from swarm_consensus.features.stations.node.report import StationReport
+from swarm_consensus.msg import Decision, SwarmStatus
+
+FILE = """
+swarm: yard
+robots: [r1, r2]
+network: {link: private}
+consensus: {membership: open}
+subjects: {mode: {labels: [a, b]}}
+"""
+LACKS = 'otto lacks the right `x`'
+
+
+class Bench:
+    """A station that hears r1, and a user's node on its graph."""
+
+    def __init__(self) -> None:
+        self.context = make_context()
+        self.executor = make_executor(self.context)
+        self.nodes: list[Node] = []
+        station, self.user = self.node('station_node'), self.node('user')
+        swarm = parse_swarm(FILE, 'swarm.yaml')
+        self.keys = {n: x.key for n, x in mirrored_endpoints(swarm, swarm.robots[0]).items()}
+        self.open: dict[int, OpenCall] = {}
+        self.report = StationReport(station, 'yard', 'otto', tuple)
+        self.mirrors = RobotMirrors(
+            station, swarm, self.put, self.report.warn, listed_max=0, settle_s=0.0
+        )
+        self.hear()
+
+    def node(self, name: str, namespace: str = '/') -> Node:
+        node = Node(name, namespace=namespace, context=self.context, start_parameter_services=False)
+        self.executor.add_node(node)
+        self.nodes.append(node)
+        return node
+
+    def put(self, given: Any) -> None:
+        if isinstance(given, OpenCall):
+            self.open[given.call] = given
+        else:
+            del self.open[given.call]
+
+    def until(self, condition: Callable[[], Any]) -> Any:
+        end = time.monotonic() + WAIT_S
+        while not (found := condition()):
+            assert time.monotonic() < end
+            self.mirrors.update()
+            self.report.update(self.mirrors)
+            for _ in range(5):
+                self.executor.spin_once(timeout_sec=0.002)
+        return found
+
+    def settle(self) -> None:
+        end = time.monotonic() + 0.2
+        self.until(lambda: time.monotonic() > end)
+
+    def calls(self, key: str) -> list[OpenCall]:
+        return [each for each in self.open.values() if self.keys[each.endpoint] == key]
+
+    def call(self, key: str) -> OpenCall:
+        return self.until(lambda: self.calls(key))[-1]
+
+    def send(self, call: OpenCall, *items: bytes) -> None:
+        for item in items:
+            self.mirrors.deliver(ItemArrived(call.call, item))
+
+    def end(self, call: OpenCall, status: CallStatus, reason: str = LACKS) -> None:
+        del self.open[call.call]
+        self.mirrors.deliver(CallEnded(call.call, status, reason))
+
+    def hear(self, incarnation: int = 1) -> None:
+        self.mirrors.deliver(RobotHeard('r1', incarnation))
+        self.until(lambda: '/r1' in robots_there(self.user))
+
+    def lose(self) -> None:
+        for call in list(self.open.values()):
+            self.end(call, CallStatus.INTERRUPTED)
+        self.mirrors.deliver(RobotLost('r1', 'silence'))
+        self.until(lambda: not robots_there(self.user))
+
+    def decisions(self, node: Node, latched: bool = True) -> tuple[Any, list[int]]:
+        got: list[int] = []
+        qos = (latched_qos if latched else reliable_qos)(100)
+        made = node.create_subscription(
+            Decision, '/r1/decision', lambda message: got.append(message.revision), qos
+        )
+        return made, got
+
+    def close(self) -> None:
+        self.mirrors.destroy()
+        self.executor.shutdown()
+        for node in self.nodes:
+            destroy_last_node(node)
+        self.context.try_shutdown()
+
+
+@pytest.fixture(scope='module')
+def domain(tmp_path_factory) -> Iterator[None]:
+    with shared_processes(tmp_path_factory.mktemp('mirrors')):
+        yield
+
+
+@pytest.fixture
+def bench(domain) -> Iterator[Bench]:
+    made = Bench()
+    yield made
+    made.close()
+
+
+# Serialized once, as by a robot's publisher: the padding differs each time.
+DECISIONS = [serialize_message(Decision(revision=each)) for each in range(6)]
+STATUS = serialize_message(SwarmStatus(term=1))
+
+
+def numbered(*revisions: int) -> list[bytes]:
+    return [DECISIONS[each] for each in revisions]
+
+
+def test_a_topic_is_requested_only_while_subscribed_and_has_no_stale_history(bench):
+    bench.settle()
+    assert not bench.open
+    subscription, got = bench.decisions(bench.user)
+    bench.send(bench.call('decision'), *numbered(1, 2))
+    bench.until(lambda: got == [1, 2])
+    bench.user.destroy_subscription(subscription)
+    bench.until(lambda: not bench.open)
+
+    _, got = bench.decisions(bench.user)
+    call = bench.call('decision')
+    bench.settle()
+    assert call.payload == WITH_HISTORY and got == []
+    bench.send(call, *numbered(2, 3))
+    bench.until(lambda: got == [2, 3])
+
+
+def test_a_cut_repeats_nothing_and_a_reboot_begins_a_new_history(bench):
+    _, got = bench.decisions(bench.user)
+    bench.send(bench.call('decision'), *numbered(1, 2))
+    bench.until(lambda: got == [1, 2])
+    bench.lose()
+    bench.hear()
+    bench.send(bench.call('decision'), *numbered(1, 2, 3))
+    _, late = bench.decisions(bench.node('late'))
+    bench.until(lambda: 3 in got and 3 in late)
+    assert got == late == [1, 2, 3]
+
+    bench.lose()
+    bench.hear(incarnation=2)
+    bench.send(bench.call('decision'), *numbered(4))
+    _, later = bench.decisions(bench.node('later'))
+    bench.until(lambda: 4 in got and 4 in later)
+    assert (got, later) == ([1, 2, 3, 4], [4])
+
+
+def test_the_state_of_a_lost_robot_is_not_served(bench):
+    early, late = [], []
+    bench.user.create_subscription(SwarmStatus, '/r1/swarm_status', early.append, latched_qos(1))
+    bench.send(bench.call('swarm_status'), STATUS)
+    bench.until(lambda: early)
+    bench.lose()
+    bench.user.create_subscription(SwarmStatus, '/r1/swarm_status', late.append, latched_qos(1))
+    bench.settle()
+    assert not late and not bench.open
+    bench.hear()
+    bench.send(bench.call('swarm_status'), STATUS)
+    bench.until(lambda: late)
+
+
+def test_a_volatile_subscriber_gets_no_history(bench):
+    subscription, got = bench.decisions(bench.user, latched=False)
+    call = bench.call('decision')
+    assert call.payload == LIVE_ONLY
+    bench.send(call, *numbered(5))
+    bench.until(lambda: got)
+    viewer = bench.node('viewer')
+    latched, _ = bench.decisions(viewer)
+    bench.until(bench.mirrors.problems)
+    assert bench.calls('decision') == [call]
+
+    bench.user.destroy_subscription(subscription)
+    viewer.destroy_subscription(latched)
+    bench.decisions(viewer)
+    bench.until(lambda: [each.payload for each in bench.calls('decision')] == [WITH_HISTORY])
+
+
+def test_a_refusal_reaches_the_client_for_services_goals_and_topics(bench):
+    client = SwarmClient(bench.user, robot='r1')
+    for key, start, verdict in (
+        ('key_value', lambda: client.put('k', 'v'), lambda x: (x.status, x.reason)),
+        ('decide/send_goal', lambda: client.decide('mode'), lambda x: (x.status, x.reason)),
+        ('run_mission/send_goal', lambda: client.run_mission('m', 'x'), lambda x: (x.status, x.reason)),
+        ('swarm_status', client.status, None),
+    ):
+        asked = start()
+
+        def refused(key=key, asked=asked) -> bool:
+            for call in bench.calls(key):
+                bench.end(call, CallStatus.REFUSED)
+            return asked.done()
+
+        bench.until(refused)
+        if verdict is not None:
+            assert verdict(asked.result()) == (Status.REFUSED, LACKS)
+        else:
+            with pytest.raises(TopicRefusedError, match=f'/r1/swarm_status is refused: {LACKS}'):
+                asked.result()
+    client.close()
+
+
+@pytest.mark.parametrize('first', [CallStatus.INTERRUPTED, None])
+def test_a_refused_repetition_of_a_request_that_may_have_run_is_unknown(bench, first):
+    client = SwarmClient(bench.user, robot='r1')
+    asked = client.propose('mode', 'a', timeout=2.0)
+    call = bench.call('propose')
+    if first is not None:
+        bench.end(call, first)
+    repeated = bench.until(lambda: [each for each in bench.calls('propose') if each != call])
+    bench.end(repeated[0], CallStatus.REFUSED)
+    bench.until(asked.done)
+    assert asked.result().status is Status.UNKNOWN
+    client.close()
+
+
+def test_a_robot_on_the_same_graph_is_not_mirrored_and_a_guest_is(bench):
+    bench.node('consensus_node', '/r1')
+    bench.mirrors.deliver(RobotHeard('visitor', 1, guest=True))
+    bench.until(lambda: robots_there(bench.user) == ['/visitor'])
+    assert bench.mirrors.local == ['r1']
+    publishers = bench.user.get_publishers_info_by_topic('/diagnostics')
+    assert [each.node_name for each in publishers] == ['station_node']
+
+
+def test_a_publisher_on_an_input_of_the_robot_is_reported(bench):
+    bench.user.create_publisher(Bool, '/r1/stop_button', 1)
+    (problem,) = bench.until(bench.mirrors.problems)
+    assert '/r1/stop_button do NOT reach r1' in problem

@@ -1,0 +1,174 @@
+"""Three robots on a private link, used through station processes."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+import os
+from pathlib import Path
+import sys
+import time
+
+import pytest
+from swarm_testing.commands import swarm as run_swarm
+from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, secret_of, write_keys_section
+from swarm_testing.patience import WAIT_S
+from swarm_testing.processes import Process, ProcessGroup
+from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
+
+from swarm_consensus.client import Status, SwarmClient, TopicRefusedError
+from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.transport.key_files import write_own_key
+
+ROBOTS = ('r1', 'r2', 'r3')
+FILE = """
+swarm: yard
+robots: [r1, r2, r3]
+network: {link: private}
+consensus: {election_ticks: 100}
+subjects: {mode: {labels: [a, b]}}
+"""
+
+
+@dataclass
+class Yard:
+    group: ProcessGroup
+    robots: SwarmProcesses
+    file: str
+
+    def start(self, *words: str) -> Process:
+        command = [sys.executable, '-m', 'swarm_consensus.cli.main', *words]
+        return self.group.start(command, words[0])
+
+    @contextmanager
+    def station(self, name: str) -> Iterator[Process]:
+        """Run a station in a domain of its own, and join that domain."""
+        with reserve_domain_id() as domain, pytest.MonkeyPatch.context() as patch:
+            station = self.start('station', self.file, '--name', name, '--domain', str(domain))
+            station.wait_for_output('mirrors r1, r2, r3')
+            patch.setenv('ROS_DOMAIN_ID', str(domain))
+            yield station
+            assert station.interrupt() == 0
+            assert 'Traceback' not in station.output
+
+
+@pytest.fixture(scope='module')
+def yard(tmp_path_factory) -> Iterator[Yard]:
+    folder = tmp_path_factory.mktemp('yard')
+    with shared_processes(folder) as group:
+        network = f'link: private, domain_id: {os.environ["ROS_DOMAIN_ID"]}'
+        content = FILE.replace('link: private', network)
+        robots = SwarmProcesses(group, folder, content + write_keys_section(folder, 'yard', ROBOTS))
+        robots.start()
+        robots.wait_for_quorum()
+        yield Yard(group, robots, str(folder / 'swarm.yaml'))
+
+
+def descendants(pid: int) -> list[int]:
+    tasks = Path(f'/proc/{pid}/task').glob('*/children')
+    children = [int(each) for task in tasks for each in task.read_text().split()]
+    return [*children, *(each for child in children for each in descendants(child))]
+
+
+def is_running(pid: int) -> bool:
+    try:
+        return Path(f'/proc/{pid}/stat').read_text().rpartition(') ')[2][0] != 'Z'
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
+def test_the_client_and_the_commands_work_through_a_running_station(yard):
+    async def use() -> None:
+        async with SwarmClient.connect('r1') as client:
+            assert (await client.propose('mode', 'a')).status is Status.DECIDED
+            fresh = client.decisions('mode', past=False)
+            await client.read('mode')
+            await asyncio.sleep(1.0)
+            await client.propose('mode', 'b')
+            assert (await anext(fresh)).choice == 'b'
+            assert (await client.decide('mode', revision_min=2)).choice == 'b'
+            await client.put('door', 'open')
+            assert (await anext(client.key_events('door'))).value == b'open'
+            async with client.lock('shelf'):
+                assert (await client.status()).robot == 'r1'
+
+    with yard.station(OPERATOR) as station:
+        asyncio.run(asyncio.wait_for(use(), 2 * WAIT_S))
+        # The key directory has two stations, so these commands could not start their own.
+        assert run_swarm('kv', 'get', 'door', '--robot', 'r2', '--swarm-file', yard.file) == (
+            (0, 'open', '')
+        )
+        code, out, _ = run_swarm('top', '--once', yard.file)
+        assert code == 0 and all(robot in out for robot in ROBOTS) and 'mode' in out
+        assert 'acts with the key of olga' in station.output
+
+
+def test_an_observer_is_told_the_missing_right(yard):
+    async def use() -> None:
+        async with SwarmClient.connect('r1') as client:
+            refused = await client.propose('mode', 'a')
+            assert refused.status is Status.REFUSED and '`propose:mode`' in refused.reason
+            run = await client.run_mission('m', 'patrol')
+            assert run.status is Status.REFUSED and 'lacks the right' in run.reason
+            with pytest.raises(TopicRefusedError, match='lacks the right'):
+                await anext(client.key_events())
+
+    with yard.station(OBSERVER) as station:
+        asyncio.run(asyncio.wait_for(use(), 2 * WAIT_S))
+        station.wait_for_output('lacks the right')
+
+
+def test_commands_start_their_own_stations_side_by_side_and_leave_no_process(yard):
+    own = ('--swarm-file', yard.file, '--as', OPERATOR)
+    watch = yard.start('kv', 'watch', 'side', '--robot', 'r1', *own)
+    put = yard.start('kv', 'put', 'side', 'by_side', '--robot', 'r2', '--timeout', '60', *own)
+    assert put.wait() == 0
+    watch.wait_for_output('by_side')
+    started = descendants(watch.pid)
+    assert started
+    os.kill(watch.pid, 9)
+    end = time.monotonic() + WAIT_S
+    while any(map(is_running, started)):
+        assert time.monotonic() < end
+        time.sleep(0.05)
+
+
+def test_a_station_with_an_unknown_key_says_so(yard):
+    write_own_key(Path(yard.file).with_name('keys'), 'yard', 'eve', secret_of('eve'))
+    with reserve_domain_id() as domain:
+        station = yard.start('station', yard.file, '--name', 'eve', '--domain', str(domain))
+        station.wait_for_output('not admitted')
+        station.wait_for_output('no robot is heard')
+        assert station.interrupt() == 0
+
+
+def test_the_stop_works_on_a_robot_without_a_station(yard):
+    for file in ([yard.file], []):
+        _, out, errors = run_swarm('stop', *file, '--robot', 'r1', '--timeout', '2')
+        assert all(robot in out for robot in ROBOTS) and 'stops in force: r' in out
+        assert ('no station can start' in errors) == bool(file)
+    assert run_swarm('stop', '--release', '--timeout', str(WAIT_S))[0] == 0
+
+
+def test_a_killed_robot_looks_gone_and_returns(yard):
+    async def fail_over() -> None:
+        async with SwarmClient.connect(['r1', 'r2']) as client:
+            yard.robots.kill('r1')
+            while (await client.put('after', 'kill')).status is not Status.DECIDED:
+                pass
+
+    with yard.station(OPERATOR) as station:
+        asyncio.run(asyncio.wait_for(fail_over(), 2 * WAIT_S))
+        station.wait_for_output('not heard: r1')
+        code, out, _ = run_swarm('stop', '--timeout', '2')
+        assert code == 1 and 'r1               NOT HEARD' in out
+        yard.robots.start(['r1'])
+        assert run_swarm('kv', 'get', 'after', '--robot', 'r1', '--timeout', str(WAIT_S))[1] == 'kill'
+
+
+def test_a_shared_link_needs_no_station(tmp_path):
+    (tmp_path / 'swarm.yaml').write_text(FILE.replace('private', 'shared'))
+    code, _, errors = run_swarm('station', str(tmp_path / 'swarm.yaml'))
+    assert code == 2 and 'needs no station' in errors
