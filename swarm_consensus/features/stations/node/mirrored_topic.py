@@ -84,7 +84,6 @@ class MirroredTopic:
         self._retry_at = 0.0
         # Whether the publisher gets the robot's history; None while the topic is not requested.
         self._history: bool | None = None
-        self._subscribers: set[bytes] = set()
         self.refusal = self.problem = ''
 
     @property
@@ -119,7 +118,6 @@ class MirroredTopic:
             self._node.destroy_publisher(self._publisher)
         self._publisher = self._history = None
         self._recent = RecentMessages(self._qos.depth)
-        self._subscribers = set()
         self.refusal = self.problem = ''
 
     def suspend(self, wanted: bool) -> None:
@@ -173,8 +171,7 @@ class MirroredTopic:
             for each in found
             if each.qos_profile.durability is DurabilityPolicy.TRANSIENT_LOCAL
         }
-        before, self._subscribers = self._subscribers, {bytes(x.endpoint_gid) for x in found}
-        if asking and asking == nodes and not (self._recent and before & self._subscribers):
+        if asking and asking == nodes and not self._recent:
             self._stop()
             self._history = True
             return

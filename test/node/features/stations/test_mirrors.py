@@ -13,6 +13,7 @@ from std_msgs.msg import Bool
 from swarm_testing.patience import WAIT_S
 from swarm_testing.swarm_processes import shared_processes
 
+from swarm_consensus.action import RunMission
 from swarm_consensus.client import Status, SwarmClient, TopicRefusedError
 from swarm_consensus.core.client.discovery import robots_there
 from swarm_consensus.core.ros.context import make_context, make_executor
@@ -198,19 +199,20 @@ def test_the_state_of_a_lost_robot_is_not_served(bench):
 
 
 def test_a_volatile_subscriber_gets_no_history(bench):
-    subscription, got = bench.decisions(bench.user, latched=False)
+    _, got = bench.decisions(bench.user, latched=False)
     call = bench.call('decision')
     assert call.payload == LIVE_ONLY
     bench.send(call, *numbered(5))
     bench.until(lambda: got)
-    viewer = bench.node('viewer')
-    latched, _ = bench.decisions(viewer)
+    bench.decisions(bench.node('viewer'))
     bench.until(bench.mirrors.problems)
     assert bench.calls('decision') == [call]
 
-    bench.user.destroy_subscription(subscription)
-    viewer.destroy_subscription(latched)
-    bench.decisions(viewer)
+
+def test_a_node_that_also_asks_for_the_history_gets_it(bench):
+    bench.decisions(bench.user, latched=False)
+    bench.call('decision')
+    bench.decisions(bench.user)
     bench.until(lambda: [each.payload for each in bench.calls('decision')] == [WITH_HISTORY])
 
 
@@ -219,7 +221,11 @@ def test_a_refusal_reaches_the_client_for_services_goals_and_topics(bench):
     for key, start, verdict in (
         ('key_value', lambda: client.put('k', 'v'), lambda x: (x.status, x.reason)),
         ('decide/send_goal', lambda: client.decide('mode'), lambda x: (x.status, x.reason)),
-        ('run_mission/send_goal', lambda: client.run_mission('m', 'x'), lambda x: (x.status, x.reason)),
+        (
+            'run_mission/send_goal',
+            lambda: client._follow_mission(RunMission.Goal(), WAIT_S, on_progress=None),
+            lambda x: (x.status, x.reason),
+        ),
         ('swarm_status', client.status, None),
     ):
         asked = start()

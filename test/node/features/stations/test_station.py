@@ -165,7 +165,9 @@ def test_a_killed_robot_looks_gone_and_returns(yard):
         code, out, _ = run_swarm('stop', '--timeout', '2')
         assert code == 1 and 'r1               NOT HEARD' in out
         yard.robots.start(['r1'])
-        assert run_swarm('kv', 'get', 'after', '--robot', 'r1', '--timeout', str(WAIT_S))[1] == 'kill'
+        assert (
+            run_swarm('kv', 'get', 'after', '--robot', 'r1', '--timeout', str(WAIT_S))[1] == 'kill'
+        )
 
 
 def test_a_shared_link_needs_no_station(tmp_path):
