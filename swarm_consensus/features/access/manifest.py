@@ -1,5 +1,59 @@
 """Manifest of roles and key management."""
 
-from swarm_consensus.core.manifest import Manifest
+from swarm_consensus.core.graph.access import READ_STATUS, Right, Use, offer
+from swarm_consensus.core.graph.name import service
+from swarm_consensus.core.manifest import (
+    ClientAttribute,
+    Diagnostic,
+    Manifest,
+    MessageKind,
+    Part,
+    RecordKind,
+    RuntimePart,
+)
+from swarm_consensus.core.transport.frame import TrafficClass
 
-MANIFEST = Manifest(name='access', schema='checks:SCHEMA')
+FORMAT = 16
+KEY_NEWS = 82
+RECORD_PREFIX = 'keys/'
+
+MANIFEST = Manifest(
+    name='access',
+    requires=('keyvalue',),
+    runtime=(
+        RuntimePart(
+            'runtime:AccessFeature',
+            order=15,
+            requests=('messages:KeyChangeRequest', 'messages:KeyReportRequest'),
+            receives=True,
+            # Revocations must hold before the first frame is read.
+            needed=lambda core: core.keyring is not None,
+            on_demand=False,
+        ),
+    ),
+    messages=(
+        # A guest has no log, so it never learns the format in force.
+        MessageKind(
+            KEY_NEWS, 'protocol.messages:KeyNews', TrafficClass.ELECTION, FORMAT, any_time=True
+        ),
+    ),
+    records=(RecordKind(RECORD_PREFIX, 1, 'protocol.messages:KeyChange'),),
+    part=Part('node:KeyServices', enabled_by=('keys_folder',)),
+    diagnostics=(Diagnostic('keys', 'key_problems', separator='; ', warns=True),),
+    client=ClientAttribute('keys', 'client:KeyMethods', 'client:AsyncioKeyMethods'),
+    schema='checks:SCHEMA',
+    names=(
+        service(
+            'change_keys',
+            'KeyValue',
+            'Commit a signed change of keys (`swarm keys`). Only with keys.',
+            stations=offer(Right('manage_keys', Use.CHANGE, 'Admit, revoke and replace keys.')),
+        ),
+        service(
+            'list_keys',
+            'Range',
+            'Read the public keys and their changes. Only with keys.',
+            stations=offer(READ_STATUS),
+        ),
+    ),
+)

@@ -1,0 +1,79 @@
+"""Key management in the Python clients: `client.keys`. `swarm keys` is built on it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from swarm_consensus.core.client.answers import Outcome
+from swarm_consensus.core.client.methods import ClientMethods
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.client.twins import Twin, awaited
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.features.access.messages import MEMBERS, REPORTS, KeyReport
+from swarm_consensus.features.access.protocol.changes import CHANGES
+from swarm_consensus.features.access.protocol.messages import KeyChange
+from swarm_consensus.srv import KeyValue, Range
+
+
+@dataclass(frozen=True, slots=True)
+class KeysAnswer(Outcome):
+    """Result of a request about keys; only a successful `read` has a `report`."""
+
+    status: Status
+    reason: str
+    report: KeyReport | None = None
+
+
+def answer_from(response: Range.Response) -> KeysAnswer:
+    """Convert a response of `list_keys`."""
+    if not response.items:
+        return KeysAnswer(Status.REFUSED, response.reason)
+    try:
+        return KeysAnswer(Status.DECIDED, '', REPORTS.decode(bytes(response.items[0].value)))
+    except MalformedError as error:
+        return KeysAnswer(Status.UNKNOWN, f'the answer is malformed: {error}')
+
+
+class KeyMethods(ClientMethods):
+    """Methods for the keys of a swarm that has keys."""
+
+    def read(self, after: int = 0, *, timeout: float = 5.0) -> PollingFuture[KeysAnswer]:
+        """
+        Return the public keys and their changes as the robot knows them; nothing is verified.
+
+        :param after: number of changes to skip.
+        :param timeout: seconds until the status becomes UNKNOWN.
+        """
+        return self._connection.ask(
+            Range,
+            'list_keys',
+            Range.Request(key=MEMBERS, after=str(after)),
+            convert=answer_from,
+            otherwise=lambda why: KeysAnswer(Status.UNKNOWN, why),
+            timeout=timeout,
+        )
+
+    def commit(self, change: KeyChange, *, timeout: float = 5.0) -> PollingFuture[KeysAnswer]:
+        """
+        Commit a change that a key with the right `manage_keys` has signed.
+
+        :param timeout: seconds until the status becomes UNKNOWN.
+        """
+        return self._connection.ask(
+            KeyValue,
+            'change_keys',
+            KeyValue.Request(value=CHANGES.encode(change)),
+            convert=lambda response: KeysAnswer(Status(response.status), response.reason),
+            otherwise=lambda why: KeysAnswer(Status.UNKNOWN, why),
+            timeout=timeout,
+            # Another robot would refuse a repeated change as overtaken.
+            anywhere=False,
+        )
+
+
+class AsyncioKeyMethods(Twin):
+    """`KeyMethods` for asyncio programs."""
+
+    read = awaited(KeyMethods.read)
+    commit = awaited(KeyMethods.commit)

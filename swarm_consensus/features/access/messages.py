@@ -1,0 +1,85 @@
+"""Runtime inputs and outputs of key management."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.transport.keyring import KeyHolder
+from swarm_consensus.features.access.protocol.messages import CHANGES_MAX, KeyChange, KeyStanding
+
+# The `key` with which `list_keys` reports more than the changes.
+MEMBERS = 'members'
+
+_LONG = Bounds(length_max=100_000)
+
+
+@value
+class KeyChangeRequest(FeatureInput):
+    """Request to commit a signed change."""
+
+    key: int
+    change: KeyChange
+    timeout_ns: int
+
+
+@value
+class KeyChangeResponse(FeatureOutput):
+    """Response to a KeyChangeRequest; DECIDED if the change is committed and holds here."""
+
+    key: int
+    status: Status
+    reason: str = ''
+
+
+@value
+class KeyReportRequest(FeatureInput):
+    """
+    Request for a KeyReport.
+
+    :param after: number of changes that the caller has.
+    :param members: whether to report more than the changes.
+    """
+
+    key: int
+    after: int
+    members: bool
+
+
+@value
+class KeyReport:
+    """
+    The keys as one robot knows them.
+
+    :param count: number of changes; `changes` has the next ones that the caller lacks.
+    :param holders: the members with a valid key.
+    :param robots: the standing of each live robot, including this one.
+    :param absent: the robots with a valid key that are not alive.
+    :param format: the format in force; 0 if this robot has no log.
+    :param problems: why this robot may lack changes.
+    """
+
+    robot: str
+    count: int
+    changes: Annotated[tuple[KeyChange, ...], Bounds(length_max=CHANGES_MAX)]
+    holders: Annotated[tuple[KeyHolder, ...], _LONG] = ()
+    robots: Annotated[tuple[KeyStanding, ...], _LONG] = ()
+    absent: Annotated[tuple[str, ...], _LONG] = ()
+    voters: Annotated[tuple[str, ...], _LONG] = ()
+    format: int = 0
+    problems: tuple[Annotated[str, _LONG], ...] = ()
+
+
+@value
+class KeyReportResponse(FeatureOutput):
+    """Response to a KeyReportRequest."""
+
+    key: int
+    report: KeyReport
+
+
+REPORTS: Codec[KeyReport] = Codec({1: KeyReport})

@@ -1,0 +1,63 @@
+"""
+Key management in consensus_node: services `change_keys` and `list_keys`.
+
+They carry encoded values in the types of the key-value store; docs/wire.md describes the fields.
+"""
+
+from __future__ import annotations
+
+from swarm_consensus.core.base.reasons import INACTIVE
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.node.runtime_requests import duration_ns
+from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.features.access.messages import (
+    MEMBERS,
+    REPORTS,
+    KeyChangeRequest,
+    KeyChangeResponse,
+    KeyReportRequest,
+)
+from swarm_consensus.features.access.protocol.changes import CHANGES
+from swarm_consensus.msg import KeyValueItem
+from swarm_consensus.srv import KeyValue, Range
+
+_DIGITS_MAX = 9
+
+
+class KeyServices(NodePart):
+    """Node part for key management."""
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        self._serve(KeyValue, 'change_keys', self._on_change)
+        self._serve(Range, 'list_keys', self._on_list)
+
+    async def _on_change(
+        self, request: KeyValue.Request, response: KeyValue.Response
+    ) -> KeyValue.Response:
+        try:
+            change = CHANGES.decode(bytes(request.value))
+        except MalformedError as error:
+            answer = KeyChangeResponse(0, Status.REFUSED, f'value is no change of keys: {error}')
+        else:
+            timeout_ns = duration_ns(request.timeout)
+            answer = await self._ask(
+                lambda key: KeyChangeRequest(key, change, timeout_ns)
+            ) or KeyChangeResponse(0, Status.REFUSED, INACTIVE)
+        response.status, response.reason = int(answer.status), answer.reason
+        return response
+
+    async def _on_list(self, request: Range.Request, response: Range.Response) -> Range.Response:
+        after = request.after or '0'
+        response.status = int(Status.REFUSED)
+        if not (after.isascii() and after.isdigit()) or len(after) > _DIGITS_MAX:
+            response.reason = '`after` must be the number of a change'
+        elif answer := await self._ask(
+            lambda key: KeyReportRequest(key, int(after), request.key == MEMBERS)
+        ):
+            response.status = int(Status.DECIDED)
+            response.items = [KeyValueItem(key=request.key, value=REPORTS.encode(answer.report))]
+        else:
+            response.reason = INACTIVE
+        return response

@@ -1,0 +1,255 @@
+"""
+Key management on one robot: commits changes, learns them from the log and from peers, stores them.
+
+A change is a value in the key-value store, which every release replicates alike. The store is not
+trusted: it only decides which of two concurrent changes came first.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Any
+
+from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import FrameArrived, Notice, Output
+from swarm_consensus.core.runtime.features import Feature, ticks_until
+from swarm_consensus.core.state.commands import keyvalue_command
+from swarm_consensus.core.state.replicated import Event, Outcome
+from swarm_consensus.core.storage.errors import StorageFull
+from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.transport.compression import MARK, Expander
+from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.transport.frame import FORMAT_MARK
+from swarm_consensus.core.transport.guard import Receipt
+from swarm_consensus.core.transport.keyring import KeyHolder, Keyring
+from swarm_consensus.core.transport.links import PACKET_BYTES
+from swarm_consensus.core.transport.signing import Verifier
+from swarm_consensus.features.access.manifest import FORMAT, KEY_NEWS, MANIFEST, RECORD_PREFIX
+from swarm_consensus.features.access.messages import (
+    KeyChangeRequest,
+    KeyChangeResponse,
+    KeyReport,
+    KeyReportRequest,
+    KeyReportResponse,
+)
+from swarm_consensus.features.access.protocol.changes import CHANGES, describe, digest
+from swarm_consensus.features.access.protocol.gossip import ROUND_CHANGES, KeyGossip
+from swarm_consensus.features.access.protocol.history import OVERTAKEN, KeyHistory
+from swarm_consensus.features.access.protocol.messages import KeyChange, KeyNews, KeyStanding
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest
+from swarm_consensus.features.keyvalue.protocol.operations import (
+    RESERVED_PREFIX,
+    Put,
+    Result,
+    ResultStatus,
+)
+from swarm_consensus.features.keyvalue.runtime import REASONS
+
+LOG_PREFIX = f'{RESERVED_PREFIX}keys/'
+# The first key after all that have this prefix.
+_LOG_END = f'{RESERVED_PREFIX}keys0'
+# Limits of one read of the store.
+_READ_COUNT_MAX, _READ_BYTES_MAX = 10_000, 4_000_000
+_NEWS: Codec[KeyNews] = Codec({KEY_NEWS: KeyNews})
+
+
+def log_key(swarm: str, change: KeyChange) -> str:
+    """Return the key of a change in the store; a junk value cannot take its place."""
+    return f'{LOG_PREFIX}{change.number:09d}/{digest(swarm, change)[:8].hex()}'
+
+
+class AccessFeature(Feature):
+    """Runtime feature that keeps the keyring up to date. It is also its own `CommandKind`."""
+
+    needs_disk = False
+    applied_as_made = False
+    command = staticmethod(keyvalue_command)
+
+    def __init__(self, core: Core) -> None:
+        self._core = core
+        self._config = config = core.config
+        records = sorted(MANIFEST.own_records(core.records), key=lambda record: record.key)
+        kept = [CHANGES.decode(record.data) for record in records if record.data is not None]
+        # Stored changes load this feature even if swarm.yaml no longer has keys.
+        self._history = KeyHistory(config.swarm, core.keyring or Keyring(), kept)
+        self._gossip = KeyGossip(config.robot, self._history)
+        self._expander = Expander(2 * PACKET_BYTES)
+        self._stored = self._enforced = self._history.count
+        self._robots: dict[str, KeyHolder] = {}
+        self._problems: tuple[str, ...] = ()
+        self._exclude_revoked()
+
+    # -- requests ----------------------------------------------------------------------------------
+
+    def handle(
+        self, request: KeyChangeRequest | KeyReportRequest, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Propose a change, or report the keys."""
+        if isinstance(request, KeyReportRequest):
+            outputs.append(KeyReportResponse(request.key, self._report(request, now_ns)))
+            return
+        change = request.change
+        if refusal := self._history.refusal(change, self._config.robots):
+            outputs.append(KeyChangeResponse(request.key, Status.REFUSED, refusal))
+            return
+        put = Put(log_key(self._config.swarm, change), CHANGES.encode(change))
+        key: Any = request
+        self._core.proposals.request(
+            self, KeyValueRequest(key, put, '', request.timeout_ns), now_ns, outputs
+        )
+
+    def answer(self, key: KeyChangeRequest, outcome: Outcome, now_ns: int) -> Output:
+        """Return the response to a request whose change was applied to the store."""
+        assert isinstance(outcome, Result)
+        if outcome.status is not ResultStatus.DONE:
+            return KeyChangeResponse(key.key, Status.REFUSED, REASONS[outcome.status])
+        self._read_log()
+        if self._history.contains(key.change.number, digest(self._config.swarm, key.change)):
+            return KeyChangeResponse(key.key, Status.DECIDED)
+        return KeyChangeResponse(key.key, Status.REFUSED, OVERTAKEN)
+
+    def refuse(self, key: KeyChangeRequest, status: Status, reason: str, now_ns: int) -> Output:
+        """Return the response to a request whose change failed or has an unknown outcome."""
+        return KeyChangeResponse(key.key, status, reason)
+
+    def _report(self, request: KeyReportRequest, now_ns: int) -> KeyReport:
+        core, history, robot = self._core, self._history, self._config.robot
+        changes = history.changes[request.after : request.after + ROUND_CHANGES]
+        report = KeyReport(robot, history.count, tuple(changes))
+        if not request.members:
+            return report
+        alive = self._alive(now_ns)
+        others = (self._gossip.standing(*boot) for boot in alive.items())
+        return replace(
+            report,
+            holders=tuple(history.keyring.holders.values()),
+            robots=(KeyStanding(robot, history.count), *others),
+            absent=tuple(sorted(self._robots.keys() - {robot, *alive})),
+            voters=tuple(core.raft.membership.voters),
+            format=0 if core.log_members.guest else core.state.format,
+            problems=self._problems,
+        )
+
+    # -- changes from the log and from peers -------------------------------------------------------
+
+    def booted(self) -> None:
+        """Take the changes of the restored snapshot."""
+        self._read_log()
+
+    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+        """Take the changes of a snapshot."""
+        self._read_log()
+
+    def caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
+        """Take newly committed changes."""
+        if any(event.key.startswith(LOG_PREFIX) for event in changed):
+            self._read_log()
+
+    def _read_log(self) -> None:
+        first = f'{LOG_PREFIX}{self._history.count + 1:09d}'
+        page = self._core.state.keyvalue.range(first, _LOG_END, _READ_COUNT_MAX, _READ_BYTES_MAX)
+        changes = []
+        for item in sorted(page.items, key=lambda item: item.created_index):
+            try:
+                changes.append(CHANGES.decode(item.value))
+            except MalformedError:
+                self._core.deciding.dropped['MALFORMED'] += 1
+        self._history.extend(changes)
+
+    def receive(
+        self, receipt: Receipt[object], message: KeyNews, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Take the changes of a peer."""
+        self._gossip.receive(receipt.sender, receipt.incarnation, message)
+
+    def rejected(self, frame: FrameArrived, now_ns: int) -> None:
+        """Look for the admission of an unknown sender, which may be the leader that we lack."""
+        header, batch = frame.header, frame.batch
+        if header.to != f'{FORMAT_MARK}{FORMAT}' or len(batch) > PACKET_BYTES:
+            return
+        if self._core.raft.status().has_quorum:
+            return
+
+        def sent_by_robot(keyring: Keyring) -> bool:
+            signed = Verifier(keyring).signed(header, frame.batch, frame.signature)
+            return signed and keyring.is_robot(header.sender)
+
+        # The guard has counted the frame already.
+        with suppress(MalformedError):
+            if batch[:1] == bytes((MARK,)):
+                batch = self._expander.expand(batch)
+            for message in _NEWS.decode_batch(batch, self._config.robot):
+                if isinstance(message, KeyNews):
+                    self._gossip.receive_unproven(message, now_ns, sent_by_robot)
+
+    # -- effects -----------------------------------------------------------------------------------
+
+    def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+        """Enforce and store new changes, then spread them."""
+        history, sender = self._history, self._core.sender
+        changed = self._enforced != history.count
+        if changed:
+            for change in history.changes[self._enforced :]:
+                outputs.append(Notice(f'key change {change.number}: {describe(change)}'))
+            self._enforced = history.count
+            self._exclude_revoked()
+        if not (ticked or changed):
+            return
+        self._store()
+        alive = self._alive(now_ns) if history.count else {}
+        for news in self._gossip.news(alive, now_ns):
+            sender.offer(news)
+            sender.send()
+        problems = self._find_problems(alive)
+        outputs += [Notice(each, error=True) for each in problems if each not in self._problems]
+        self._problems = problems
+
+    def _exclude_revoked(self) -> None:
+        """Stop counting robots without a valid key, and drop the evidence of revoked keys."""
+        core, keyring = self._core, self._history.keyring
+        robots = {name: each for name, each in keyring.holders.items() if keyring.is_robot(name)}
+        gone = [name for name, each in self._robots.items() if robots.get(name) != each]
+        self._robots = robots
+        core.members.exclude(frozenset(keyring.revoked.values()).difference(keyring.holders))
+        core.touched.update(core.deciding.depart(gone))
+
+    def _store(self) -> None:
+        if new := self._history.changes[self._stored :]:
+            records = [Record(f'{RECORD_PREFIX}{x.number:09d}', CHANGES.encode(x)) for x in new]
+            # Retried at the next tick, and reported as a problem until then.
+            with suppress(StorageFull):
+                self._core.storage.write_records(records)
+                self._stored = self._history.count
+
+    def _find_problems(self, alive: dict[str, int]) -> tuple[str, ...]:
+        history, keys = self._history, self._core.keys
+        found = []
+        if history.unverified:
+            found.append(
+                f'key change {history.count + 1} does not hold on this robot: {history.unverified}'
+                "; compare `members` and `roles` with the other robots' swarm.yaml"
+            )
+        if differing := [boot[0] for boot in alive.items() if self._gossip.standing(*boot).differs]:
+            found.append(f'the changes of keys differ from those of {", ".join(differing)}')
+        if self._stored < history.count:
+            found.append('the disk is full, so a change of keys is not stored yet')
+        if keys and history.keyring.revoked and keys.public_key in history.keyring.revoked:
+            found.append('the key of this robot was revoked; the other robots ignore it')
+        return tuple(found)
+
+    def _alive(self, now_ns: int) -> dict[str, int]:
+        """Return the incarnation of each other live robot."""
+        members, own = self._core.members, self._config.robot
+        return {r: members.silence(r, now_ns)[1] for r in members.alive(now_ns) if r != own}
+
+    def idle_ticks(self, now_ns: int) -> int:
+        """Return the number of ticks until news may be due."""
+        return ticks_until(self._gossip.due_ns, now_ns, self._config.tick_ns)
+
+    def status(self) -> dict[str, Any]:
+        """Return the problems for the diagnostics."""
+        return {'key_problems': self._problems}
