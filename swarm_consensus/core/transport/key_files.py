@@ -122,7 +122,12 @@ def load_keys(
     else:
         keys = _dealt_keys(path, root, public or load_public(folder, swarm, ()), robot)
     keys = replace(keys, members=members, roles=roles)
-    own, named = keys.signer().public_key, keys.keyring().key(robot)
+    keyring = keys.keyring()
+    owners: dict[bytes, str] = {}
+    for name, holder in keyring.holders.items():
+        if (owner := owners.setdefault(holder.key, name)) != name:
+            raise KeysError(folder, f'{owner} and {name} have the same key; each needs its own')
+    own, named = keys.public_key, keyring.key(robot)
     if named not in (None, own):
         raise KeysError(
             path,

@@ -7,7 +7,7 @@ They are stored in files (key_files.py).
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 import hashlib
@@ -128,6 +128,20 @@ class Keys:
             curve.base_times(self.coin_share) != self.public.share_points[self.robot]
         ):
             raise ValueError(f"the share of the coin is not that of robot '{self.robot}'")
+
+    @cached_property
+    def public_key(self) -> bytes:
+        """Return this member's public key."""
+        return self.signer().public_key
+
+    def coin_holders(self, robots: Iterable[str]) -> list[str]:
+        """
+        Return the robots with a share of the common coin; without any, robots use local coins.
+
+        This depends only on swarm.yaml, because all robots must choose the same kind of coin.
+        """
+        own = {member.name for member in self.members}
+        return [] if self.public is None else [robot for robot in robots if robot not in own]
 
     def signer(self) -> Signer:
         """Return a signer for this member's frames."""

@@ -31,11 +31,13 @@ class ThresholdCoin:
     """
     One robot's implementation of the `CommonCoin` of the level `agreed`.
 
+    A robot that made its own key has no share, but can verify and combine those of the others.
+
     :ivar threshold: number of shares that reveal the outcome, f + 1.
     """
 
     def __init__(self, keys: Keys) -> None:
-        assert keys.public is not None and keys.coin_share is not None
+        assert keys.public is not None
         self.threshold = keys.public.faults_max + 1
         self._robot = keys.robot
         self._secret = keys.coin_share
@@ -44,7 +46,9 @@ class ThresholdCoin:
         self._points: dict[bytes, bytes] = {}
 
     def share(self, name: bytes) -> bytes:
-        """Return this robot's deterministic 96-byte share of the named coin."""
+        """Return this robot's deterministic 96-byte share of the named coin; b'' if it has none."""
+        if self._secret is None:
+            return b''
         point = self._point(name)
         share = curve.times(point, self._secret)
         # Reusing a nonce in two proofs would reveal the secret. Deriving it from the secret and the

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from pathlib import Path
 
 from swarm_consensus.core.settings.member_parameters import MemberSettings, RoleSettings
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.errors import KeysError
-from swarm_consensus.core.transport.key_files import key_holder, load_keys, own_key_names
+from swarm_consensus.core.transport.key_files import key_file, key_holder, load_keys, own_key_names
 from swarm_consensus.core.transport.keyring import KeyHolder
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.core.transport.rights import ROBOT
@@ -49,3 +50,13 @@ def station_keys(swarm: Swarm, name: str = '') -> Keys | None:
             raise KeysError(folder, f'has the keys of {", ".join(found)}; choose one with --as')
         (name,) = found
     return load_keys(folder, swarm.name, name, named, members, roles_of(swarm))
+
+
+def key_file_problems(swarm: Swarm) -> Iterator[str]:
+    """Yield what is wrong with the key files of listed stations that are on this machine."""
+    for member in members_of(swarm):
+        if member.role != ROBOT and (Path(swarm.keys_folder) / key_file(member.name)).exists():
+            try:
+                station_keys(swarm, member.name)
+            except KeysError as error:
+                yield str(error)

@@ -70,7 +70,8 @@ class AgreedSettings(FeatureSettings):
 
     def check_keys(self, core: ConsensusSettings, keys: Keys) -> None:
         """Check that liars cannot predict the common coin, and that the others can flip it."""
-        if keys.public is None:
+        holders = len(keys.coin_holders(core.robots))
+        if keys.public is None or not holders:
             return
         dealt, borne, robots = keys.public.faults_max, self.faults, len(core.robots)
         if self.lies and (dealt < borne or dealt + 1 > robots - borne):
@@ -78,6 +79,12 @@ class AgreedSettings(FeatureSettings):
                 f'the keys in keys_folder were generated for {dealt} robots that lie, but these '
                 f'{robots} tolerate {borne}: generate them again with `swarm keys FILE --force` '
                 f'and copy them to all robots, or write `agreed_faults_max: {dealt}`'
+            )
+        if self.lies and _is_used(core.policies) and dealt + 1 > holders - borne:
+            raise ValueError(
+                f'only {holders} robots have a dealt key, but the level agreed needs '
+                f'{dealt + 1 + borne} with a share of the common coin: deal keys for more robots, '
+                'or list all under `members`, so that they use local coins'
             )
 
 

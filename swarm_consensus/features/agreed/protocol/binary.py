@@ -198,9 +198,9 @@ class BinaryAgreement(Rounds[_Round]):
 
     def _throw(self, at: _Round) -> int | None:
         """Send our coin share; return the coin's value once there are enough shares."""
-        share = self._coin.share(self.round)
-        self._voice.share(self._proposer, self.round, share)
-        at.valid[self._me] = share
+        if share := self._coin.share(self.round):
+            self._voice.share(self._proposer, self.round, share)
+            at.valid[self._me] = share
         while len(at.valid) < self._coin.threshold and at.shares:
             sender = next(iter(at.shares))
             share = at.shares.pop(sender)

@@ -33,7 +33,7 @@ class CommonCoin(Protocol):
     threshold: int
 
     def share(self, name: bytes) -> bytes:
-        """Return this robot's share of the named coin; the result is deterministic."""
+        """Return this robot's deterministic share of the named coin; b'' if it has none."""
 
     def valid(self, name: bytes, robot: str, share: bytes) -> bool:
         """Return whether a robot's share is valid. Never raises on peer input."""
