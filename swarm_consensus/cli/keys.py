@@ -1,13 +1,16 @@
-"""Generate the robots' signing keys: one public file, and one secret file per robot."""
+"""Make the keys of a swarm, or admit, revoke and list them while it runs."""
 
 from __future__ import annotations
 
 import argparse
+from functools import partial
 import os
 from pathlib import Path
 import sys
 
-from swarm_consensus.core.cli.arguments import file_name
+from swarm_consensus.cli._swarm_file import run_with_file
+from swarm_consensus.cli.asking import ask
+from swarm_consensus.core.cli.arguments import file_name, seconds
 from swarm_consensus.core.decisions.tolerance import faults_most
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
@@ -16,12 +19,18 @@ from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.errors import KeysError
 from swarm_consensus.core.transport.key_files import (
     PUBLIC_FILE,
-    existing_files,
+    dealt_files,
     key_file,
+    own_key_names,
+    public_key_from,
     write_keys,
 )
+from swarm_consensus.features.access.cli.own_key import make_own_key, role_of
+from swarm_consensus.features.access.cli.running import KeyOrder, change_keys, list_keys
+from swarm_consensus.features.access.identity import station_keys
 
 DEFAULT_FOLDER = 'keys'
+_CHANGES = ('admit', 'revoke', 'replace')
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -42,12 +51,40 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help='also generate keys for these guests (`membership: open`)',
     )
     parser.add_argument(
-        '--force', action='store_true', help='replace the existing keys of all robots'
+        '--force',
+        action='store_true',
+        help='overwrite existing keys; with --admit, --revoke or --replace, go on after a warning',
+    )
+    group = parser.add_argument_group(
+        'single keys', 'Without one of the first five options, the keys of all robots are dealt.'
+    )
+    action = group.add_mutually_exclusive_group()
+    action.add_argument('--own', metavar='NAME', help='make the key of this robot or person')
+    pair = ('NAME', 'KEY')
+    action.add_argument('--admit', nargs=2, metavar=pair, help='admit a key, or change its role')
+    action.add_argument('--revoke', metavar='NAME', help='revoke the key of a member')
+    action.add_argument('--replace', nargs=2, metavar=pair, help='revoke a key and admit another')
+    action.add_argument('--list', action='store_true', help='show the keys and their changes')
+    group.add_argument('--role', help='role of the new key: robot, operator, observer, or your own')
+    group.add_argument(
+        '--as',
+        dest='author',
+        default='',
+        metavar='NAME',
+        help='your key, if this machine has those of several stations',
+    )
+    group.add_argument('--robot', help='robot to connect to (default: the first that answers)')
+    group.add_argument(
+        '--timeout', type=seconds, default=10.0, help='timeout in seconds (default: %(default)s)'
     )
 
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
+    running = arguments.list or any(vars(arguments)[name] is not None for name in _CHANGES)
+    if misplaced := _misplaced(arguments, running):
+        print(misplaced, file=sys.stderr)
+        return 2
     try:
         # The models need not be present on the computer that generates the keys.
         swarm = load_swarm(arguments.file, robots=[])
@@ -58,29 +95,92 @@ def run(arguments: argparse.Namespace) -> int:
     folder = named or swarm.file.parent / DEFAULT_FOLDER
     if arguments.out is not None:
         folder = Path(arguments.out).expanduser().absolute()
-    faults_max = _faults_max(swarm)
     try:
-        names = [robot.name for robot in swarm.robots]
-        dealt = deal(swarm.name, names + arguments.guests, faults_max)
-        write_keys(folder, dealt, replace=arguments.force)
+        if running:
+            return _ask_robot(swarm, arguments)
+        if arguments.own is None:
+            _deal(swarm, folder, arguments)
+        else:
+            role = role_of(swarm, arguments.own, arguments.role)
+            lines = make_own_key(swarm, folder, arguments.own, role, force=arguments.force)
+            print('\n'.join(lines))
     except (KeysError, ValueError) as error:
         print(error, file=sys.stderr)
         return 2
+    if named is None or named.resolve() != folder.resolve():
+        base = swarm.file.parent
+        place = folder.relative_to(base) if folder.is_relative_to(base) else folder
+        print(f'To use them, write in {swarm.file.name}:\n\nkeys:\n  folder: {place}')
+    return 0
+
+
+def _misplaced(arguments: argparse.Namespace, running: bool) -> str:
+    """Return why an option would be ignored, or ''."""
+    if arguments.guests and (running or arguments.own is not None):
+        return '--guests is only for dealing the keys of all robots'
+    if arguments.out is not None and running:
+        return '--out is only for making keys'
+    if arguments.role is not None and not (arguments.own or arguments.admit or arguments.replace):
+        return '--role needs --own, --admit or --replace'
+    if (arguments.robot or arguments.author) and not running:
+        return '--robot and --as need --admit, --revoke, --replace or --list'
+    return ''
+
+
+def _ask_robot(swarm: Swarm, arguments: argparse.Namespace) -> int:
+    """List or change the keys of the running swarm."""
+    if not swarm.keys_folder:
+        raise ValueError(
+            f'{swarm.file.name} has no `keys`, so the swarm has none to show or change'
+        )
+    question = partial(list_keys, timeout=arguments.timeout)
+    if not arguments.list:
+        name, text = arguments.admit or arguments.replace or (arguments.revoke, None)
+        try:
+            key = b'' if text is None else public_key_from(text)
+        except ValueError as error:
+            raise ValueError(f'the key of {name} {error}') from None
+        order = KeyOrder(name, key, arguments.role or '', not arguments.admit, arguments.force)
+        keys = station_keys(swarm, arguments.author)
+        assert keys is not None
+        question = partial(
+            change_keys, swarm=swarm, keys=keys, order=order, timeout=arguments.timeout
+        )
+    # The robot that loses its key could not confirm the change.
+    losing = arguments.revoke or (arguments.replace or [''])[0]
+    others = [robot.name for robot in swarm.robots if robot.name != losing]
+    where = argparse.Namespace(
+        swarm_file=arguments.file,
+        station=arguments.author,
+        robot=arguments.robot or tuple(others) or losing,
+        namespace=None,
+        timeout=arguments.timeout,
+    )
+    return run_with_file(partial(ask, question=question), where)
+
+
+def _deal(swarm: Swarm, folder: Path, arguments: argparse.Namespace) -> None:
+    """Deal the keys of the robots that have none of their own."""
+    names = [robot.name for robot in swarm.robots if robot.name not in swarm.members]
+    if not names:
+        raise ValueError('`members` has a key for every robot, so there is nothing to deal')
+    names += arguments.guests
+    own = own_key_names(folder)
+    if taken := [name for name in names if name in own or name in swarm.members]:
+        raise ValueError(f'{taken[0]} has made its own key; remove it first, or leave it out')
+    faults_max = min(_faults_max(swarm), len(names) - 1) if swarm.members else _faults_max(swarm)
+    dealt = deal(swarm.name, names, faults_max)
+    write_keys(folder, dealt, replace=arguments.force)
     shown = _shown(folder)
     print(f'keys of swarm {swarm.name}, for {len(dealt)} robots; {_coin(faults_max)}')
     width = max(map(len, (PUBLIC_FILE, *map(key_file, dealt))))
     print(f'  {shown}/{PUBLIC_FILE.ljust(width)}  for every robot')
     for robot in dealt:
         print(f'  {shown}/{key_file(robot).ljust(width)}  for {robot} alone')
-    old = set(existing_files(folder)) - {PUBLIC_FILE, *map(key_file, dealt)}
+    old = set(dealt_files(folder)) - {PUBLIC_FILE, *map(key_file, dealt)}
     for name in sorted(old):
         print(f'  {shown}/{name.ljust(width)}  is of an earlier dealing, and of no more use')
     print(f'Copy {PUBLIC_FILE} and its own file to each robot, and none of the others.')
-    if named is None or named.resolve() != folder.resolve():
-        base = swarm.file.parent
-        place = folder.relative_to(base) if folder.is_relative_to(base) else folder
-        print(f'To use them, write in {swarm.file.name}:\n\nkeys:\n  folder: {place}')
-    return 0
 
 
 def _faults_max(swarm: Swarm) -> int:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 import uuid
 
 from swarm_consensus.client.robot_client import RobotClient
@@ -20,6 +21,9 @@ from swarm_consensus.features.recall.client import AsyncioMemories
 from swarm_consensus.features.shared_state.client.methods import AsyncioSharedState
 from swarm_consensus.features.stop.client import AsyncioFleet
 from swarm_consensus.features.tasks.client.methods import AsyncioTasks
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.access.client import AsyncioKeyMethods
 
 
 @with_feature_attributes
@@ -46,6 +50,7 @@ class AsyncioSwarmClient(
 
     # For editors and type checkers only; the manifests create these attributes.
     fleet: AsyncioFleet
+    keys: AsyncioKeyMethods
     shared: AsyncioSharedState
     tasks: AsyncioTasks
     objects: AsyncioObjects

@@ -17,6 +17,7 @@ from typing import Any
 from swarm_consensus import client
 from swarm_consensus.core.client.administration import AdministrationMethods
 from swarm_consensus.core.client.decisions import DecisionMethods
+from swarm_consensus.features.access.client import KeyMethods
 from swarm_consensus.features.event_log.client.methods import EventLog
 from swarm_consensus.features.event_log.client.shared_log import SharedLog
 from swarm_consensus.features.keyvalue.client.locks import Election, Lock
@@ -49,6 +50,7 @@ GROUPS: tuple[tuple[str, str, type], ...] = (
     ('Memories', 'swarm.memory', Memories),
     ('Missions', 'swarm', MissionMethods),
     ('Members', 'swarm', AdministrationMethods),
+    ('Keys', 'swarm.keys', KeyMethods),
     ('Shared models', 'swarm', ModelMethods),
 )
 _FIELD = re.compile(r'^:(param|ivar|returns|raises) ?([\w]*): ?', re.MULTILINE)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Self
+from typing import TYPE_CHECKING, Self
 
 from rclpy.node import Node
 
@@ -24,6 +24,9 @@ from swarm_consensus.features.stop.client import Fleet
 from swarm_consensus.features.tasks.client.methods import Tasks
 from swarm_consensus.srv import Propose, Read
 
+if TYPE_CHECKING:
+    from swarm_consensus.features.access.client import KeyMethods
+
 
 @with_feature_attributes
 class RobotClient(
@@ -34,6 +37,7 @@ class RobotClient(
 
     :ivar namespace: namespace of the robot currently in use.
     :ivar fleet: stops all robots.
+    :ivar keys: reads and changes the keys of the members.
     :ivar shared: the shared state.
     :ivar tasks: the tasks of the swarm.
     :ivar objects: the object map; call it to read the map.
@@ -45,6 +49,7 @@ class RobotClient(
     namespace: str
     # For editors and type checkers only; the manifests create these attributes.
     fleet: Fleet
+    keys: KeyMethods
     shared: SharedState
     tasks: Tasks
     objects: Objects

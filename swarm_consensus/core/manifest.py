@@ -89,6 +89,7 @@ class MessageKind:
     :param format: format that introduced it; it is not sent until that format is active.
     :param named_only: whether only robots listed in swarm.yaml exchange it.
     :param log_guests: whether guests that were admitted to the log exchange it nevertheless.
+    :param any_time: whether it is sent even before its format is active.
     :param coalescing: a newer message replaces a queued one with the same receivers and equal
         values in these fields. A string names a function `(message, receivers)` that returns the
         value to compare, or None to keep both. None never replaces.
@@ -101,6 +102,7 @@ class MessageKind:
     named_only: bool = False
     log_guests: bool = False
     coalescing: tuple[str, ...] | str | None = None
+    any_time: bool = False
 
 
 @dataclass(frozen=True)

@@ -124,6 +124,7 @@ class EvidenceExchange(Feature):
         self._deciding = deciding
         self._signer = signer
         self._log_members = core.log_members
+        self._members = core.members
         self._verifier = core.verifier
         # Subjects with new evidence are added to this set.
         self._touched = core.touched
@@ -242,7 +243,7 @@ class EvidenceExchange(Feature):
         if (alive, self._relay.now) == self._present_of:
             return self._present_sorted
         self._present_of = (alive, self._relay.now)
-        present = self._relay.reachable().difference(left).union(alive)
+        present = self._relay.reachable().difference(left, self._members.excluded).union(alive)
         gone = self._present - present
         if present != self._present:
             self._seat_guests(present - self._present, gone)

@@ -109,6 +109,7 @@ class PeerTracker:
     :ivar suspects: robots that the membership suspects.
     :ivar left: robots that have left.
     :ivar deaf: robots that send but receive nothing; they do not count as alive.
+    :ivar excluded: robots whose key was revoked; likewise.
     :ivar direct: whether this robot sends direct frames.
     :ivar addressed_by: robots that sent direct frames while this robot was probing.
     :ivar must_broadcast: whether the next heartbeat is a broadcast, because it is the first or
@@ -139,6 +140,7 @@ class PeerTracker:
         self.left: frozenset[str] = frozenset()
         self.suspects: frozenset[str] = frozenset()
         self.deaf: frozenset[str] = frozenset()
+        self.excluded: frozenset[str] = frozenset()
         self.direct = self._knows_direct = bool(nonce & DIRECT_BIT)
         self.must_broadcast = True
         self.addressed_by: set[str] = set()
@@ -250,7 +252,7 @@ class PeerTracker:
         # A robot that hears no peer receives no gossip, so its membership view is stale.
         if peers or not self.direct:
             peers = (peers.union(presumed) - self.left | self.certain) - self.deaf
-        self._alive = tuple(sorted(peers | {self._config.robot}))
+        self._alive = tuple(sorted(peers - self.excluded | {self._config.robot}))
         return self._alive
 
     def named(self, robots: tuple[str, ...]) -> tuple[str, ...]:
@@ -270,6 +272,11 @@ class PeerTracker:
             for robot, heard in self._heard.items()
             if heard.at_ns > since_ns
         )
+
+    def exclude(self, robots: frozenset[str]) -> None:
+        """Set `excluded`, which takes effect without waiting for a timeout."""
+        self.excluded = robots
+        self._changes += 1
 
     def forget(self, robot: str) -> None:
         """Discard the state of a long-departed robot."""

@@ -7,7 +7,7 @@ is due, a few times per second, so only membership frames have a cost here.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from random import Random
 from typing import TYPE_CHECKING
 
@@ -27,7 +27,7 @@ from swarm_consensus.core.runtime.events import Notice, Output
 from swarm_consensus.core.runtime.sender import Sender
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.transport.keys import Keys
+    from swarm_consensus.core.transport.keyring import Keyring
 
 SWIM_TYPES = frozenset(MESSAGE_TYPES)
 # Number of times a leave message is sent, since peers cannot request it again.
@@ -47,7 +47,7 @@ _TEXTS = {
 
 
 def swim_config(
-    config: RuntimeConfig, incarnation: int, admitted: frozenset[str] | None
+    config: RuntimeConfig, incarnation: int, admitted: Container[str] | None
 ) -> SwimConfig:
     """
     Return the membership configuration.
@@ -81,12 +81,23 @@ def swim_config(
     )
 
 
+class _RobotsWithKeys:
+    """The listed robots, and the guests whose key is valid at the moment."""
+
+    def __init__(self, config: RuntimeConfig, keyring: Keyring) -> None:
+        self._named = frozenset(config.robots)
+        self._keyring = keyring
+
+    def __contains__(self, robot: object) -> bool:
+        return robot in self._named or self._keyring.is_robot(str(robot))
+
+
 class MembershipService:
     """
     Membership service of one robot.
 
     :param members: tracker of the frames received from peers.
-    :param keys: this robot's keys; None if the swarm has no keys and cannot authenticate guests.
+    :param keyring: the valid keys; None if the swarm has no keys and cannot authenticate guests.
     :param forget: called with a robot whose state must be discarded.
     """
 
@@ -95,15 +106,14 @@ class MembershipService:
         config: RuntimeConfig,
         incarnation: int,
         members: PeerTracker,
-        keys: Keys | None,
+        keyring: Keyring | None,
         random: Random,
         forget: Callable[[str], None],
     ) -> None:
         self._forget = forget
-        ring = None if keys is None else keys.keyring()
-        admitted = None if ring is None else frozenset(filter(ring.is_robot, ring.holders))
-        if not config.open_membership:
-            admitted = frozenset(config.robots)
+        admitted: Container[str] | None = frozenset(config.robots)
+        if config.open_membership:
+            admitted = None if keyring is None else _RobotsWithKeys(config, keyring)
         self._swim = Swim(swim_config(config, incarnation, admitted), random)
         self._tick_ns = config.tick_ns
         self._stall_ticks = max(1, config.probe_timeout_ns // config.tick_ns)

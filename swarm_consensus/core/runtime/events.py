@@ -144,6 +144,7 @@ class RobotStatus:
     :param admission: advice if swarm.yaml and the log list different robots.
     :param radio: traffic and link statistics; None if unknown.
     :param limited: senders whose frames were dropped because of a limit.
+    :param key_problems: why changes of keys may not hold on this robot.
     """
 
     swarm: str
@@ -184,6 +185,7 @@ class RobotStatus:
     # Recordings compare outputs by their repr, and older ones lack these fields.
     radio: RadioStatus | None = field(default=None, repr=False)
     limited: tuple[LimitedSender, ...] = field(default=(), repr=False)
+    key_problems: tuple[str, ...] = field(default=(), repr=False)
 
 
 @value

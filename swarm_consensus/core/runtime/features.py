@@ -7,7 +7,7 @@ from typing import Any, ClassVar
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.events import FrameArrived, Output
 from swarm_consensus.core.state.replicated import Applied, Event
 from swarm_consensus.core.transport.frame import FrameHeader
 from swarm_consensus.core.transport.guard import Receipt
@@ -58,6 +58,9 @@ class Feature:
         self, header: FrameHeader, receipt: Receipt[object], now_ns: int, outputs: list[Output]
     ) -> None:
         """Process a frame that names a station as its sender, whether accepted or not."""
+
+    def rejected(self, frame: FrameArrived, now_ns: int) -> None:
+        """Inspect a frame whose sender is unknown or unproven; its content cannot be trusted."""
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
         """

@@ -50,6 +50,7 @@ from swarm_consensus.core.transport.guard import (
 # Enum member lookup is slow, and this code runs for every frame.
 _ACCEPTED, _NOT_FOR_US, _REBOOTED = FrameVerdict.ACCEPTED, FrameVerdict.NOT_FOR_US, Contact.REBOOTED
 _SAME = Contact.SAME
+_UNPROVEN = (FrameVerdict.STRANGER, FrameVerdict.FORGED)
 # Arguments: the guard's receipt for the frame, the message, the time in ns, the outputs.
 Handler = Callable[[Receipt[object], Any, int, list[Output]], None]
 
@@ -90,6 +91,7 @@ class MessageDispatcher:
         self._features = features
         self._serving_stations = features.having('station_frame')
         self._raft = core.raft
+        self._inspecting = features.having('rejected')
         self._work = work
         self._deciding = core.deciding
         self._formats = formats
@@ -188,6 +190,9 @@ class MessageDispatcher:
             self._impostor(frame, receipt, now_ns, outputs)
         elif receipt.verdict is FrameVerdict.STRANGER:
             self._stranger(header.sender, now_ns)
+        if receipt.verdict in _UNPROVEN and not self._members.probing:
+            for feature in self._inspecting:
+                feature.rejected(frame, now_ns)
         return True
 
     def count(

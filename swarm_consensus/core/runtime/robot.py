@@ -192,7 +192,7 @@ class RobotRuntime:
         self._losses = LossNotices()
         self._past = Past(config.robot, nonce, incarnation, before, restored)
         self._swim = MembershipService(
-            config, incarnation, self._members, keys, Random(nonce), self._guard.forget
+            config, incarnation, self._members, keyring, Random(nonce), self._guard.forget
         )
         self._deciding = DecisionCoordinator(config, self._state, incarnation, self._request_ids)
         outbox = open_outbox(

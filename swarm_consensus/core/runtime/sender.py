@@ -8,17 +8,12 @@ from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.membership.admission import NotNamed
-from swarm_consensus.core.membership.overlay import (
-    SMALL_SWARM,
-    Overlay,
-    Reachability,
-    ring_neighbours,
-)
+from swarm_consensus.core.membership.overlay import SMALL_SWARM, Overlay, ring_neighbours
 from swarm_consensus.core.membership.peer_tracker import PeerTracker, Presence
 from swarm_consensus.core.raft.effects import Send
 from swarm_consensus.core.raft.messages import AppendEntries, Heartbeat
 from swarm_consensus.core.runtime.config import RuntimeConfig
-from swarm_consensus.core.runtime.formats import Formats, KnownFormat
+from swarm_consensus.core.runtime.formats import Formats
 from swarm_consensus.core.runtime.ports import Transport
 from swarm_consensus.core.runtime.wire import KINDS, MESSAGES, coalescing_key
 from swarm_consensus.core.transport.budget import Budget
@@ -39,8 +34,6 @@ if TYPE_CHECKING:
 
 # A new proposal is refused if the queued data would take longer than this to send.
 DELAY_MAX_MS = 500
-# These message types are sent before their format is in use.
-_NEGOTIATION = (KnownFormat, Reachability)
 
 
 def open_outbox(
@@ -174,7 +167,7 @@ class Sender:
         if in_class is None:
             in_class = rules.traffic_class
         format_ = rules.format
-        if format_ == 1 or isinstance(message, _NEGOTIATION) or self._formats.allows(format_):
+        if format_ == 1 or rules.any_time or self._formats.allows(format_):
             outcome = self._outbox.offer(message, to, in_class, slot, DIRECT if direct else format_)
         else:
             outcome = EnqueueResult.TOO_NEW

@@ -45,6 +45,7 @@ class MessageRules:
     named_only: bool = False
     log_guests: bool = False
     coalescing: Coalescing | None = None
+    any_time: bool = False
 
 
 def _by(*fields: str) -> Coalescing:
@@ -94,9 +95,9 @@ _CORE: tuple[tuple[int, type, MessageRules], ...] = (
         (number, cls, MessageRules(_BULK if cls is swim.Roll else _ELECTION))
         for number, cls in enumerate(swim.MESSAGE_TYPES, 52)
     ],
-    (59, KnownFormat, MessageRules(_ELECTION, format=2)),
+    (59, KnownFormat, MessageRules(_ELECTION, format=2, any_time=True)),
     (60, NotNamed, MessageRules(_ELECTION, format=6)),
-    (61, Reachability, MessageRules(_ELECTION, format=DIRECT_FORMAT)),
+    (61, Reachability, MessageRules(_ELECTION, format=DIRECT_FORMAT, any_time=True)),
     *[
         (number, cls, MessageRules(format=DIRECT_FORMAT))
         for number, cls in enumerate(LINK_MESSAGES, 84)
@@ -150,7 +151,7 @@ def _declared_rules(manifest: Manifest, kind: MessageKind) -> MessageRules:
     elif kind.coalescing is not None:
         coalescing = _by(*kind.coalescing)
     return MessageRules(
-        kind.traffic_class, kind.format, kind.named_only, kind.log_guests, coalescing
+        kind.traffic_class, kind.format, kind.named_only, kind.log_guests, coalescing, kind.any_time
     )
 
 

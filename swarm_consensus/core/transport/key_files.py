@@ -10,6 +10,7 @@ contain a secret.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from dataclasses import replace
 import json
 import os
@@ -139,13 +140,13 @@ def load_keys(
 
 
 def own_key_names(folder: Path) -> list[str]:
-    """
-    Return the names that have a key in a directory which was not dealt.
-
-    :raises KeysError: a key file cannot be read.
-    """
-    paths = [folder / name for name in existing_files(folder) if name != PUBLIC_FILE]
-    return [path.stem for path in paths if _is_own(_root(path, _read(path)))]
+    """Return the names whose key in a directory was not dealt; unreadable files are left out."""
+    found = []
+    for name in existing_files(folder):
+        with suppress(KeysError):
+            if _is_own(_root(folder / name, _read(folder / name))):
+                found.append(name.removesuffix(KEY_SUFFIX))
+    return found
 
 
 def _is_own(root: yaml.Node) -> bool:
@@ -413,6 +414,12 @@ def existing_files(folder: Path) -> list[str]:
     return sorted(name for name in names if name == PUBLIC_FILE or name.endswith(KEY_SUFFIX))
 
 
+def dealt_files(folder: Path) -> list[str]:
+    """Like `existing_files`, without the keys that members made for themselves."""
+    own = set(map(key_file, own_key_names(folder)))
+    return [name for name in existing_files(folder) if name not in own]
+
+
 def write_keys(folder: Path, dealt: Mapping[str, Keys], *, replace: bool = False) -> list[Path]:
     """
     Write the keys of a swarm, each file atomically.
@@ -430,7 +437,7 @@ def write_keys(folder: Path, dealt: Mapping[str, Keys], *, replace: bool = False
     texts = {key_file(robot): _key_text(keys) for robot, keys in sorted(dealt.items())}
     texts[PUBLIC_FILE] = _public_text(public)
     try:
-        there = existing_files(folder)
+        there = dealt_files(folder)
         if there and not replace:
             shown = ', '.join(there[:5]) + (', ...' if len(there) > 5 else '')
             raise KeysError(

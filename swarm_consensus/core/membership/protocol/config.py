@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 import math
 
 from swarm_consensus.core.base.values import value
@@ -69,7 +70,7 @@ class SwimConfig:
     robot: str
     incarnation: int
     named: tuple[str, ...] = ()
-    admitted: frozenset[str] | None = None
+    admitted: Container[str] | None = None
     ticks_per_second: int = 50
     probe_ticks: int = 50
     probe_timeout_ticks: int = 15
@@ -107,7 +108,7 @@ class SwimConfig:
             raise SwimConfigError(
                 f'members_max ({self.members_max}) is less than the {len(self.named)} robots named'
             )
-        if self.admitted is not None and not self.admitted.issuperset(self.named):
+        if self.admitted is not None and any(each not in self.admitted for each in self.named):
             raise SwimConfigError('a robot is named and not admitted')
 
     def copies(self, members: int) -> int:

@@ -159,7 +159,7 @@ def _notes(swarm: Swarm, report: KeyReport, change: KeyChange) -> Iterator[str]:
         )
     if change.role == ROBOT and not named and not change.revoked:
         if any(robot.consensus.get('membership') == 'open' for robot in swarm.robots):
-            yield f'{name} can now join: swarm up {swarm.file.name} --guest {name}'
+            yield f'{name} can now join: swarm up {swarm.file.name} --guests {name}'
         else:
             yield f'{name} can join only if `robots` lists it, or with `membership: open`'
     if change.revoked and not change.key and name in report.voters:

@@ -13,7 +13,12 @@ from swarm_consensus.core.settings.parameter import MILLISECOND, SECOND
 from swarm_consensus.core.transport.keyring import Keyring
 from swarm_consensus.features.access.protocol.changes import CHANGES
 from swarm_consensus.features.access.protocol.history import KeyHistory
-from swarm_consensus.features.access.protocol.messages import ASKED_MAX, KeyChange, KeyNews, KeyStanding
+from swarm_consensus.features.access.protocol.messages import (
+    ASKED_MAX,
+    KeyChange,
+    KeyNews,
+    KeyStanding,
+)
 
 # A robot is asked every ASK_NS at first. After EAGER_NS it is probably out of range, or of a
 # release that never answers, and is asked every SELDOM_NS.
@@ -57,7 +62,9 @@ class KeyGossip:
         if boot != incarnation:
             return KeyStanding(robot)
         history = self._history
-        return KeyStanding(robot, count, count <= history.count and not history.contains(count, head))
+        return KeyStanding(
+            robot, count, count <= history.count and not history.contains(count, head)
+        )
 
     def receive(self, sender: str, incarnation: int, news: KeyNews) -> None:
         """Process the message of a robot with a valid key."""

@@ -130,7 +130,11 @@ class AgreedFeature(AgreedLevel):
         self._storage = core.storage
         self._requests = core.requests
         self._request_ids = core.request_ids
-        coin = ThresholdCoin(keys) if (keys := core.keys) and keys.coin_holders(config.robots) else None
+        coin = (
+            ThresholdCoin(keys)
+            if (keys := core.keys) and keys.coin_holders(config.robots)
+            else None
+        )
         self.agreement = Agreement(
             agreement_config(config, core.records_lost), coin, core.random, kept, self._serves
         )

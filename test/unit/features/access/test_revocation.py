@@ -1,0 +1,284 @@
+"""Admitted keys count, and revoked keys stop counting within 2 s of virtual time, under faults."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+from swarm_testing.access_swarm import SWARM, AccessSwarm, key_change
+from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, stranger_keys
+from swarm_testing.virtual_swarm import policy
+
+from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime.events import Notice
+from swarm_consensus.features.access.protocol.changes import CHANGES
+from swarm_consensus.features.access.protocol.history import OVERTAKEN
+from swarm_consensus.features.access.runtime import LOG_PREFIX, log_key
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest
+from swarm_consensus.features.keyvalue.protocol.operations import Delete, Put
+from swarm_consensus.simulation.network import Faults
+
+LOSSY = Faults(loss=0.2, duplication=0.1, delay_max_ns=30 * MILLISECOND)
+
+
+def ignores(swarm: AccessSwarm, robot: str, revoked: str) -> bool:
+    """Return whether a robot has no key of another, and does not count it as alive."""
+    alive = [each.robot for each in swarm.report(robot).robots]
+    return swarm.keyring(robot).is_revoked(revoked) and revoked not in alive
+
+
+def write_as_robot(swarm: AccessSwarm, robot: str, operation: Put | Delete) -> None:
+    """Change a reserved key, as a robot of the first release or a faulty one can."""
+    swarm.world.put(robot, KeyValueRequest(-5, operation, '', SECOND))
+    swarm.run(0.3)
+
+
+def commits(swarm: AccessSwarm, robot: str) -> bool:
+    key = swarm.change(robot, Put('probe', b''), timeout=4.0)
+    swarm.run(4.1)
+    return swarm.changed(key).status is Status.DECIDED
+
+
+def follower(swarm: AccessSwarm, *besides: str) -> str:
+    return min(set(swarm.robots) - {swarm.leader, *besides})
+
+
+@pytest.mark.parametrize('seed', range(6))
+def test_a_voter_or_the_leader_is_ignored_within_2_s_also_by_guests(seed):
+    swarm = AccessSwarm(4, seed, LOSSY, dealt=seed % 3 == 0)
+    swarm.admit('r1', 'scout')
+    swarm.add_guest('scout')
+    swarm.run(2.0)
+    revoked = swarm.leader if seed % 2 else follower(swarm)
+    others = [robot for robot in (*swarm.robots, 'scout') if robot != revoked]
+    swarm.revoke(others[0], revoked)
+    swarm.run(2.0)
+    assert all(ignores(swarm, robot, revoked) for robot in others)
+    assert swarm.status('scout').status.last_index == 0
+    swarm.world.network.faults = Faults()
+    assert commits(swarm, others[1]) and not commits(swarm, revoked)
+    assert swarm.status(others[1]).status.frames.forged > 0
+
+
+def test_a_revoked_robot_says_so():
+    swarm = AccessSwarm()
+    revoked = follower(swarm)
+    swarm.revoke(swarm.leader, revoked)
+    swarm.run(1.5)
+    assert swarm.status(revoked).status.key_problems == (
+        'the key of this robot was revoked; the other robots ignore it',
+    )
+
+
+def test_the_followers_of_a_leader_that_revokes_itself_and_dies_all_learn_it():
+    swarm = AccessSwarm(5)
+    leader, deaf = swarm.leader, follower(swarm)
+    swarm.world.network.cut_one_way(leader, deaf)
+    swarm.revoke(leader, leader)
+    swarm.run(0.005)
+    swarm.world.crash(leader)
+    swarm.run(0.3)
+    assert all(ignores(swarm, robot, leader) for robot in swarm.robots if robot != leader)
+
+
+def test_a_revoked_voter_is_no_part_of_a_quorum():
+    swarm = AccessSwarm()
+    leader, revoked = swarm.leader, follower(swarm)
+    swarm.revoke(leader, revoked)
+    swarm.world.crash(follower(swarm, revoked))
+    assert not commits(swarm, leader)
+
+
+def test_held_and_relayed_evidence_of_a_revoked_key_does_not_count():
+    """r4 hears r3 only through r1, whose swarm.yaml lacks the operator, so it keeps relaying."""
+    waits = {'deadline_ns': 60 * SECOND, 'evidence_age_max_ns': 60 * SECOND, 'quorum': 2}
+    swarm = AccessSwarm(4, policies=[policy(4, level=Level.FUSED, **waits)])
+    swarm.keyring('r1').holders = {name: holder(name) for name in swarm.robots}
+    swarm.world.network.miss([('r3', 'r4'), ('r4', 'r3')])
+    swarm.run(3.0)
+    for subject, revoked in (('animal/before', False), ('animal/held', True), ('animal/new', True)):
+        swarm.believe('r3', 0.9, 0.05, 0.05, subject=subject)
+        swarm.run(1.0)
+        if subject == 'animal/held':
+            swarm.revoke('r2', 'r3')
+            swarm.run(0.1)
+        swarm.believe('r4', 0.9, 0.05, 0.05, subject=subject)
+        swarm.run(3.0 if revoked else 70.0)
+    assert swarm.keyring('r1').is_robot('r3')
+    swarm.run(70.0)
+    counted = {each.subject for each in swarm.decisions('r4') if 'r3' in each.contributors}
+    assert counted == {'animal/before'}
+
+
+def test_a_revocation_holds_from_the_first_moment_of_a_boot():
+    swarm = AccessSwarm(dealt=True)
+    swarm.revoke('r1', 'r3')
+    swarm.run(0.5)
+    for robot in ('r1', 'r2'):
+        swarm.world.crash(robot)
+    # The operator has left, and is no longer in swarm.yaml.
+    swarm.world._hosts['r2'].keys = replace(swarm.keys['r2'], members=())
+    swarm.world.start('r2')
+    assert swarm.world.runtime('r2').state.index == 0 and swarm.keyring('r2').is_revoked('r3')
+    assert not commits(swarm, 'r2')
+
+
+@pytest.mark.parametrize('deleted', [False, True])
+def test_a_robot_with_a_new_disk_learns_it_although_the_log_is_compacted(deleted):
+    swarm = AccessSwarm(4, snapshot_entries=10, trailing_entries=0)
+    leader = swarm.leader
+    away, revoked = follower(swarm), follower(swarm, follower(swarm))
+    swarm.revoke(leader, revoked)
+    if deleted:
+        write_as_robot(swarm, leader, Delete(log_key(SWARM, swarm.report(leader).changes[0])))
+        assert not swarm.world.runtime(leader).state.keyvalue.range(LOG_PREFIX, '', 9, 999).items
+    for _ in range(30):
+        swarm.change(leader, Put('filler', b''))
+        swarm.run(0.02)
+    swarm.world.crash(away)
+    swarm.world.replace_disk(away)
+    swarm.world.start(away)
+    swarm.run(2.0)
+    assert ignores(swarm, away, revoked) and ignores(swarm, leader, revoked)
+
+
+def test_a_snapshot_alone_carries_the_changes(monkeypatch):
+    monkeypatch.setattr(
+        'swarm_consensus.features.access.protocol.gossip.KeyGossip.news', lambda *_: []
+    )
+    swarm = AccessSwarm(snapshot_entries=10, trailing_entries=0)
+    leader, away = swarm.leader, follower(swarm)
+    swarm.world.crash(away)
+    swarm.revoke(leader, OBSERVER)
+    for _ in range(30):
+        swarm.change(leader, Put('filler', b''))
+        swarm.run(0.02)
+    swarm.world.start(away)
+    swarm.run(2.0)
+    assert swarm.keyring(away).is_revoked(OBSERVER)
+
+
+@pytest.mark.parametrize(('seed', 'missed'), [(1, 0), (2, 20)])
+def test_a_robot_that_was_away_accepts_a_leader_that_was_admitted_meanwhile(seed, missed):
+    """The new leader is the only robot in reach, so nobody else can tell."""
+    swarm = AccessSwarm(3, seed)
+    away = follower(swarm)
+    here = [robot for robot in swarm.robots if robot != away]
+    swarm.world.crash(away)
+    for number in range(missed):
+        swarm.admit(here[0], f'person_{number}', 'observer')
+    swarm.admit(here[0], 'scout')
+    swarm.add_guest('scout')
+    swarm.run(2.0)
+    for voters, learners in ((swarm.robots, ['scout']), ([away, here[0], 'scout'], [])):
+        key = swarm.change_members(here[0], voters, learners)
+        swarm.run(3.0)
+        assert swarm.was_changed(key).status.answered
+    for robot in here:
+        swarm.world.crash(robot)
+    swarm.run(3.0)
+    swarm.world.start(away)
+    swarm.run(2.0)
+    assert swarm.keyring(away).is_robot('scout')
+    assert commits(swarm, away) and swarm.status(away).status.leader == 'scout'
+
+
+def test_a_guest_counts_only_once_its_key_is_admitted():
+    swarm = AccessSwarm()
+    swarm.add_guest('scout')
+    swarm.run(3.0)
+    assert 'scout' not in swarm.status('r2').status.alive
+    swarm.admit('r1', 'scout')
+    swarm.run(6.0)
+    assert all('scout' in swarm.status(robot).status.alive for robot in swarm.robots)
+    assert [each.count for each in swarm.report('r1').robots] == [1] * 4
+
+
+def test_a_robot_comes_back_with_a_replaced_key():
+    swarm = AccessSwarm(dealt=True)
+    leader, robot = swarm.leader, follower(swarm)
+    old = swarm.keyring(leader).key(robot)
+    assert swarm.commit(leader, robot, role='robot', key=1, revoke=old).status.answered
+    assert not commits(swarm, robot)
+    swarm.world.crash(robot)
+    keys = stranger_keys(robot, swarm.keys[robot], 1)
+    swarm.world._hosts[robot].keys = replace(keys, members=(*keys.members, holder(robot, number=1)))
+    swarm.world.start(robot)
+    assert commits(swarm, robot) and swarm.status(robot).status.key_problems == ()
+
+
+def test_a_robot_can_neither_admit_nor_block_a_change_by_writing_to_the_log():
+    swarm = AccessSwarm()
+    own = key_change(None, 'scout', role='robot', author='r1')
+    assert 'lacks the right `manage_keys`' in swarm.answer('r1', swarm.submit('r1', own)).reason
+    real = key_change(None, 'r3', revoke=holder('r3').key)
+    write_as_robot(swarm, 'r1', Put(log_key(SWARM, own), CHANGES.encode(own)))
+    write_as_robot(swarm, 'r1', Put(log_key(SWARM, real), b'junk'))
+    assert all(swarm.report(robot).count == 0 for robot in swarm.robots)
+    assert swarm.answer('r2', swarm.submit('r2', real)).status is Status.DECIDED
+
+
+def test_of_two_concurrent_changes_one_holds_everywhere_and_neither_can_be_replayed():
+    swarm = AccessSwarm()
+    changes = {r: key_change(None, f'for_{r}', role='observer') for r in ('r1', 'r2')}
+    keys = {robot: swarm.submit(robot, change) for robot, change in changes.items()}
+    reasons = {swarm.answer(robot, key).reason: robot for robot, key in keys.items()}
+    assert set(reasons) == {'', OVERTAKEN}
+    swarm.revoke('r1', f'for_{reasons[""]}')
+    for change in changes.values():
+        assert swarm.answer('r3', swarm.submit('r3', change)).reason == OVERTAKEN
+        write_as_robot(swarm, 'r1', Put(f'{LOG_PREFIX}999', CHANGES.encode(change)))
+    assert all(set(swarm.keyring(r).holders) == {*swarm.robots, OPERATOR, OBSERVER} for r in keys)
+
+
+def test_a_change_without_a_quorum_does_not_hold():
+    swarm = AccessSwarm()
+    for robot in ('r2', 'r3'):
+        swarm.world.crash(robot)
+    swarm.run(3.0)
+    assert swarm.commit('r1', 'scout', role='robot').status is Status.NO_QUORUM
+    assert swarm.report('r1').count == 0
+
+
+def test_a_robot_with_another_swarm_file_keeps_the_same_state_and_reports_the_change():
+    swarm = AccessSwarm()
+    swarm.world.crash('r3')
+    swarm.world._hosts['r3'].keys = replace(
+        swarm.keys['r3'], members=tuple(map(holder, swarm.robots))
+    )
+    swarm.world.start('r3')
+    swarm.run(2.0)
+    swarm.admit('r1', 'scout')
+    swarm.run(2.0)
+    assert len(set(swarm.digests().values())) == 1
+    assert {each.robot: each.count for each in swarm.report('r1').robots}['r3'] == 0
+    (error,) = [each.text for each in swarm.outputs('r3', Notice) if each.error]
+    assert error.startswith('key change 1 does not hold on this robot: the key of "olga" is not')
+
+
+def test_a_full_disk_delays_only_the_storing():
+    swarm = AccessSwarm(4)
+    leader, full = swarm.leader, follower(swarm)
+    swarm.world.disk(full).full = True
+    swarm.revoke(leader, OBSERVER)
+    swarm.run(2.0)
+    assert swarm.keyring(full).is_revoked(OBSERVER)
+    assert 'not stored yet' in swarm.report(full).problems[0]
+    swarm.world.disk(full).full = False
+    swarm.run(2.0)
+    assert swarm.report(full).problems == ()
+
+
+def test_a_swarm_in_which_all_agree_sends_no_news(monkeypatch):
+    swarm = AccessSwarm(12, crowd=True)
+    swarm.admit('r1', 'scout')
+    swarm.run(2.0)
+    assert [each.count for each in swarm.report('r9').robots] == [1] * 12
+    received = []
+    monkeypatch.setattr(
+        'swarm_consensus.features.access.protocol.gossip.KeyGossip.receive',
+        lambda *arguments: received.append(arguments),
+    )
+    swarm.run(6.0)
+    assert not received
