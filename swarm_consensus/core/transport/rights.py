@@ -26,7 +26,6 @@ def _declared() -> Iterator[Right]:
     for manifest in all_manifests():
         yield from (right for _, right in manifest.rights)
     yield READ_TOPICS
-    yield Right(MANAGE_KEYS, Use.CHANGE, 'Admit and revoke keys.')
 
 
 DECLARED_RIGHTS: Mapping[str, Right] = {right.name: right for right in _declared()}

@@ -47,7 +47,7 @@ MANIFEST = Manifest(
             'change_keys',
             'KeyValue',
             'Commit a signed change of keys (`swarm keys`). Only with keys.',
-            stations=offer(Right('manage_keys', Use.CHANGE, 'Admit, revoke and replace keys.')),
+            stations=offer(Right('manage_keys', Use.CHANGE, 'Admit and revoke keys.')),
         ),
         service(
             'list_keys',

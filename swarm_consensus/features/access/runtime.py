@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from swarm_consensus.core.base.records import Record
@@ -20,15 +21,11 @@ from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.state.commands import keyvalue_command
 from swarm_consensus.core.state.replicated import Event, Outcome
 from swarm_consensus.core.storage.errors import StorageFull
-from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.compression import MARK, Expander
 from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.core.transport.frame import FORMAT_MARK
+from swarm_consensus.core.transport.frame import FrameHeader
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.core.transport.keyring import KeyHolder, Keyring
-from swarm_consensus.core.transport.links import PACKET_BYTES
-from swarm_consensus.core.transport.signing import Verifier
-from swarm_consensus.features.access.manifest import FORMAT, KEY_NEWS, MANIFEST, RECORD_PREFIX
+from swarm_consensus.features.access.manifest import MANIFEST, RECORD_PREFIX
 from swarm_consensus.features.access.messages import (
     KeyChangeRequest,
     KeyChangeResponse,
@@ -36,6 +33,7 @@ from swarm_consensus.features.access.messages import (
     KeyReportRequest,
     KeyReportResponse,
 )
+from swarm_consensus.features.access.overheard import NewsReader, sent_by_robot
 from swarm_consensus.features.access.protocol.changes import CHANGES, describe, digest
 from swarm_consensus.features.access.protocol.gossip import ROUND_CHANGES, KeyGossip
 from swarm_consensus.features.access.protocol.history import OVERTAKEN, KeyHistory
@@ -54,7 +52,6 @@ LOG_PREFIX = f'{RESERVED_PREFIX}keys/'
 _LOG_END = f'{RESERVED_PREFIX}keys0'
 # Limits of one read of the store.
 _READ_COUNT_MAX, _READ_BYTES_MAX = 10_000, 4_000_000
-_NEWS: Codec[KeyNews] = Codec({KEY_NEWS: KeyNews})
 
 
 def log_key(swarm: str, change: KeyChange) -> str:
@@ -77,7 +74,7 @@ class AccessFeature(Feature):
         # Stored changes load this feature even if swarm.yaml no longer has keys.
         self._history = KeyHistory(config.swarm, core.keyring or Keyring(), kept)
         self._gossip = KeyGossip(config.robot, self._history)
-        self._expander = Expander(2 * PACKET_BYTES)
+        self._reader = NewsReader()
         self._stored = self._enforced = self._history.count
         self._robots: dict[str, KeyHolder] = {}
         self._problems: tuple[str, ...] = ()
@@ -168,23 +165,17 @@ class AccessFeature(Feature):
 
     def rejected(self, frame: FrameArrived, now_ns: int) -> None:
         """Look for the admission of an unknown sender, which may be the leader that we lack."""
-        header, batch = frame.header, frame.batch
-        if header.to != f'{FORMAT_MARK}{FORMAT}' or len(batch) > PACKET_BYTES:
-            return
-        if self._core.raft.status().has_quorum:
-            return
+        for news in self._reader.read(frame):
+            if not self._core.raft.status().has_quorum:
+                self._gossip.receive_unproven(news, now_ns, partial(sent_by_robot, frame))
 
-        def sent_by_robot(keyring: Keyring) -> bool:
-            signed = Verifier(keyring).signed(header, frame.batch, frame.signature)
-            return signed and keyring.is_robot(header.sender)
-
-        # The guard has counted the frame already.
-        with suppress(MalformedError):
-            if batch[:1] == bytes((MARK,)):
-                batch = self._expander.expand(batch)
-            for message in _NEWS.decode_batch(batch, self._config.robot):
-                if isinstance(message, KeyNews):
-                    self._gossip.receive_unproven(message, now_ns, sent_by_robot)
+    def station_frame(
+        self, header: FrameHeader, receipt: Receipt[object], now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Note which changes a station lacks; its own changes are ignored."""
+        for message in receipt.messages:
+            if isinstance(message, KeyNews):
+                self._gossip.asked_by_station(message.count, now_ns)
 
     # -- effects -----------------------------------------------------------------------------------
 
@@ -227,12 +218,7 @@ class AccessFeature(Feature):
 
     def _find_problems(self, alive: dict[str, int]) -> tuple[str, ...]:
         history, keys = self._history, self._core.keys
-        found = []
-        if history.unverified:
-            found.append(
-                f'key change {history.count + 1} does not hold on this robot: {history.unverified}'
-                "; compare `members` and `roles` with the other robots' swarm.yaml"
-            )
+        found = [history.problem] if history.problem else []
         if differing := [boot[0] for boot in alive.items() if self._gossip.standing(*boot).differs]:
             found.append(f'the changes of keys differ from those of {", ".join(differing)}')
         if self._stored < history.count:

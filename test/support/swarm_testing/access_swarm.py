@@ -5,9 +5,6 @@ from __future__ import annotations
 from dataclasses import replace
 import itertools
 
-from swarm_testing.keyed_swarm import OPERATOR, holder, secret_of, stranger_keys, swarm_keys
-from swarm_testing.virtual_swarm import Swarm, names
-
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.transport.keyring import Keyring
 from swarm_consensus.features.access.messages import (
@@ -20,6 +17,8 @@ from swarm_consensus.features.access.messages import (
 from swarm_consensus.features.access.protocol.changes import digest, signed
 from swarm_consensus.features.access.protocol.messages import KeyChange
 from swarm_consensus.simulation.network import Faults
+from swarm_testing.keyed_swarm import OPERATOR, holder, secret_of, stranger_keys, swarm_keys
+from swarm_testing.virtual_swarm import Swarm, names
 
 SWARM = 'zoo'
 

@@ -25,6 +25,8 @@ from swarm_consensus.features.access.protocol.messages import (
 ASK_NS, EAGER_NS, SELDOM_NS = 100 * MILLISECOND, 3 * SECOND, 5 * SECOND
 # Anybody can send changes under an unknown name, so they are verified at most this often.
 UNPROVEN_NS = SECOND // 2
+# Stations are answered at most this often.
+STATION_NS = SECOND // 2
 # Size of the changes in one message, which must fit a single frame: a robot cannot reassemble the
 # pieces of a sender whose key it does not know yet.
 PAGE_BYTES = 600
@@ -44,6 +46,9 @@ class KeyGossip:
         self._asked: dict[tuple[str, int], tuple[int, int]] = {}
         self._announced = history.count
         self._answer = False
+        # The lowest count of the stations that wait for an answer, and the time of the last answer.
+        self._station_count: int | None = None
+        self._station_ns = -STATION_NS
         self._quiet_until_ns = 0
         # Changes that could not be accepted yet, by number: from robots, and from unknown senders.
         self._offered: dict[int, KeyChange] = {}
@@ -86,7 +91,7 @@ class KeyGossip:
 
         :param sent_by_robot: returns whether a robot of a keyring has signed the frame.
         """
-        if self._robot not in news.asked or news.count <= self._history.count:
+        if news.count <= self._history.count:
             return
         self._answer = True
         offered = self._collect(self._unproven, news)
@@ -96,6 +101,15 @@ class KeyGossip:
             trial.extend(offered)
             if sent_by_robot(trial.keyring):
                 self._history.extend(offered)
+
+    def asked_by_station(self, count: int, now_ns: int) -> None:
+        """Note that a station has `count` changes, and answer if it lacks some."""
+        if count >= self._history.count:
+            return
+        if self._station_count is None or count < self._station_count:
+            self._station_count = count
+        if now_ns >= self._station_ns + STATION_NS:
+            self._station_ns, self._answer = now_ns, True
 
     def _collect(self, pages: dict[int, KeyChange], news: KeyNews) -> list[KeyChange]:
         """Add the changes of a message, and return all of its round once none is missing."""
@@ -135,6 +149,9 @@ class KeyGossip:
         names = tuple(robot for robot, _ in asked)
         # A robot that has not answered usually lacks only the last change.
         known = [counts[boot] for boot in asked if counts[boot] >= 0]
+        if self._station_count is not None:
+            known.append(self._station_count)
+            self._station_count = None
         first = min(known, default=history.count - bool(changed or asked))
         pages = _pages(history.changes[first : first + ROUND_CHANGES])
         return [KeyNews(history.count, history.head, names, page) for page in pages]

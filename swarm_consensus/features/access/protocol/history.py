@@ -51,6 +51,14 @@ class KeyHistory:
         """Return the digest of the last change; empty if there is none."""
         return self._digests[-1]
 
+    @property
+    def problem(self) -> str:
+        """Return `unverified` as a message for the user, or ''."""
+        return self.unverified and (
+            f'key change {self.count + 1} does not hold here: {self.unverified}; compare '
+            '`members` and `roles` with the swarm.yaml of the others'
+        )
+
     def contains(self, number: int, head: bytes) -> bool:
         """Return whether the change with this number has the digest `head`."""
         return number <= self.count and self._digests[number] == head

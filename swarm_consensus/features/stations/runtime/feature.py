@@ -10,6 +10,7 @@ from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.transport.budget import TokenBucket
 from swarm_consensus.core.transport.frame import DIRECT_BIT, FrameHeader
 from swarm_consensus.core.transport.guard import NAME_CHARACTERS_MAX, FrameVerdict, Receipt
+from swarm_consensus.features.access.protocol.messages import KeyNews
 from swarm_consensus.features.stations.messages import CallEnd, CallItem
 from swarm_consensus.features.stations.protocol.callee import Callee, spend
 from swarm_consensus.features.stations.protocol.messages import KeyRejected
@@ -53,7 +54,8 @@ class StationsFeature(Feature):
             self._follow_keys()
             self._keys[header.sender] = self._keyring.key(header.sender)
         for message in receipt.messages:
-            self._callee.receive(header.sender, message, now_ns)
+            if type(message) is not KeyNews:
+                self._callee.receive(header.sender, message, now_ns)
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Send what is due, and report the calls that were opened or closed."""

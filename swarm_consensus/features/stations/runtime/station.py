@@ -14,11 +14,13 @@ from swarm_consensus.core.transport.frame import (
     STATION_INCARNATION,
     FrameCounters,
     FrameHeader,
+    TrafficClass,
 )
 from swarm_consensus.core.transport.framer import Framer
 from swarm_consensus.core.transport.guard import FrameVerdict, Guard
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.features.access.follower import KeyFollower
 from swarm_consensus.features.stations.messages import CancelCall, OpenCall
 from swarm_consensus.features.stations.protocol.caller import ALL_ROBOTS, Caller, Request
 from swarm_consensus.features.stations.protocol.messages import KeyRejected
@@ -102,6 +104,7 @@ class StationRuntime:
         self._caller = Caller(config.robots, config.guests_max, random, clock.now_ns())
         # The guests that have a place in the guard.
         self._guests: set[str] = set()
+        self._follower = keyring and KeyFollower(config.swarm, config.name, keyring, clock.now_ns())
 
     def step(self, inputs: Sequence[Input]) -> list[Output]:
         """Process the inputs, run all due work and return the outputs."""
@@ -121,11 +124,17 @@ class StationRuntime:
             self._guard.forget(guest)
         outputs: list[Output] = [*caller.events]
         caller.events.clear()
+        if self._follower and (question := self._follower.question(now_ns, outputs)):
+            batch = MESSAGES.encode_batch((question,))
+            self._transport.send([self._framer.frame(TrafficClass.BULK, '', batch)])
         return outputs
 
     def sleep_ns(self) -> int:
         """Return how long the runtime can sleep if no input arrives."""
-        return min(SECOND, max(0, self._caller.due_ns - self._clock.now_ns()))
+        due_ns = self._caller.due_ns
+        if self._follower:
+            due_ns = min(due_ns, self._follower.due_ns)
+        return min(SECOND, max(0, due_ns - self._clock.now_ns()))
 
     def flush(self) -> None:
         """Do nothing: a station holds no messages back."""
@@ -156,9 +165,13 @@ class StationRuntime:
         header, caller = frame.header, self._caller
         if header.to != self._address:
             self._overheard(header, now_ns)
+            if self._follower and header.swarm == self._swarm:
+                self._follower.overhear(frame, now_ns)
             return
         receipt = self._guard.receive(header, frame.batch, frame.signature)
-        if receipt.verdict is FrameVerdict.FORGED:
+        if self.keyring and self.keyring.is_revoked(header.sender):
+            caller.explain(header.sender, 'its key was revoked', now_ns)
+        elif receipt.verdict is FrameVerdict.FORGED:
             caller.explain(header.sender, OTHER_KEYS, now_ns)
         if receipt.verdict is FrameVerdict.ACCEPTED and header.sender not in self._guard.robots:
             self._guests.add(header.sender)

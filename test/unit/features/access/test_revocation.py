@@ -92,22 +92,22 @@ def test_a_revoked_voter_is_no_part_of_a_quorum():
 
 def test_held_and_relayed_evidence_of_a_revoked_key_does_not_count():
     """r4 hears r3 only through r1, whose swarm.yaml lacks the operator, so it keeps relaying."""
-    waits = {'deadline_ns': 60 * SECOND, 'evidence_age_max_ns': 60 * SECOND, 'quorum': 2}
+    waits = {'deadline_ns': 4 * SECOND, 'evidence_age_max_ns': 9 * SECOND, 'quorum': 2}
     swarm = AccessSwarm(4, policies=[policy(4, level=Level.FUSED, **waits)])
     swarm.keyring('r1').holders = {name: holder(name) for name in swarm.robots}
     swarm.world.network.miss([('r3', 'r4'), ('r4', 'r3')])
     swarm.run(3.0)
-    for subject, revoked in (('animal/before', False), ('animal/held', True), ('animal/new', True)):
+    for subject in ('animal/before', 'animal/held', 'animal/new'):
         swarm.believe('r3', 0.9, 0.05, 0.05, subject=subject)
         swarm.run(1.0)
         if subject == 'animal/held':
             swarm.revoke('r2', 'r3')
             swarm.run(0.1)
         swarm.believe('r4', 0.9, 0.05, 0.05, subject=subject)
-        swarm.run(3.0 if revoked else 70.0)
+        swarm.run(0.5)
     assert swarm.keyring('r1').is_robot('r3')
-    swarm.run(70.0)
-    counted = {each.subject for each in swarm.decisions('r4') if 'r3' in each.contributors}
+    swarm.run(4.0)
+    counted = {each.subject for each in swarm.decisions('r4') if 'r3' in each.voters}
     assert counted == {'animal/before'}
 
 
@@ -254,7 +254,7 @@ def test_a_robot_with_another_swarm_file_keeps_the_same_state_and_reports_the_ch
     assert len(set(swarm.digests().values())) == 1
     assert {each.robot: each.count for each in swarm.report('r1').robots}['r3'] == 0
     (error,) = [each.text for each in swarm.outputs('r3', Notice) if each.error]
-    assert error.startswith('key change 1 does not hold on this robot: the key of "olga" is not')
+    assert error.startswith('key change 1 does not hold here: the key of "olga" is not')
 
 
 def test_a_full_disk_delays_only_the_storing():

@@ -1,0 +1,48 @@
+"""Reads changes of keys from a broadcast that the guard has not accepted."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from swarm_consensus.core.runtime.events import FrameArrived
+from swarm_consensus.core.transport.codec import Codec
+from swarm_consensus.core.transport.compression import MARK, Expander
+from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.transport.frame import FORMAT_MARK
+from swarm_consensus.core.transport.keyring import Keyring
+from swarm_consensus.core.transport.links import PACKET_BYTES
+from swarm_consensus.core.transport.signing import Verifier
+from swarm_consensus.features.access.manifest import FORMAT, KEY_NEWS
+from swarm_consensus.features.access.protocol.messages import KeyNews
+
+_ADDRESS = f'{FORMAT_MARK}{FORMAT}'
+# Other kinds are skipped, so an unknown sender reaches no other decoder.
+_NEWS: Codec[KeyNews] = Codec({KEY_NEWS: KeyNews})
+
+
+class NewsReader:
+    """Decoder of small, unauthenticated batches."""
+
+    def __init__(self) -> None:
+        self._expander = Expander(2 * PACKET_BYTES)
+
+    def read(self, frame: FrameArrived) -> Iterator[KeyNews]:
+        """Yield the KeyNews of a frame; a malformed frame has none."""
+        batch = frame.batch
+        if frame.header.to != _ADDRESS or len(batch) > PACKET_BYTES:
+            return
+        try:
+            if batch[:1] == bytes((MARK,)):
+                batch = self._expander.expand(batch)
+            messages = _NEWS.decode_batch(batch)
+        except MalformedError:
+            return
+        yield from (message for message in messages if isinstance(message, KeyNews))
+
+
+def sent_by_robot(frame: FrameArrived, keyring: Keyring) -> bool:
+    """Return whether a robot of a keyring has signed a frame."""
+    header = frame.header
+    return keyring.is_robot(header.sender) and Verifier(keyring).signed(
+        header, frame.batch, frame.signature
+    )
