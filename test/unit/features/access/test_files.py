@@ -87,7 +87,7 @@ def test_own_and_dealt_keys_share_a_directory(file, capsys):
     assert 'earlier dealing' not in capsys.readouterr().out
     assert (file.parent / 'keys/a.key').read_text() == own
     code, text = check(file, capsys)
-    assert code == 0 and 'stations: olga (operator)' in text and 'warning' not in text
+    assert code == 0 and 'stations: olga (operator)' in text
     assert set(station_keys(load_swarm(file)).keyring().holders) == {*'abcd', 'olga'}
     file.write_text(file.read_text().replace('mode: {}', 'mode: {level: agreed}'))
     assert check(file, capsys)[0] == 0

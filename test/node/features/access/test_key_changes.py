@@ -1,0 +1,63 @@
+"""An operator admits and revokes keys with `swarm keys` while real robots run."""
+
+import os
+import re
+import subprocess
+import sys
+
+import pytest
+from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, write_keys_section
+from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
+
+ROBOTS = ['robot_1', 'robot_2']
+SWARM = """
+swarm: access
+robots: 2
+subjects: {mode: {}}
+consensus: {membership: open, event_streams: false, election_ticks: 100}
+"""
+
+
+@pytest.mark.parametrize('link', ['shared', 'private'])
+def test_keys_change_without_a_restart(link, tmp_path):
+    with shared_processes(tmp_path) as processes:
+
+        def keys(*options: str) -> tuple[int, str]:
+            command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'keys', 'swarm.yaml']
+            done = subprocess.run(
+                [*command, *options],
+                cwd=tmp_path,
+                env=processes.environment,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                text=True,
+                timeout=90,
+                check=False,
+            )
+            return done.returncode, done.stdout
+
+        def as_operator(*options: str) -> tuple[int, str]:
+            return keys(*options, '--as', OPERATOR, '--timeout', '30')
+
+        network = f'network: {{link: {link}, domain_id: {os.environ["ROS_DOMAIN_ID"]}}}\n'
+        content = SWARM + network + write_keys_section(tmp_path, 'access', ROBOTS)
+        robots = SwarmProcesses(processes, tmp_path, content, guests=['scout'])
+        robots.start()
+        key = re.search('public key: (.*)', keys('--own', 'scout', '--role', 'robot')[1])[1]
+        robots.wait_for_quorum()
+
+        admit = ('--admit', 'scout', key, '--role', 'robot')
+        code, text = keys(*admit, '--as', OBSERVER, '--timeout', '30')
+        assert code == 1 and 'lacks the right `manage_keys`' in text, text
+        code, text = as_operator(*admit)
+        assert code == 0 and 'change 1 holds on: robot_1, robot_2\n' in text, text
+        robots.start(['scout'])
+        robots.consensus('scout').wait_for_output('key change 1: olga admitted scout as robot')
+
+        code, text = as_operator('--list', '--robot', 'scout')
+        assert code == 0 and 'as scout knows them' in text and key in text, text
+        code, text = as_operator('--revoke', 'robot_2')
+        assert code == 1 and 'this costs the quorum' in text, text
+        code, text = as_operator('--revoke', 'robot_2', '--force')
+        assert code == 0 and 'change 2 holds on: robot_1, scout\n' in text, text
+        robots.consensus('robot_2').wait_for_output('the key of this robot was revoked')
