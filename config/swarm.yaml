@@ -225,6 +225,10 @@ topics:
   # Service. Try other parameters in the model of an inference_node. A new name is relative to the
   # node.
   #adopt_model: adopt_model
+  # Service. Commit a signed change of keys (`swarm keys`). Only with keys.
+  #change_keys: change_keys
+  # Service. Read the public keys and their changes. Only with keys.
+  #list_keys: list_keys
   # Action. Wait for the decision on a subject.
   #decide: decide
   # Action. Drive this robot to a place; Nav2 offers it.
