@@ -10,9 +10,9 @@ from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.features.access.history.changes import CHANGES
+from swarm_consensus.features.access.history.messages import KeyringChange
 from swarm_consensus.features.access.messages import MEMBERS, REPORTS, KeyReport
-from swarm_consensus.features.access.protocol.changes import CHANGES
-from swarm_consensus.features.access.protocol.messages import KeyChange
 from swarm_consensus.srv import KeyValue, Range
 
 
@@ -54,7 +54,7 @@ class KeyMethods(ClientMethods):
             timeout=timeout,
         )
 
-    def commit(self, change: KeyChange, *, timeout: float = 5.0) -> PollingFuture[KeysAnswer]:
+    def commit(self, change: KeyringChange, *, timeout: float = 5.0) -> PollingFuture[KeysAnswer]:
         """
         Commit a change that a key with the right `manage_keys` has signed.
 

@@ -7,10 +7,10 @@ from functools import partial
 from swarm_consensus.core.runtime.events import FrameArrived, Notice, Output
 from swarm_consensus.core.settings.parameter import SECOND
 from swarm_consensus.core.transport.keyring import Keyring
+from swarm_consensus.features.access.history.gossip import KeyGossip
+from swarm_consensus.features.access.history.key_history import KeyHistory
+from swarm_consensus.features.access.history.messages import KeyNews
 from swarm_consensus.features.access.overheard import NewsReader, sent_by_robot
-from swarm_consensus.features.access.protocol.gossip import KeyGossip
-from swarm_consensus.features.access.protocol.history import KeyHistory
-from swarm_consensus.features.access.protocol.messages import KeyNews
 
 # Robots broadcast each change, so asking only repairs losses. A station that cannot verify a change
 # asks rarely, since each robot would repeat it every time.

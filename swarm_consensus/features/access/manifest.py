@@ -34,10 +34,10 @@ MANIFEST = Manifest(
     messages=(
         # A guest has no log, so it never learns the format in force.
         MessageKind(
-            KEY_NEWS, 'protocol.messages:KeyNews', TrafficClass.ELECTION, FORMAT, any_time=True
+            KEY_NEWS, 'history.messages:KeyNews', TrafficClass.ELECTION, FORMAT, any_time=True
         ),
     ),
-    records=(RecordKind(RECORD_PREFIX, 1, 'protocol.messages:KeyChange'),),
+    records=(RecordKind(RECORD_PREFIX, 1, 'history.messages:KeyringChange'),),
     part=Part('node:KeyServices', enabled_by=('keys_folder',)),
     diagnostics=(Diagnostic('keys', 'key_problems', separator='; ', warns=True),),
     client=ClientAttribute('keys', 'client:KeyMethods', 'client:AsyncioKeyMethods'),

@@ -10,7 +10,7 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.keyring import KeyHolder
-from swarm_consensus.features.access.protocol.messages import CHANGES_MAX, KeyChange, KeyStanding
+from swarm_consensus.features.access.history.messages import CHANGES_MAX, KeyringChange, KeyStanding
 
 # The `key` with which `list_keys` reports more than the changes.
 MEMBERS = 'members'
@@ -23,7 +23,7 @@ class KeyChangeRequest(FeatureInput):
     """Request to commit a signed change."""
 
     key: int
-    change: KeyChange
+    change: KeyringChange
     timeout_ns: int
 
 
@@ -65,7 +65,7 @@ class KeyReport:
 
     robot: str
     count: int
-    changes: Annotated[tuple[KeyChange, ...], Bounds(length_max=CHANGES_MAX)]
+    changes: Annotated[tuple[KeyringChange, ...], Bounds(length_max=CHANGES_MAX)]
     holders: Annotated[tuple[KeyHolder, ...], _LONG] = ()
     robots: Annotated[tuple[KeyStanding, ...], _LONG] = ()
     absent: Annotated[tuple[str, ...], _LONG] = ()

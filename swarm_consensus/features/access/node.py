@@ -11,6 +11,7 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.features.access.history.changes import CHANGES
 from swarm_consensus.features.access.messages import (
     MEMBERS,
     REPORTS,
@@ -18,7 +19,6 @@ from swarm_consensus.features.access.messages import (
     KeyChangeResponse,
     KeyReportRequest,
 )
-from swarm_consensus.features.access.protocol.changes import CHANGES
 from swarm_consensus.msg import KeyValueItem
 from swarm_consensus.srv import KeyValue, Range
 

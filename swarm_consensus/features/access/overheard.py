@@ -12,8 +12,8 @@ from swarm_consensus.core.transport.frame import FORMAT_MARK
 from swarm_consensus.core.transport.keyring import Keyring
 from swarm_consensus.core.transport.links import PACKET_BYTES
 from swarm_consensus.core.transport.signing import Verifier
+from swarm_consensus.features.access.history.messages import KeyNews
 from swarm_consensus.features.access.manifest import FORMAT, KEY_NEWS
-from swarm_consensus.features.access.protocol.messages import KeyNews
 
 _ADDRESS = f'{FORMAT_MARK}{FORMAT}'
 # Other kinds are skipped, so an unknown sender reaches no other decoder.

@@ -25,6 +25,10 @@ from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.core.transport.frame import FrameHeader
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.core.transport.keyring import KeyHolder, Keyring
+from swarm_consensus.features.access.history.changes import CHANGES, describe, digest
+from swarm_consensus.features.access.history.gossip import ROUND_CHANGES, KeyGossip
+from swarm_consensus.features.access.history.key_history import OVERTAKEN, KeyHistory
+from swarm_consensus.features.access.history.messages import KeyNews, KeyringChange, KeyStanding
 from swarm_consensus.features.access.manifest import MANIFEST, RECORD_PREFIX
 from swarm_consensus.features.access.messages import (
     KeyChangeRequest,
@@ -34,10 +38,6 @@ from swarm_consensus.features.access.messages import (
     KeyReportResponse,
 )
 from swarm_consensus.features.access.overheard import NewsReader, sent_by_robot
-from swarm_consensus.features.access.protocol.changes import CHANGES, describe, digest
-from swarm_consensus.features.access.protocol.gossip import ROUND_CHANGES, KeyGossip
-from swarm_consensus.features.access.protocol.history import OVERTAKEN, KeyHistory
-from swarm_consensus.features.access.protocol.messages import KeyChange, KeyNews, KeyStanding
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import (
     RESERVED_PREFIX,
@@ -54,7 +54,7 @@ _LOG_END = f'{RESERVED_PREFIX}keys0'
 _READ_COUNT_MAX, _READ_BYTES_MAX = 10_000, 4_000_000
 
 
-def log_key(swarm: str, change: KeyChange) -> str:
+def log_key(swarm: str, change: KeyringChange) -> str:
     """Return the key of a change in the store; a junk value cannot take its place."""
     return f'{LOG_PREFIX}{change.number:09d}/{digest(swarm, change)[:8].hex()}'
 

@@ -7,6 +7,8 @@ import itertools
 
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.transport.keyring import Keyring
+from swarm_consensus.features.access.history.changes import digest, signed
+from swarm_consensus.features.access.history.messages import KeyringChange
 from swarm_consensus.features.access.messages import (
     KeyChangeRequest,
     KeyChangeResponse,
@@ -14,8 +16,6 @@ from swarm_consensus.features.access.messages import (
     KeyReportRequest,
     KeyReportResponse,
 )
-from swarm_consensus.features.access.protocol.changes import digest, signed
-from swarm_consensus.features.access.protocol.messages import KeyChange
 from swarm_consensus.simulation.network import Faults
 from swarm_testing.keyed_swarm import OPERATOR, holder, secret_of, stranger_keys, swarm_keys
 from swarm_testing.virtual_swarm import Swarm, names
@@ -24,7 +24,7 @@ SWARM = 'zoo'
 
 
 def key_change(
-    after: KeyChange | None,
+    after: KeyringChange | None,
     name: str,
     *,
     role: str = '',
@@ -32,11 +32,11 @@ def key_change(
     key: int = 0,
     author: str = OPERATOR,
     swarm: str = SWARM,
-) -> KeyChange:
+) -> KeyringChange:
     """Return the signed change that follows `after`; with `role`, it admits key number `key`."""
     number, previous = (1, b'') if after is None else (after.number + 1, digest(SWARM, after))
     new = holder(name, number=key).key if role else b''
-    change = KeyChange(number, previous, name, new, role, revoke, author)
+    change = KeyringChange(number, previous, name, new, role, revoke, author)
     return signed(swarm, change, secret_of(author))
 
 
@@ -76,11 +76,11 @@ class AccessSwarm(Swarm):
         self.world.put(robot, KeyReportRequest(next(self._requests), 0, True))
         return self.outputs(robot, KeyReportResponse)[-1].report
 
-    def draft(self, robot: str, name: str, **fields: object) -> KeyChange:
+    def draft(self, robot: str, name: str, **fields: object) -> KeyringChange:
         """Return a change that follows the last one that a robot knows."""
         return key_change((None, *self.report(robot).changes)[-1], name, **fields)
 
-    def submit(self, robot: str, change: KeyChange) -> int:
+    def submit(self, robot: str, change: KeyringChange) -> int:
         """Send a change to a robot and return the response key."""
         key = next(self._requests)
         self.world.put(robot, KeyChangeRequest(key, change, 5 * SECOND))

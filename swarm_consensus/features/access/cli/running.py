@@ -15,11 +15,11 @@ from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.core.transport.rights import ROBOT
+from swarm_consensus.features.access.history.changes import describe, signed
+from swarm_consensus.features.access.history.key_history import KeyHistory
+from swarm_consensus.features.access.history.messages import KeyringChange
 from swarm_consensus.features.access.manifest import FORMAT
 from swarm_consensus.features.access.messages import KeyReport
-from swarm_consensus.features.access.protocol.changes import describe, signed
-from swarm_consensus.features.access.protocol.history import KeyHistory
-from swarm_consensus.features.access.protocol.messages import KeyChange
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient
@@ -97,7 +97,7 @@ async def change_keys(
 
 async def _read(client: AsyncioSwarmClient, timeout: float) -> KeyReport:
     """Return a report with all changes."""
-    changes: tuple[KeyChange, ...] = ()
+    changes: tuple[KeyringChange, ...] = ()
     while True:
         answer = await client.keys.read(len(changes), timeout=timeout)
         if (report := answer.report) is None:
@@ -108,7 +108,7 @@ async def _read(client: AsyncioSwarmClient, timeout: float) -> KeyReport:
             return replace(report, changes=changes)
 
 
-def _draft(swarm: Swarm, keys: Keys, order: KeyOrder, report: KeyReport) -> KeyChange:
+def _draft(swarm: Swarm, keys: Keys, order: KeyOrder, report: KeyReport) -> KeyringChange:
     """Return the unsigned change. Its signature vouches for all earlier ones, so verify them."""
     history = KeyHistory(swarm.name, keys.keyring())
     history.extend(report.changes)
@@ -130,10 +130,10 @@ def _draft(swarm: Swarm, keys: Keys, order: KeyOrder, report: KeyReport) -> KeyC
         raise ValueError(f'add --role: {", ".join(history.keyring.roles)}')
     role = role if order.key else ''
     number = history.count + 1
-    return KeyChange(number, history.head, order.name, order.key, role, revoked, keys.robot)
+    return KeyringChange(number, history.head, order.name, order.key, role, revoked, keys.robot)
 
 
-def _doubts(report: KeyReport, change: KeyChange) -> Iterator[str]:
+def _doubts(report: KeyReport, change: KeyringChange) -> Iterator[str]:
     for each in report.robots:
         if each.count > report.count:
             yield f'{each.robot} knows changes that {report.robot} lacks; ask it with --robot'
@@ -148,7 +148,7 @@ def _doubts(report: KeyReport, change: KeyChange) -> Iterator[str]:
             )
 
 
-def _notes(swarm: Swarm, report: KeyReport, change: KeyChange) -> Iterator[str]:
+def _notes(swarm: Swarm, report: KeyReport, change: KeyringChange) -> Iterator[str]:
     """Yield what the user still has to do or to know."""
     name = change.name
     named = any(robot.name == name for robot in swarm.robots)

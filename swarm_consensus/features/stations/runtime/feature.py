@@ -10,7 +10,7 @@ from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.transport.budget import TokenBucket
 from swarm_consensus.core.transport.frame import DIRECT_BIT, FrameHeader
 from swarm_consensus.core.transport.guard import NAME_CHARACTERS_MAX, FrameVerdict, Receipt
-from swarm_consensus.features.access.protocol.messages import KeyNews
+from swarm_consensus.features.access.history.messages import KeyNews
 from swarm_consensus.features.stations.messages import CallEnd, CallItem
 from swarm_consensus.features.stations.protocol.callee import Callee, spend
 from swarm_consensus.features.stations.protocol.messages import KeyRejected

@@ -24,8 +24,8 @@ from swarm_consensus.core.transport.hashes import labels_hash, swarm_hash
 from swarm_consensus.core.transport.macs import Macs
 from swarm_consensus.core.transport.signing import Signer, signed_bytes, signed_item_bytes
 from swarm_consensus.core.transport.threshold_coin import ThresholdCoin
-from swarm_consensus.features.access.protocol import changes
-from swarm_consensus.features.access.protocol.messages import KeyChange
+from swarm_consensus.features.access.history import changes
+from swarm_consensus.features.access.history.messages import KeyringChange
 from swarm_consensus.features.agreed.protocol.coin import coin_name
 from swarm_consensus.features.missions.protocol.events import COMMANDS, FACTS
 from swarm_consensus.features.missions.protocol.operations import OPERATIONS
@@ -169,6 +169,6 @@ def test_the_example_of_a_mac_follows_from_the_text_and_is_what_a_robot_sends(re
 
 
 def test_the_example_of_a_change_of_keys_has_its_digest(repository: Path) -> None:
-    change = KeyChange(1, b'', 'r2', b'', '', Signer(bytes(32)).public_key, 'alice')
+    change = KeyringChange(1, b'', 'r2', b'', '', Signer(bytes(32)).public_key, 'alice')
     change = changes.signed('team', change, bytes(range(32)))
     assert hex_blocks(repository, 'Changes of keys') == [changes.digest('team', change)]

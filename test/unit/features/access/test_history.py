@@ -11,10 +11,10 @@ from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, secret_of, swa
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.transport.keyring import Keyring
-from swarm_consensus.features.access.protocol.changes import signed
-from swarm_consensus.features.access.protocol.gossip import KeyGossip
-from swarm_consensus.features.access.protocol.history import OVERTAKEN, KeyHistory
-from swarm_consensus.features.access.protocol.messages import KeyNews
+from swarm_consensus.features.access.history.changes import signed
+from swarm_consensus.features.access.history.gossip import KeyGossip
+from swarm_consensus.features.access.history.key_history import OVERTAKEN, KeyHistory
+from swarm_consensus.features.access.history.messages import KeyNews
 
 ROBOTS = ('r1', 'r2', 'r3')
 ADMIT_BOB = key_change(None, 'bob', role='operator')

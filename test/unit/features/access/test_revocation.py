@@ -12,8 +12,8 @@ from swarm_testing.virtual_swarm import policy
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime.events import Notice
-from swarm_consensus.features.access.protocol.changes import CHANGES
-from swarm_consensus.features.access.protocol.history import OVERTAKEN
+from swarm_consensus.features.access.history.changes import CHANGES
+from swarm_consensus.features.access.history.key_history import OVERTAKEN
 from swarm_consensus.features.access.runtime import LOG_PREFIX, log_key
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Delete, Put
@@ -145,7 +145,7 @@ def test_a_robot_with_a_new_disk_learns_it_although_the_log_is_compacted(deleted
 
 def test_a_snapshot_alone_carries_the_changes(monkeypatch):
     monkeypatch.setattr(
-        'swarm_consensus.features.access.protocol.gossip.KeyGossip.news', lambda *_: []
+        'swarm_consensus.features.access.history.gossip.KeyGossip.news', lambda *_: []
     )
     swarm = AccessSwarm(snapshot_entries=10, trailing_entries=0)
     leader, away = swarm.leader, follower(swarm)
@@ -277,7 +277,7 @@ def test_a_swarm_in_which_all_agree_sends_no_news(monkeypatch):
     assert [each.count for each in swarm.report('r9').robots] == [1] * 12
     received = []
     monkeypatch.setattr(
-        'swarm_consensus.features.access.protocol.gossip.KeyGossip.receive',
+        'swarm_consensus.features.access.history.gossip.KeyGossip.receive',
         lambda *arguments: received.append(arguments),
     )
     swarm.run(6.0)

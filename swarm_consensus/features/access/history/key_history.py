@@ -12,8 +12,8 @@ from swarm_consensus.core.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.transport import curve
 from swarm_consensus.core.transport.keyring import KeyHolder, Keyring
 from swarm_consensus.core.transport.rights import MANAGE_KEYS, ROBOT
-from swarm_consensus.features.access.protocol.changes import digest, is_signed_by
-from swarm_consensus.features.access.protocol.messages import KeyChange
+from swarm_consensus.features.access.history.changes import digest, is_signed_by
+from swarm_consensus.features.access.history.messages import KeyringChange
 
 OVERTAKEN = 'another change of keys came first; check the keys and try again'
 
@@ -27,10 +27,10 @@ class KeyHistory:
     :ivar unverified: why the last offered successor of `head` was rejected; '' if there was none.
     """
 
-    def __init__(self, swarm: str, keyring: Keyring, kept: Iterable[KeyChange] = ()) -> None:
+    def __init__(self, swarm: str, keyring: Keyring, kept: Iterable[KeyringChange] = ()) -> None:
         self.swarm = swarm
         self.keyring = keyring
-        self.changes: list[KeyChange] = []
+        self.changes: list[KeyringChange] = []
         self.unverified = ''
         self._digests = [b'']
         self._holders = dict(keyring.initial)
@@ -68,14 +68,14 @@ class KeyHistory:
         keyring = Keyring(self.keyring.initial.values(), self.keyring.roles)
         return KeyHistory(self.swarm, keyring, self.changes)
 
-    def extend(self, offered: Iterable[KeyChange]) -> None:
+    def extend(self, offered: Iterable[KeyringChange]) -> None:
         """
         Accept the offered changes that continue the history; the first of two rivals wins.
 
         A valid change also vouches for the changes before it. A robot whose swarm.yaml lists only
         today's operators can therefore accept the changes of former ones.
         """
-        waiting: dict[bytes, KeyChange] = {}
+        waiting: dict[bytes, KeyringChange] = {}
         for change in offered:
             if change.number <= self.count:
                 continue
@@ -95,7 +95,7 @@ class KeyHistory:
                 self.unverified = ''
                 self._publish()
 
-    def refusal(self, change: KeyChange, robots: Collection[str]) -> str:
+    def refusal(self, change: KeyringChange, robots: Collection[str]) -> str:
         """
         Return why a new change must not be proposed, or ''.
 
@@ -119,7 +119,7 @@ class KeyHistory:
             return f'"{change.name}" has the last key that can manage keys; admit another one first'
         return ''
 
-    def _admission_refusal(self, change: KeyChange, robots: Collection[str]) -> str:
+    def _admission_refusal(self, change: KeyringChange, robots: Collection[str]) -> str:
         name, key, keyring = change.name, change.key, self.keyring
         if problem := name_problem(NameKind.ROBOT, name, 'the name'):
             return problem
@@ -139,17 +139,17 @@ class KeyHistory:
             return f'"{name}" is a station; a robot needs a name of its own'
         return ''
 
-    def _author_refusal(self, change: KeyChange) -> str:
+    def _author_refusal(self, change: KeyringChange) -> str:
         if refusal := self.keyring.refusal(change.author, MANAGE_KEYS):
             return refusal
         if not is_signed_by(self.swarm, change, self.keyring.holders[change.author].key):
             return f'the change is not signed by the key of "{change.author}" for this swarm'
         return ''
 
-    def _follows(self, change: KeyChange) -> bool:
+    def _follows(self, change: KeyringChange) -> bool:
         return change.number == self.count + 1 and change.previous == self.head
 
-    def _append(self, change: KeyChange) -> None:
+    def _append(self, change: KeyringChange) -> None:
         self.changes.append(change)
         self._digests.append(digest(self.swarm, change))
         _apply(change, self._holders, self._revoked)
@@ -158,7 +158,7 @@ class KeyHistory:
         self.keyring.update(self._holders.values(), self._revoked)
 
 
-def _apply(change: KeyChange, holders: dict[str, KeyHolder], revoked: dict[bytes, str]) -> None:
+def _apply(change: KeyringChange, holders: dict[str, KeyHolder], revoked: dict[bytes, str]) -> None:
     if change.revoked:
         revoked[change.revoked] = change.name
     # A committed change may have bypassed `refusal`, and the verifiers rely on valid keys.

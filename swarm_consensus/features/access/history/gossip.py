@@ -11,12 +11,12 @@ from collections.abc import Callable, Mapping
 
 from swarm_consensus.core.settings.parameter import MILLISECOND, SECOND
 from swarm_consensus.core.transport.keyring import Keyring
-from swarm_consensus.features.access.protocol.changes import CHANGES
-from swarm_consensus.features.access.protocol.history import KeyHistory
-from swarm_consensus.features.access.protocol.messages import (
+from swarm_consensus.features.access.history.changes import CHANGES
+from swarm_consensus.features.access.history.key_history import KeyHistory
+from swarm_consensus.features.access.history.messages import (
     ASKED_MAX,
-    KeyChange,
     KeyNews,
+    KeyringChange,
     KeyStanding,
 )
 
@@ -51,8 +51,8 @@ class KeyGossip:
         self._station_ns = -STATION_NS
         self._quiet_until_ns = 0
         # Changes that could not be accepted yet, by number: from robots, and from unknown senders.
-        self._offered: dict[int, KeyChange] = {}
-        self._unproven: dict[int, KeyChange] = {}
+        self._offered: dict[int, KeyringChange] = {}
+        self._unproven: dict[int, KeyringChange] = {}
         self._checked_ns = -UNPROVEN_NS
 
     @property
@@ -111,7 +111,7 @@ class KeyGossip:
         if now_ns >= self._station_ns + STATION_NS:
             self._station_ns, self._answer = now_ns, True
 
-    def _collect(self, pages: dict[int, KeyChange], news: KeyNews) -> list[KeyChange]:
+    def _collect(self, pages: dict[int, KeyringChange], news: KeyNews) -> list[KeyringChange]:
         """Add the changes of a message, and return all of its round once none is missing."""
         count = self._history.count
         wanted = range(count + 1, min(news.count, count + ROUND_CHANGES) + 1)
@@ -161,8 +161,8 @@ class KeyGossip:
         return last_ns + (ASK_NS if last_ns - first_ns < EAGER_NS else SELDOM_NS)
 
 
-def _pages(changes: list[KeyChange]) -> list[tuple[KeyChange, ...]]:
-    pages: list[tuple[KeyChange, ...]] = [()]
+def _pages(changes: list[KeyringChange]) -> list[tuple[KeyringChange, ...]]:
+    pages: list[tuple[KeyringChange, ...]] = [()]
     room = PAGE_BYTES
     for change in changes:
         size = len(CHANGES.encode(change))

@@ -17,7 +17,7 @@ _Bytes32 = Annotated[bytes, Bounds(length_max=32)]
 
 
 @value
-class KeyChange:
+class KeyringChange:
     """
     Admits a key, revokes one, or does both to replace it.
 
@@ -52,7 +52,7 @@ class KeyNews:
     count: _Count
     head: _Bytes32
     asked: Annotated[tuple[str, ...], Bounds(length_max=ASKED_MAX)] = ()
-    changes: Annotated[tuple[KeyChange, ...], Bounds(length_max=CHANGES_MAX)] = ()
+    changes: Annotated[tuple[KeyringChange, ...], Bounds(length_max=CHANGES_MAX)] = ()
 
 
 @value

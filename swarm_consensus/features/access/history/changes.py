@@ -9,15 +9,15 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey,
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.features.access.protocol.messages import KeyChange
+from swarm_consensus.features.access.history.messages import KeyringChange
 
-CHANGES: Codec[KeyChange] = Codec({1: KeyChange})
+CHANGES: Codec[KeyringChange] = Codec({1: KeyringChange})
 
 # Domain separation tag, so that a signature of other data is never valid for a change.
 _TAG = b'swarm_consensus/key_change/1'
 
 
-def signed_bytes(swarm: str, change: KeyChange) -> bytes:
+def signed_bytes(swarm: str, change: KeyringChange) -> bytes:
     """Return the bytes that the signature covers: the swarm's name and all other fields."""
     parts = (
         swarm.encode(),
@@ -32,13 +32,13 @@ def signed_bytes(swarm: str, change: KeyChange) -> bytes:
     return _TAG + b''.join(len(part).to_bytes(4, 'big') + part for part in parts)
 
 
-def signed(swarm: str, change: KeyChange, signing_key: bytes) -> KeyChange:
+def signed(swarm: str, change: KeyringChange, signing_key: bytes) -> KeyringChange:
     """Return the change with the signature of a private key."""
     key = Ed25519PrivateKey.from_private_bytes(signing_key)
     return replace(change, signature=key.sign(signed_bytes(swarm, change)))
 
 
-def is_signed_by(swarm: str, change: KeyChange, key: bytes) -> bool:
+def is_signed_by(swarm: str, change: KeyringChange, key: bytes) -> bool:
     """Return whether the change has a valid signature of a public key."""
     try:
         Ed25519PublicKey.from_public_bytes(key).verify(
@@ -49,12 +49,12 @@ def is_signed_by(swarm: str, change: KeyChange, key: bytes) -> bool:
     return True
 
 
-def digest(swarm: str, change: KeyChange) -> bytes:
+def digest(swarm: str, change: KeyringChange) -> bytes:
     """Return the 32 bytes that identify a change, and with it all changes before it."""
     return hashlib.blake2b(signed_bytes(swarm, change) + change.signature, digest_size=32).digest()
 
 
-def describe(change: KeyChange) -> str:
+def describe(change: KeyringChange) -> str:
     """Return what a change does, for logs and for the command line."""
     if not change.key:
         return f'{change.author} revoked the key of {change.name}'
