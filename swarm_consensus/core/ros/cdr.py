@@ -29,12 +29,13 @@ _DOUBLES = {order: np.dtype(f'{order}f8') for order in '<>'}
 
 
 def read_text(data: bytes, start: int, length: int) -> str:
-    """Decode a CDR string; raise ValueError if it is unterminated or not UTF-8."""
+    """Decode a CDR string; raise ValueError if it is not UTF-8 up to one final NUL."""
     if not length:
         return ''
     end = start + length - 1
-    if data[end : end + 1] != b'\0':
-        raise ValueError('a string is not closed')
+    # The generated code would stop at an earlier NUL, and read another string than we do.
+    if data.find(0, start, end + 1) != end:
+        raise ValueError('a string does not end at its first NUL')
     return data[start:end].decode()
 
 
@@ -88,6 +89,14 @@ class CdrReader:
         if count * _STRING_BYTES_MIN > len(self._data) - self.at:
             raise ValueError('the message ends in a sequence')
         return [self.text() for _ in range(count)]
+
+    def octets(self) -> memoryview:
+        """Return a sequence of uint8, without copying it."""
+        size = self.length()
+        if size > len(self._data) - self.at:
+            raise ValueError('the message ends in a sequence')
+        self.at += size
+        return memoryview(self._data)[self.at - size : self.at]
 
     def floats(self) -> tuple[float, ...]:
         """Return a sequence of float32."""

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from rclpy.serialization import deserialize_message
+import struct
+
 from sensor_msgs.msg import CompressedImage, Image
 
+from swarm_consensus.core.ros.cdr import ORDERS, CdrReader
 from swarm_consensus.inference.compressed import decode
-from swarm_consensus.inference.pixels import Pixels, read_image
+from swarm_consensus.inference.errors import FrameError
+from swarm_consensus.inference.pixels import Pixels, read_image, view_pixels
 
 PIXELS_MAX = 50_000_000
 
@@ -24,4 +27,24 @@ def pixels_from_serialized(kind: type, data: bytes) -> Pixels:
 
     :raises FrameError: the image cannot be decoded.
     """
-    return pixels_of(deserialize_message(data, kind))
+    try:
+        reader = CdrReader(data, ORDERS[data[:2]])
+        reader.stamp_ns()
+        reader.text()  # frame
+        if kind is CompressedImage:
+            reader.text()  # format
+            return decode(reader.octets(), PIXELS_MAX)
+        height, width, encoding = reader.length(), reader.length(), reader.text()
+        (is_bigendian,), step = reader.numbers('B', 1), reader.length()
+        items = reader.octets()
+    except (KeyError, struct.error, ValueError):
+        raise FrameError(f'the message is not a valid {kind.__name__}') from None
+    return view_pixels(
+        items,
+        encoding=encoding,
+        height=height,
+        width=width,
+        step=step,
+        is_bigendian=bool(is_bigendian),
+        pixels_max=PIXELS_MAX,
+    )

@@ -37,7 +37,7 @@ def compressed_depth_from_serialized(data: bytes) -> DepthPicture:
     try:
         reader = _after_header(data)
         form = reader.text()
-        payload = bytes(_octets(reader, data))
+        payload = bytes(reader.octets())
     except (KeyError, struct.error, ValueError):
         raise PerceptionError('bad_depth', 'the depth message is no CompressedImage') from None
     # Example: "16UC1; compressedDepth rvl". Older versions name no codec and use PNG.
@@ -74,7 +74,7 @@ def cloud_from_serialized(data: bytes) -> NDArray[np.float64]:
             fields[name] = (offset, int(datatype))
         (is_bigendian,) = reader.numbers('B', 1)
         point_step, row_step = reader.length(), reader.length()
-        points = _octets(reader, data)
+        points = reader.octets()
     except (KeyError, struct.error, ValueError):
         raise PerceptionError('bad_cloud', 'the cloud message is no PointCloud2') from None
     return points_of_cloud(
@@ -93,11 +93,6 @@ def _after_header(data: bytes) -> CdrReader:
     reader.stamp_ns()
     reader.text()
     return reader
-
-
-def _octets(reader: CdrReader, data: bytes) -> memoryview:
-    size = reader.length()
-    return memoryview(data)[reader.at : reader.at + size]
 
 
 def _decode_png(data: bytes) -> NDArray[np.uint16]:
@@ -136,11 +131,11 @@ def depth_from_serialized(data: bytes) -> DepthPicture:
         height, width = reader.length(), reader.length()
         encoding = reader.text()
         ((is_bigendian,), step) = reader.numbers('B', 1), reader.length()
-        size = reader.length()
+        items = reader.octets()
     except (struct.error, ValueError):
         raise PerceptionError('bad_depth', 'the message with the depth is no Image') from None
     return view_depth(
-        memoryview(data)[reader.at : reader.at + size],
+        items,
         encoding=encoding,
         height=height,
         width=width,
