@@ -11,7 +11,7 @@ import zlib
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.event_log.protocol import chunks, segments
-from swarm_consensus.features.event_log.protocol.mcap import Definitions
+from swarm_consensus.features.event_log.protocol.mcap import CHANNELS_MAX, Definitions
 from swarm_consensus.features.event_log.protocol.producers import ProducerRun
 from swarm_consensus.features.event_log.protocol.records import StreamRecord
 from swarm_consensus.features.event_log.protocol.segments import Origin
@@ -74,15 +74,9 @@ def decode(data: bytes) -> RecordBatch:
     :raises BatchError: the data is not a batch or is corrupt.
     """
     try:
-        batch = _decoded(data)
-    except (ValueError, IndexError, struct.error) as error:
+        return _decoded(data)
+    except ValueError as error:
         raise BatchError(f'it is damaged: {error}') from None
-    offsets = [record.offset for record in batch.records]
-    if not offsets or offsets != sorted(set(offsets)):
-        raise BatchError('its records are not in order')
-    if not batch.first <= offsets[0] <= offsets[-1] < batch.end:
-        raise BatchError('its records are from elsewhere')
-    return batch
 
 
 def _decoded(data: bytes) -> RecordBatch:
@@ -91,8 +85,12 @@ def _decoded(data: bytes) -> RecordBatch:
     if found is None or chunk is None:
         raise ValueError('the checksums are wrong')
     origin, at = found
+    if (origin.first, origin.end) != (chunk.first, chunk.last + 1):
+        raise ValueError('its records are from elsewhere')
     definitions = Definitions()
     chunks.define(data, at, definitions)
+    if len(definitions.channels) > CHANNELS_MAX:
+        raise ValueError('it has too many channels')
     records = chunks.decode(data, at, definitions.channels)
     runs = chunks.runs_of(data, at)
     return RecordBatch(origin.first, origin.end, tuple(records), tuple(runs), origin.runs)

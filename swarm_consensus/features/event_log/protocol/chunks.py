@@ -4,6 +4,9 @@ Chunks: the records of one write, stored as one MCAP chunk with one checksum.
 A private record before the messages, which other readers skip, holds what MCAP cannot: offsets,
 keys and producers. A chunk is therefore atomic. It also stores its own file position, so it can be
 found after corrupt data, and a copy inside a message payload is not mistaken for it.
+
+The checksum detects damage, but a peer or another program can compute it for any content. The
+functions that parse an intact chunk therefore raise ValueError if its content is invalid.
 """
 
 from __future__ import annotations
@@ -16,9 +19,9 @@ import zlib
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.event_log.protocol import mcap
-from swarm_consensus.features.event_log.protocol.mcap import Definitions, Opcode
+from swarm_consensus.features.event_log.protocol.mcap import Definitions, Fields, Opcode
 from swarm_consensus.features.event_log.protocol.producers import ProducerRun
-from swarm_consensus.features.event_log.protocol.records import Channel, StreamRecord
+from swarm_consensus.features.event_log.protocol.records import OFFSET_MAX, Channel, StreamRecord
 
 MARK = b'\x9e\xc3swarm\x01'
 # Fallback for records whose channel was defined in a corrupt chunk of an unindexed file.
@@ -29,7 +32,6 @@ UNKNOWN = Channel('')
 _HEAD = struct.Struct('<BQQQQIIQBQ8sIQQQIHHB')
 _CHUNK_HEAD = 49
 _MARK_AT = 58
-_CONTENTS_HEAD = _HEAD.size - _MARK_AT
 _CONTENTS = struct.Struct('<8sIQQQIHHB')
 _RUN = struct.Struct('<IIQH')
 _KEY = struct.Struct('<H')
@@ -52,6 +54,7 @@ class ChunkIndex:
     :param epoch: identifies the opening of the stream during which the chunk was written.
     :param first: first offset covered; offsets up to `last` without a record were compacted.
     :param last: last offset covered.
+    :param count: number of records.
     :param latest_ns: newest timestamp of the records.
     """
 
@@ -60,6 +63,7 @@ class ChunkIndex:
     epoch: int
     first: int
     last: int
+    count: int
     earliest_ns: int
     latest_ns: int
 
@@ -157,11 +161,14 @@ def chunk_at(data: bytes, at: int, place: int) -> ChunkIndex | None:
     if (
         (opcode, mark, written_at, compression, stored) != (Opcode.CHUNK, MARK, place, 0, size)
         or length != size + _CHUNK_HEAD - mcap.PREFIX.size
+        or size < _HEAD.size - _CHUNK_HEAD
+        or not 0 < count <= last - first + 1
+        or last > OFFSET_MAX
         or at + whole > len(data)
         or zlib.crc32(memoryview(data)[body : body + size]) != checksum
     ):
         return None
-    return ChunkIndex(place, whole, epoch, first, last, earliest_ns, latest_ns)
+    return ChunkIndex(place, whole, epoch, first, last, count, earliest_ns, latest_ns)
 
 
 def find(data: bytes, at: int, begin: int) -> ChunkIndex | None:
@@ -179,62 +186,84 @@ def find(data: bytes, at: int, begin: int) -> ChunkIndex | None:
     return None
 
 
-def _contents(data: bytes, at: int) -> tuple[int, int, int, int, bool]:
-    """Return the first run's position, first offset, message and run counts, and key flag."""
-    _, _, _, first, _, count, _, runs, keys = _CONTENTS.unpack_from(data, at + _MARK_AT)
-    return at + _MARK_AT + _CONTENTS_HEAD, first, count, runs, bool(keys)
+def _parts(data: bytes, at: int) -> tuple[Fields, int, int]:
+    """Return a reader for the runs and keys, and the start and end of the records after them."""
+    head = _HEAD.unpack_from(data, at)
+    end = at + _CHUNK_HEAD + head[4]
+    begin = min(end, at + _MARK_AT + head[9])
+    return Fields(data, at + _HEAD.size, begin), begin, end
+
+
+def _runs(fields: Fields, first: int, count: int) -> list[ProducerRun]:
+    found = []
+    for _ in range(count):
+        begin, records, number, size = _RUN.unpack(fields.bytes(_RUN.size))
+        found.append(ProducerRun(fields.bytes(size).decode(), number, first + begin, records))
+    return found
 
 
 def runs_of(data: bytes, at: int) -> list[ProducerRun]:
     """Return the producer runs of an intact chunk."""
-    place, first, _, count, _ = _contents(data, at)
-    found = []
-    for _ in range(count):
-        begin, records, number, size = _RUN.unpack_from(data, place)
-        place += _RUN.size + size
-        name = data[place - size : place].decode()
-        found.append(ProducerRun(name, number, first + begin, records))
-    return found
+    _, _, _, first, last, _, _, count, _ = _CONTENTS.unpack_from(data, at + _MARK_AT)
+    runs = _runs(_parts(data, at)[0], first, count) if count else []
+    if any(run.offset > last for run in runs):
+        raise ValueError('a run is outside its chunk')
+    return runs
 
 
 def define(data: bytes, at: int, definitions: Definitions) -> None:
     """Add the channels that an intact chunk defines to `definitions`."""
-    size = mcap.PREFIX.unpack_from(data, at + _CHUNK_HEAD)[1]
-    definitions.read(data, at + _CHUNK_HEAD + mcap.PREFIX.size + size, len(data))
+    definitions.read(data, *_parts(data, at)[1:])
 
 
 def decode(
     data: bytes, at: int, channels: Mapping[int, Channel], begin: int = 0
 ) -> list[StreamRecord]:
     """
-    Return the records of an intact chunk.
+    Return the records of an intact chunk, in the order of their offsets.
 
     :param channels: all channels defined in the file up to this chunk.
     :param begin: offset of the first record to return.
     """
-    place, first, count, runs, has_keys = _contents(data, at)
-    for _ in range(runs):
-        place += _RUN.size + _RUN.unpack_from(data, place)[3]
-    keys = ['']
-    if has_keys:
-        keys = []
-        for _ in range(count):
-            (size,) = _KEY.unpack_from(data, place)
-            place += _KEY.size + size
-            keys.append(data[place - size : place].decode())
-    else:
-        keys *= count
-    while data[place] != Opcode.MESSAGE:
+    _, _, _, first, last, count, _, runs, has_keys = _CONTENTS.unpack_from(data, at + _MARK_AT)
+    fields, place, end = _parts(data, at)
+    _runs(fields, first, runs)
+    keys = [fields.text(_KEY.size) for _ in range(count)] if has_keys else [''] * count
+    place_max = end - _MESSAGE.size
+    while place <= place_max and data[place] != Opcode.MESSAGE:
         place += mcap.PREFIX.size + mcap.PREFIX.unpack_from(data, place)[1]
     found = []
+    previous = -1
     for key in keys:
+        if place > place_max:
+            raise ValueError('a record is missing')
         _, length, number, sequence, time_ns, published_ns = _MESSAGE.unpack_from(data, place)
         content = place + _MESSAGE.size
         place += mcap.PREFIX.size + length
         offset = first + ((sequence - first) & _SEQUENCE)
+        if not (previous < offset <= last and content <= place <= end):
+            raise ValueError('a record has an invalid offset or length')
+        previous = offset
         if offset >= begin:
             channel = channels.get(number, UNKNOWN)
             found.append(
                 StreamRecord(offset, time_ns, published_ns, data[content:place], channel, key)
             )
     return found
+
+
+def message_indexes(data: bytes, chunk: ChunkIndex) -> list[tuple[int, int, int]]:
+    """
+    Return the channel ID, position and record count of each message index after a chunk.
+
+    No checksum covers the indexes. The result is empty if they are damaged.
+    """
+    place = chunk.at + mcap.PREFIX.size + mcap.PREFIX.unpack_from(data, chunk.at)[1]
+    found = []
+    while place + _INDEX.size <= chunk.end:
+        opcode, length, number, size = _INDEX.unpack_from(data, place)
+        if (opcode, length) != (Opcode.MESSAGE_INDEX, size + 6):
+            return []
+        found.append((number, place, size // _PLACE_BYTES))
+        place += _INDEX.size + size
+    return found if place == chunk.end else []

@@ -20,6 +20,8 @@ from swarm_consensus.features.event_log.protocol.records import (
 )
 
 MAGIC = b'\x89MCAP0\r\n'
+# Channel IDs have 16 bits.
+CHANNELS_MAX = 60_000
 # Foxglove accepts only this kind of schema for JSON.
 _ANY_JSON = ('jsonschema', b'{"type": "object", "properties": {}}')
 
@@ -80,13 +82,15 @@ def metadata(name: str, pairs: Mapping[str, str]) -> bytes:
 
 def metadata_index(data: bytes) -> bytes:
     """Return the index of the metadata after a file's header, or b'' if there is none."""
-    at = len(MAGIC) + PREFIX.size + PREFIX.unpack_from(data, len(MAGIC))[1]
-    opcode, size = PREFIX.unpack_from(data, at)
-    if opcode != Opcode.METADATA:
+    fields = Fields(data, len(MAGIC) + 1, len(data))
+    try:
+        fields.bytes(fields.number(8))
+        at, opcode, size, name = fields.at, fields.number(1), fields.number(8), fields.text()
+    except ValueError:
+        return b''  # no checksum covers these records
+    if opcode != Opcode.METADATA or size > len(data):
         return b''
-    name = _Fields(data, at + PREFIX.size)
-    place = _PLACE.pack(at, PREFIX.size + size)
-    return record(Opcode.METADATA_INDEX, place + text(name.text()))
+    return record(Opcode.METADATA_INDEX, _PLACE.pack(at, PREFIX.size + size) + text(name))
 
 
 def schema(number: int, channel: Channel) -> bytes:
@@ -122,11 +126,15 @@ class Definitions:
         self.channels: dict[int, Channel] = {}
 
     def read(self, data: bytes, at: int, end: int) -> int:
-        """Read the schemas and channels starting at `at`; return their end position."""
-        while at < end and data[at] in (Opcode.SCHEMA, Opcode.CHANNEL):
+        """
+        Read the schemas and channels starting at `at`; return their end position.
+
+        :raises ValueError: a record is invalid.
+        """
+        while at + PREFIX.size <= end and data[at] in (Opcode.SCHEMA, Opcode.CHANNEL):
             opcode, size = PREFIX.unpack_from(data, at)
             at += PREFIX.size
-            fields = _Fields(data, at)
+            fields = Fields(data, at, min(end, at + size))
             number = fields.number(2)
             if opcode == Opcode.SCHEMA:
                 name, encoding = fields.text(), fields.text()
@@ -140,22 +148,32 @@ class Definitions:
         return at
 
 
-class _Fields:
-    """Reader for the fields of a record with a verified checksum."""
+class Fields:
+    """
+    Reader for the fields of a record; raises ValueError if one is invalid or passes `end`.
 
-    def __init__(self, data: bytes, at: int) -> None:
+    :ivar at: position of the next field.
+    """
+
+    def __init__(self, data: bytes, at: int, end: int) -> None:
         self._data = data
-        self._at = at
+        self._end = end
+        self.at = at
 
     def bytes(self, size: int) -> bytes:
-        self._at += size
-        return self._data[self._at - size : self._at]
+        """Read raw bytes."""
+        self.at += size
+        if self.at > self._end:
+            raise ValueError('a field is longer than its record')
+        return self._data[self.at - size : self.at]
 
     def number(self, size: int) -> int:
+        """Read an unsigned integer of `size` bytes."""
         return int.from_bytes(self.bytes(size), 'little')
 
-    def text(self) -> str:
-        return self.bytes(self.number(4)).decode()
+    def text(self, size: int = 4) -> str:
+        """Read a string whose length prefix has `size` bytes."""
+        return self.bytes(self.number(size)).decode()
 
 
 def data_end() -> bytes:

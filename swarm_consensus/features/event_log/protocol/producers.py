@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.event_log.protocol.records import Appended, RecordAppend
+from swarm_consensus.features.event_log.protocol.records import NUMBER_MAX, Appended, RecordAppend
 
 # Maximum number of tracked producers; the least recently active is evicted first.
 PRODUCERS_MAX = 1_000
@@ -24,12 +24,17 @@ class ProducerRun:
 
     :param number: producer's sequence number of the first record.
     :param offset: offset of the first record.
+    :raises ValueError: a number is out of range.
     """
 
     producer: str
     number: int
     offset: int
     count: int
+
+    def __post_init__(self) -> None:
+        if max(self.number, self.offset) + self.count > NUMBER_MAX:
+            raise ValueError('the numbers of a producer are out of range')
 
 
 class Producers:

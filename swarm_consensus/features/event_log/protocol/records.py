@@ -10,6 +10,8 @@ from swarm_consensus.features.event_log.settings import StreamSettings
 KEY_BYTES_MAX = 500
 PRODUCER_CHARACTERS_MAX = 100
 NUMBER_MAX = 2**63 - 1
+# Larger offsets in a file or from a peer are invalid, so that appending never overflows.
+OFFSET_MAX = 2**62
 # Key in a channel's metadata.
 QOS_KEY = 'offered_qos_profiles'
 _QOS_COMMENT = f'# {QOS_KEY}: '.encode()

@@ -11,15 +11,16 @@ from __future__ import annotations
 from array import array
 from collections import Counter
 from collections.abc import Iterable
+from contextlib import suppress
 import struct
 import zlib
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.event_log.protocol import chunks, mcap
 from swarm_consensus.features.event_log.protocol.chunks import ChunkIndex
-from swarm_consensus.features.event_log.protocol.mcap import Definitions, Opcode
+from swarm_consensus.features.event_log.protocol.mcap import Definitions, Fields, Opcode
 from swarm_consensus.features.event_log.protocol.producers import ProducerRun
-from swarm_consensus.features.event_log.protocol.records import Channel
+from swarm_consensus.features.event_log.protocol.records import OFFSET_MAX, Channel
 
 FORMAT = 1
 SUFFIX = '.mcap'
@@ -114,11 +115,15 @@ def read_origin(data: bytes) -> tuple[Origin, int] | None:
         return None
     if form > FORMAT:
         raise FormatError(f'it has format {form}, and this release knows {FORMAT}; update it')
-    runs, place = [], _ORIGIN.size
-    for _ in range(count):
-        number, offset, records, length = _RUN.unpack_from(content, place)
-        place += _RUN.size + length
-        runs.append(ProducerRun(content[place - length : place].decode(), number, offset, records))
+    if end > OFFSET_MAX:
+        return None
+    runs, fields = [], Fields(content, _ORIGIN.size, size)
+    try:
+        for _ in range(count):
+            number, offset, records, length = _RUN.unpack(fields.bytes(_RUN.size))
+            runs.append(ProducerRun(fields.bytes(length).decode(), number, offset, records))
+    except ValueError:
+        return None
     return Origin(epoch, first, end, latest_ns, tuple(runs)), at + size
 
 
@@ -186,24 +191,36 @@ def contents_of(data: bytes, first: int, compacted: bool) -> Contents:
     origin = read_origin(data)
     found = Contents(first, 0 if origin is None else origin[1])
     definitions = Definitions()
+    at = found.end
     while True:
-        at = found.end
         chunk = chunks.chunk_at(data, at, at)
         if chunk is None and not _is_end(data, at):
             chunk = chunks.find(data, at, 0)
         if chunk is None:
             break
-        if chunk.at > at or (chunk.first > found.next and not compacted):
+        at = chunk.end
+        if chunk.first < found.next or not _define(data, chunk, definitions):
+            continue  # skipped like a chunk with a wrong checksum
+        if chunk.at > found.end or (chunk.first > found.next and not compacted):
             found.gaps.append(Gap(found.next, chunk.first))
-        chunks.define(data, chunk.at, definitions)
         found.add(chunk)
     summary = mcap.summary_of(data)
     if summary is not None:
         # Also read the channels from the summary, in case their defining chunk is corrupt.
-        definitions.read(data, *summary)
+        with suppress(ValueError):
+            definitions.read(data, *summary)
     found.channels = definitions.channels
     found.closed = origin is not None and _is_end(data, found.end)
     return found
+
+
+def _define(data: bytes, chunk: ChunkIndex, definitions: Definitions) -> bool:
+    """Add the channels of a chunk to `definitions`; return whether they are valid."""
+    try:
+        chunks.define(data, chunk.at, definitions)
+    except ValueError:
+        return False
+    return True
 
 
 def _is_end(data: bytes, at: int) -> bool:
@@ -222,7 +239,8 @@ def count_of(data: bytes) -> int:
         opcode, size = mcap.PREFIX.unpack_from(data, at)
         at += mcap.PREFIX.size
         if opcode == Opcode.STATISTICS:
-            return int.from_bytes(data[at : at + 8], 'little')
+            count = int.from_bytes(data[at : at + 8], 'little')
+            return count if count <= len(data) else -1
         at += size
     return -1
 
@@ -235,7 +253,7 @@ def index(data: bytes, contents: Contents) -> bytes:
     """
     counts: Counter[int] = Counter()
     indexes = []
-    earliest_ns = 0
+    earliest_ns = total = 0
     for at in contents.at:
         chunk = chunks.chunk_at(data, at, at)
         if chunk is None:
@@ -243,13 +261,10 @@ def index(data: bytes, contents: Contents) -> bytes:
         length = mcap.PREFIX.size + mcap.PREFIX.unpack_from(data, at)[1]
         earliest_ns = min(earliest_ns or chunk.earliest_ns, chunk.earliest_ns)
         places = []
-        place = at + length
-        while place < chunk.end:
-            size = mcap.PREFIX.unpack_from(data, place)[1]
-            number = int.from_bytes(data[place + 9 : place + 11], 'little')
-            counts[number] += (size - 6) // 16
+        for number, place, count in chunks.message_indexes(data, chunk):
+            counts[number] += count
             places.append(_INDEX_PLACE.pack(number, place))
-            place += mcap.PREFIX.size + size
+        total += chunk.count
         size = length - 49
         head = _CHUNK_INDEX.pack(
             *(chunk.earliest_ns, chunk.latest_ns, at, length, len(places) * _INDEX_PLACE.size)
@@ -258,7 +273,7 @@ def index(data: bytes, contents: Contents) -> bytes:
         indexes.append(mcap.record(Opcode.CHUNK_INDEX, b''.join([head, *places, rest])))
     channels = contents.channels
     statistics = _STATISTICS.pack(
-        *(counts.total(), len(channels)),
+        *(total, len(channels)),
         *(len(channels), 0, 1, len(indexes), earliest_ns, contents.newest_ns),
         len(counts) * _COUNT.size,
     ) + _joined(_COUNT.pack(*each) for each in sorted(counts.items()))

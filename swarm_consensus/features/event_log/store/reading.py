@@ -9,6 +9,7 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections import OrderedDict
 from collections.abc import Iterator
+from contextlib import contextmanager
 import errno
 
 from swarm_consensus.core.storage.files import Files
@@ -47,6 +48,15 @@ class Segment:
         self.first = first
         self.size = size
         self.origin: Origin | None = None
+
+
+@contextmanager
+def parsing(segment: Segment) -> Iterator[None]:
+    """Raise StreamError for a chunk that is invalid although its checksum is right."""
+    try:
+        yield
+    except ValueError as error:
+        raise StreamError(f'{segment.name}: has invalid content: {error}; remove it') from None
 
 
 class StreamReader:
@@ -209,11 +219,11 @@ class StreamReader:
                     break
                 first = contents.first[chunk]
             data = self._chunk(segment, contents, chunk)
-            found = chunks.decode(data, 0, contents.channels, first)
-            if found:
-                records += found
-                runs += runs_from(chunks.runs_of(data, 0), first)
-                size, end = size + len(data), found[-1].offset + 1
+            with parsing(segment):
+                if found := chunks.decode(data, 0, contents.channels, first):
+                    records += found
+                    runs += runs_from(chunks.runs_of(data, 0), first)
+                    size, end = size + len(data), found[-1].offset + 1
             if size >= bytes_max:
                 break
         if not records:
@@ -246,7 +256,8 @@ class StreamReader:
         if chunk >= len(contents.at):
             return []
         data = self._chunk(segment, contents, chunk)
-        return chunks.decode(data, 0, contents.channels, offset)
+        with parsing(segment):
+            return chunks.decode(data, 0, contents.channels, offset)
 
     def _chunk(self, segment: Segment, contents: Contents, chunk: int) -> bytes:
         at = contents.at[chunk]

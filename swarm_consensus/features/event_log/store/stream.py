@@ -14,7 +14,7 @@ import errno
 from swarm_consensus.core.storage.files import UNFINISHED, Files
 from swarm_consensus.features.event_log.protocol import chunks, segments
 from swarm_consensus.features.event_log.protocol.batches import RecordBatch
-from swarm_consensus.features.event_log.protocol.mcap import END
+from swarm_consensus.features.event_log.protocol.mcap import CHANNELS_MAX, END
 from swarm_consensus.features.event_log.protocol.producers import ProducerRun, Producers
 from swarm_consensus.features.event_log.protocol.records import (
     Appended,
@@ -29,7 +29,7 @@ from swarm_consensus.features.event_log.store.errors import (
     StreamError,
     StreamFullError,
 )
-from swarm_consensus.features.event_log.store.reading import Segment, StreamReader
+from swarm_consensus.features.event_log.store.reading import Segment, StreamReader, parsing
 
 # A record without data is a tombstone. It is kept this long so that readers see it.
 REMOVED_NS = 24 * 3600 * 1_000_000_000
@@ -37,8 +37,8 @@ REMOVED_NS = 24 * 3600 * 1_000_000_000
 _CHUNK_BYTES = 1 << 18
 
 _FULL = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
-# Channel IDs have 16 bits.
-_CHANNELS_MAX = 60_000
+# Epochs have 32 bits.
+_EPOCH_MAX = 2**32 - 1
 
 
 def newest_of(records: Iterable[StreamRecord]) -> dict[str, int]:
@@ -134,9 +134,12 @@ class Stream(StreamReader):
         data = self._files.read(last.name)
         contents = self._contents_of(last)
         counted = segments.count_of(data)
-        if counted >= 0 and last.first + counted > contents.next:
+        # A compacted file is the last one only if later files were lost. A new file within its
+        # range would be removed as a leftover.
+        end = max(last.first + counted, self._origin(last).end)
+        if end > contents.next:
             # The file was closed cleanly, so this is not a torn write.
-            self._end = last.first + counted
+            self._end = end
             self._is_over = True
         elif contents.gaps or segments.read_origin(data) is None:
             self._is_over = True
@@ -155,7 +158,7 @@ class Stream(StreamReader):
                 f'stream {self._name}: {last.name} is damaged; its readable records are still '
                 f'served, and new records start at {self.end} in another file'
             )
-        self._epoch = max(contents.epoch, self._origin(last).epoch) + 1
+        self._epoch = min(max(contents.epoch, self._origin(last).epoch) + 1, _EPOCH_MAX)
         self._recall()
 
     def _recall(self) -> None:
@@ -168,9 +171,10 @@ class Stream(StreamReader):
         found = segments.read_origin(data[0])
         self._producers = Producers(() if found is None else found[0].runs)
         for segment, content in zip(self._segments[begin:], data, strict=True):
-            for at in self._contents_of(segment).at:
-                for run in chunks.runs_of(content, at):
-                    self._producers.note(run)
+            with parsing(segment):
+                for at in self._contents_of(segment).at:
+                    for run in chunks.runs_of(content, at):
+                        self._producers.note(run)
 
     # -- writing ----------------------------------------------------------------------------------
 
@@ -257,10 +261,11 @@ class Stream(StreamReader):
         now_ns: int,
         span: tuple[int, int] | None = None,
     ) -> None:
-        active = self._active(now_ns)
+        channels = dict.fromkeys([each.channel for each in records])
+        active = self._active(now_ns, len(channels))
         contents = self._contents_of(active)
         numbers = {channel: number for number, channel in contents.channels.items()}
-        new = [each for each in dict.fromkeys([x.channel for x in records]) if each not in numbers]
+        new = [each for each in channels if each not in numbers]
         # Do not use the count: after a rollback and an update, a channel can have two IDs.
         unused = max(contents.channels, default=0) + 1
         numbers.update({channel: unused + place for place, channel in enumerate(new)})
@@ -294,14 +299,14 @@ class Stream(StreamReader):
 
     # -- segments ---------------------------------------------------------------------------------
 
-    def _active(self, now_ns: int) -> Segment:
-        """Return the segment to write to."""
+    def _active(self, now_ns: int, channels: int) -> Segment:
+        """Return the segment to write to, which has room for this many more channels."""
         if self._segments and not self._is_over:
             last = self._segments[-1]
             contents = self._contents_of(last)
             if (
                 contents.end < self.settings.segment_bytes
-                and len(contents.channels) < _CHANNELS_MAX
+                and max(contents.channels, default=0) + channels <= CHANNELS_MAX
             ):
                 return last
         self._begin_segment()
