@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from itertools import chain
 from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Any
@@ -12,8 +13,13 @@ from swarm_consensus.core.node.consensus_settings import robot_from
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.core.runtime.ports import Clock, Transport
 from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.settings.consensus_parameters import (
+    CONSENSUS_PARAMETERS,
+    named_parameters,
+)
 from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.core.settings.swarm_paths import expanded
+from swarm_consensus.core.settings.value_check import check_value
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.storage.recovery import Opened
 
@@ -95,7 +101,12 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
     if values.get('keys_folder') and keys_folder is not None:
         values['keys_folder'] = keys_folder
     try:
+        for parameter in chain(CONSENSUS_PARAMETERS, named_parameters(values)):
+            if parameter.name in values:
+                check_value(parameter, values[parameter.name])
         known = values[KNOWN_FORMAT]
+        if type(known) is not int:
+            raise ValueError(f'{KNOWN_FORMAT} is not a number')
         values['format_max'] = min(values['format_max'] or known, known)
         config, keys = robot_from(values)
         arguments: dict[str, Any] = {}

@@ -9,14 +9,14 @@ their data is a checksum, whose size is the data offset, followed by msgpack.
 from __future__ import annotations
 
 from collections.abc import Iterator
+import io
 import os
 from pathlib import Path
 import struct
 from typing import IO, Any, Self, cast
 import zlib
 
-from mcap.exceptions import McapError
-from mcap.records import Channel, Message
+from mcap.records import Channel, McapRecord, Message
 from mcap.stream_reader import StreamReader
 from mcap.writer import CompressionType, IndexType, Writer
 import msgspec
@@ -115,6 +115,28 @@ class JournalWriter:
         self.close()
 
 
+class McapInput(io.BufferedReader):
+    """An open file whose reads allocate no more than its size, whatever length a record claims."""
+
+    def __init__(self, path: Path) -> None:
+        super().__init__(io.FileIO(path))
+        self._size = os.fstat(self.fileno()).st_size
+
+    def read(self, size: int | None = -1, /) -> bytes:
+        """Read at most `size` bytes."""
+        return super().read(size and min(size, self._size))
+
+    def records(self, validate_crcs: bool = False) -> Iterator[McapRecord]:
+        """Yield the records; raise ValueError at the first one that is invalid."""
+        try:
+            yield from StreamReader(self, validate_crcs=validate_crcs).records
+        except OSError:
+            raise
+        # mcap and its compression libraries have no common error type.
+        except Exception as error:
+            raise ValueError(str(error)) from error
+
+
 def read_journal(path: Path) -> Iterator[Any]:
     """
     Yield the data of each message in order; a truncated file is read up to its end.
@@ -125,8 +147,8 @@ def read_journal(path: Path) -> Iterator[Any]:
     """
     ours: set[int] = set()
     count = 0
-    with open(path, 'rb') as file:
-        records = StreamReader(file).records
+    with McapInput(path) as file:
+        records = file.records()
         while True:
             at = file.tell()
             try:
@@ -140,7 +162,7 @@ def read_journal(path: Path) -> Iterator[Any]:
                     data = _unpacked(record.data)
             except JournalError:
                 raise
-            except (McapError, msgspec.MsgspecError, struct.error, ValueError) as error:
+            except (msgspec.MsgspecError, struct.error, ValueError, RecursionError) as error:
                 if not ours:
                     reason = str(error) if path.stat().st_size else 'it is empty'
                     raise JournalError(f'{path}: no recording: {reason}') from None

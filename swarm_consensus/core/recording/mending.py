@@ -7,9 +7,8 @@ import os
 from pathlib import Path
 import shutil
 
-from mcap.stream_reader import StreamReader
-
 from swarm_consensus.core.recording.growing_file import END, MAGIC
+from swarm_consensus.core.recording.journal import McapInput
 
 
 def mend(path: Path) -> Path | None:
@@ -25,12 +24,10 @@ def mend(path: Path) -> Path | None:
         file.seek(max(0, size - len(MAGIC)))
         if size > len(MAGIC) and file.read() == MAGIC:
             return None
-        file.seek(0)
         whole = 0
-        # Each compression library raises its own errors for a truncated chunk.
-        with suppress(Exception):
-            for _ in StreamReader(file, validate_crcs=True).records:
-                whole = file.tell()
+        with McapInput(path) as reader, suppress(ValueError):
+            for _ in reader.records(validate_crcs=True):
+                whole = reader.tell()
         if not whole:
             raise ValueError(f'{path}: no recording, or nothing in it can be read')
         rest = path.with_name(f'{path.name}.rest')

@@ -9,7 +9,10 @@ from dataclasses import replace
 from pathlib import Path
 from random import Random
 import re
+import traceback
 from typing import Any
+
+import msgspec
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
@@ -21,7 +24,6 @@ from swarm_consensus.core.recording.former_names import FORMER_NAMES, FORMER_TEX
 from swarm_consensus.core.recording.journal import JournalDamaged, JournalError, read_journal
 from swarm_consensus.core.recording.recorder import FORMAT, VALUES, Make, RecordedCall
 from swarm_consensus.core.recording.tape import Sent, sent
-from swarm_consensus.core.recording.values import ValueFormError
 from swarm_consensus.core.runtime.events import Input, Output
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.storage.port import Recovered
@@ -59,6 +61,12 @@ _NESTED_NAME = re.compile(r"""('(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")|\w+(?=\()|(?
 
 # The text of a `Notice`, which a release may reword.
 _NOTICE_TEXT = re.compile(r"""^Notice\(text=(?:'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")""")
+
+_INVALID = (ValueError, TypeError, LookupError, RecursionError, msgspec.MsgspecError)
+# The start of each call: its method, clock readings, rejected writes and sent frames.
+_Taped = tuple[RecordedCall, list[int], list[int], list[Sent]]
+# The rest of a step: inputs, outputs and slow writes. Earlier releases lack the last.
+_STEP_PARTS = (list[Any], list[str], list[int])
 
 
 @value
@@ -224,8 +232,11 @@ class _Calls:
             for recorded in self._journal:
                 self.number += 1
                 with self.naming():
-                    call, times, *_ = recorded
-                    self._last = RecordedCall(call)
+                    self._last, times, _, _ = msgspec.convert(recorded[:4], _Taped)
+                    if self._last is RecordedCall.STEP:
+                        parts = _STEP_PARTS[: max(2, len(recorded) - 4)]
+                        for part, kind in zip(recorded[4:], parts, strict=True):
+                            msgspec.convert(part, kind)
                     if times:
                         self.seconds = (times[-1] - start_ns) / SECOND
                 yield self._last, recorded
@@ -237,7 +248,7 @@ class _Calls:
         """Convert parse errors into a `JournalError` that names the call."""
         try:
             yield
-        except (ValueError, TypeError, IndexError) as error:
+        except _INVALID as error:
             raise JournalError(f'{self._path}: call {self.number} is invalid: {error}') from None
 
     def result(self, frames: int, decisions: Sequence[Decision]) -> Replayed:
@@ -266,7 +277,8 @@ def replay(
     :param make: returns the runtime factory for the recording's header. If it raises
         `OtherRelease`, the recording is only read.
     :param extract: returns the values to keep from the inputs and outputs of one step.
-    :raises JournalError: if the file is not a recording or its header is corrupt.
+    :raises JournalError: if the file is not a recording, its content is invalid, or the runtime
+        raises an exception; the message then has the traceback.
     :raises OSError: if the file cannot be read.
     """
     calls = _Calls(path)
@@ -311,6 +323,14 @@ def replay(
         divergence = Divergence(
             calls.number, calls.seconds, other.what, other.recorded, other.replayed
         )
+    except JournalError:
+        raise
+    # The inputs are not validated again, so that a replay also repeats a crash of the robot.
+    except Exception as error:
+        raise JournalError(
+            f'{path}: the robot crashes in call {calls.number}; it did so when it was recorded, or '
+            f'the file was edited\n{traceback.format_exc().rstrip()}'
+        ) from error
     return replace(calls.result(frames, decisions), divergence=divergence, extracted=(*extracted,))
 
 
@@ -329,13 +349,13 @@ def _read(calls: _Calls) -> Replayed:
 
 def _begun(path: Path, first: Any) -> Begun:
     try:
-        call, _, _, _, data = first
+        (call, _, _, _), (data,) = msgspec.convert(first[:4], _Taped), first[4:]
         if call != RecordedCall.BEGIN or data['format'] != FORMAT:
             raise JournalError(f'{path}: recorded in another format than {FORMAT}')
         return Begun(
-            data['robot'],
-            data['settings'],
-            data['incarnation'],
+            msgspec.convert(data['robot'], str),
+            msgspec.convert(data['settings'], dict[str, Any]),
+            msgspec.convert(data['incarnation'], int),
             VALUES.value(data['restored']),
             VALUES.value(data['records']),
             data['records_lost'],
@@ -343,11 +363,9 @@ def _begun(path: Path, first: Any) -> Begun:
             # The first release neither recorded nor used this field.
             data.get('before'),
         )
-    except (KeyError, TypeError, ValueFormError) as error:
-        raise JournalError(f'{path}: its header is invalid: {error}') from None
-    except ValueError as error:
-        if isinstance(error, JournalError):
-            raise
+    except JournalError:
+        raise
+    except _INVALID as error:
         raise JournalError(f'{path}: its header is invalid: {error}') from None
 
 
