@@ -66,7 +66,7 @@ def package_share(package: str) -> Path:
     """
     for prefix in _prefixes():
         share = prefix / 'share' / package
-        if package and share.is_dir():
+        if package and os.path.isdir(share):
             return share
     source = Path(__file__).resolve().parents[3]
     if package == 'swarm_consensus' and (source / 'package.xml').is_file():
@@ -83,6 +83,13 @@ def _prefixes() -> Iterator[Path]:
 
 def missing(path: Path) -> str:
     """Return why a path is not a readable file, or '' if it is."""
+    try:
+        return _missing(path)
+    except OSError as error:  # such as a name that is too long, or a closed directory
+        return f'{path} cannot be read: {error.strerror}'
+
+
+def _missing(path: Path) -> str:
     if path.is_file():
         return '' if os.access(path, os.R_OK) else f'{path} cannot be read'
     if path.is_dir():

@@ -154,7 +154,13 @@ def compose(text: str) -> yaml.Node | None:
             # libyaml is recursive, and a stack overflow crashes the process without an exception.
             if _depth(text) <= DEPTH_MAX:
                 return yaml.compose(text, Loader=yaml.CSafeLoader)
-    return yaml.compose(text, Loader=yaml.SafeLoader)
+    loader = yaml.SafeLoader(text)
+    try:
+        return loader.get_single_node()
+    except (ValueError, OverflowError):
+        # PyYAML does not check the range of an escape such as "\UFFFFFFFF", or of a version.
+        problem, mark = 'a number is out of range', loader.get_mark()
+        raise yaml.MarkedYAMLError(problem=problem, problem_mark=mark) from None
 
 
 def _depth(text: str) -> int:
