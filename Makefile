@@ -36,7 +36,7 @@ unexport PYTHONDONTWRITEBYTECODE
 SET_UP = python=$$(sh build_support/find_python.sh) && \
 	"$$python" build_support/set_up.py $(VENV)
 
-.PHONY: help demo demo-search demo-gazebo gazebo test check bench soak lint docs set-up clean
+.PHONY: help demo demo-search demo-gazebo gazebo test check bench soak fuzz lint docs set-up clean
 
 help:  ## this list
 	@echo 'make <target> [ROS=jazzy] [PYTHON=/path/to/python3]'
@@ -115,6 +115,12 @@ soak:  ## the long tests, and many seeds of the simulations and random tests (SE
 			test/node/features/event_log/test_event_log_faults.py test/node/test_extreme_values.py \
 			test/node/features/objects/test_extreme_perception.py || status=1; \
 	exit $$status
+
+DURATION ?= 600
+
+fuzz:  ## fuzz each decoder with atheris for DURATION seconds (ONLY=name for one of them)
+	@$(SET_UP) demo view fuzz
+	@PYTHONPATH='$(CURDIR)/tools' $(BIN)/python -m fuzz --seconds $(DURATION) $(if $(ONLY),--only $(ONLY))
 
 # mypy leaves a core free. Else each worker of pytest would compile the same modules. What is wrong
 # with them the run itself says.

@@ -143,6 +143,8 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
     'docs': ('furo >= 2024.8', 'myst-parser >= 4.0', 'sphinx >= 8.0'),
     # `swarm feed`: video files and webcams, recordings.
     'feed': ('av >= 18', 'rosbags >= 0.11'),
+    # `make fuzz`.
+    'fuzz': ('atheris >= 3.0',),
     # `swarm log export` to Kafka.
     'kafka': ('confluent-kafka >= 2.16',),
     # Semantic search of memories; tokenizers 1.0 has a different API.

@@ -1,0 +1,1 @@
+"""Coverage-guided fuzzing of our decoders; see "Fuzzing" in docs/development.md."""
