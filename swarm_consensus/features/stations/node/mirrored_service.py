@@ -28,6 +28,8 @@ from swarm_consensus.features.stations.node.calls import StationCalls
 # How long a service outlives its last client, since commands come in quick succession.
 LINGER_S = 10.0
 REFUSED_GOALS_MAX = 1000
+# Open calls for one request, which a client repeats every second while it waits.
+ATTEMPTS_MAX = 3
 
 
 @dataclass(frozen=True)
@@ -62,6 +64,8 @@ class MirroredService:
         self._type = endpoint.load_type()
         self._service: Service | None = None
         self._called_at: float | None = None
+        # The open calls of each request id, oldest first.
+        self._attempts: dict[str, list[int]] = {}
         # By goal id: the call for the result, and the requests that wait for it.
         self._results: dict[bytes, tuple[int, list[Any]]] = {}
 
@@ -106,9 +110,17 @@ class MirroredService:
         if self._endpoint.part is ActionPart.GET_RESULT:
             self._get_result(request, header)
             return
-        key = self._endpoint.number, getattr(request, 'request_id', '') or (context.robot,)
+        request_id = getattr(request, 'request_id', '')
+        key = self._endpoint.number, request_id or (context.robot,)
         context.attempts.begin(key)
-        self._open(request, partial(self._on_end, self._service, key, request, header))
+        call = self._open(request, partial(self._on_end, self._service, key, request, header))
+        if request_id:
+            calls = self._attempts.setdefault(request_id, [])
+            calls.append(call)
+            if len(calls) > ATTEMPTS_MAX:
+                # The first call stays, or a link that is slower than the repetitions would starve.
+                context.calls.cancel(calls.pop(1))
+                context.attempts.interrupted(key)
 
     def _open(self, request: Any, ended: Callable[[Any, CallEnded], None]) -> int:
         """Open a call; `ended` gets its response, or None, and its end."""
@@ -141,6 +153,10 @@ class MirroredService:
         response: Any,
         end: CallEnded,
     ) -> None:
+        if request_id := getattr(request, 'request_id', ''):
+            self._attempts[request_id].remove(end.call)
+            if not self._attempts[request_id]:
+                del self._attempts[request_id]
         attempts = self._context.attempts
         if response is not None:
             attempts.answered(key)

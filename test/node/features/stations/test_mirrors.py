@@ -32,6 +32,7 @@ from swarm_consensus.features.stations.messages import (
 from swarm_consensus.features.stations.node.mirrors import RobotMirrors
 from swarm_consensus.features.stations.node.report import StationReport
 from swarm_consensus.msg import Decision, SwarmStatus
+from swarm_consensus.srv import Propose
 
 FILE = """
 swarm: yard
@@ -256,6 +257,14 @@ def test_a_refused_repetition_of_a_request_that_may_have_run_is_unknown(bench, f
     bench.until(asked.done)
     assert asked.result().status is Status.UNKNOWN
     client.close()
+
+
+def test_a_waiting_request_holds_few_calls_and_keeps_its_first(bench):
+    client = bench.user.create_client(Propose, '/r1/propose')
+    bench.until(client.service_is_ready)
+    for _ in range(10):
+        client.call_async(Propose.Request(request_id='same'))
+    bench.until(lambda: [each.call for each in bench.calls('propose')] == [1, 9, 10])
 
 
 def test_a_robot_on_the_same_graph_is_not_mirrored_and_a_guest_is(bench):
