@@ -10,6 +10,7 @@ no registry that the tests use. A member broadcasts frames, and prints whom it h
 
 from __future__ import annotations
 
+from datetime import datetime
 import json
 from pathlib import Path
 import signal
@@ -18,6 +19,9 @@ import sys
 import time
 from typing import Any
 
+from cryptography import x509
+from cryptography.hazmat.primitives.hashes import SHA256
+from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 import zenoh
 
 from swarm_consensus.core.link.port import FrameLink, open_link
@@ -38,6 +42,18 @@ def make_certificates(directory: Path, router: str = '127.0.0.1') -> Path:
     directory.mkdir(exist_ok=True)
     subprocess.run(['sh', '-ec', script], cwd=directory, check=True, capture_output=True)
     return directory / 'tls'
+
+
+def expire(certificates: Path, name: str) -> None:
+    """Replace a certificate with one that has expired long ago."""
+    file = certificates / f'{name}.pem'
+    old = x509.load_pem_x509_certificate(file.read_bytes())
+    dates = datetime(2000, 1, 1), datetime(2001, 1, 1)
+    builder = x509.CertificateBuilder(
+        old.issuer, old.subject, old.public_key(), 1, *dates, list(old.extensions)
+    )
+    key = load_pem_private_key((certificates / 'ca.key').read_bytes(), None)
+    file.write_bytes(builder.sign(key, SHA256()).public_bytes(Encoding.PEM))
 
 
 def router_config(directory: Path) -> zenoh.Config:

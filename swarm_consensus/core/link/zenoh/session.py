@@ -9,6 +9,7 @@ opens, scouts only every 8 s, and its connections back off exponentially during 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 import threading
 
 import zenoh
@@ -25,6 +26,8 @@ UNANSWERED_MAX = 4
 UNCONNECTED_MAX = 10
 # Periods between two searches for the cause of a missing connection.
 DIAGNOSIS_PERIODS = 4
+# Closing a TCP connection that is cut off takes 10 s, and a node has less time to end.
+CLOSE_S_MAX = 3.0
 PORT_TRIES, PORT_RETRY_S = 15, 0.1
 
 
@@ -44,12 +47,12 @@ class SessionKeeper:
         # The user of the session sets these, and each check clears them.
         self.has_sent = self.has_received = False
         self._connected = False
-        self._open_problem = ''
+        self._open_problem = self._failure = ''
         self._causes: tuple[str, ...] = ()
         self._had_fixed_port = False
         self._closing = threading.Event()
         self._threads = [
-            threading.Thread(target=work, name='zenoh', daemon=True)
+            threading.Thread(target=self._run, args=(work,), name='zenoh', daemon=True)
             for work in (self._keep_open, self._diagnose)
         ]
         for thread in self._threads:
@@ -63,9 +66,16 @@ class SessionKeeper:
 
     def problems(self) -> tuple[str, ...]:
         """Return why there is no connection, as far as that is known."""
-        if problem := self._open_problem:
+        if problem := self._failure or self._open_problem:
             return (problem,)
         return () if self._connected else self._causes
+
+    def _run(self, work: Callable[[], None]) -> None:
+        try:
+            work()
+        except Exception as error:
+            self._failure = f'a thread of the Zenoh link has failed; restart the node: {error!r}'
+            raise
 
     def _keep_open(self) -> None:
         while not self._closing.is_set():
@@ -76,13 +86,17 @@ class SessionKeeper:
             if session is None:
                 self._closing.wait(CHECK_PERIOD_S)
                 continue
-            with session:
+            try:
                 self._opened(session)
                 self.session = session
                 self._watch(session, addresses)
+            finally:
                 with self.lock:
                     self.session = None
                 self._connected = False
+                closer = threading.Thread(target=_close, args=(session,), name='zenoh', daemon=True)
+                closer.start()
+                closer.join(CLOSE_S_MAX if self._closing.is_set() else CHECK_PERIOD_S)
 
     def _addresses(self) -> dict[str, str]:
         """Return the address of each interface that the link may use, except loopback."""
@@ -157,3 +171,9 @@ class SessionKeeper:
     def _is_own(self, zid: zenoh.ZenohId) -> bool:
         with self.lock:
             return self.session is not None and str(self.session.zid()) == str(zid)
+
+
+def _close(session: zenoh.Session) -> None:
+    # Zenoh raises after a timeout if a peer is out of reach; the session is closed nevertheless.
+    with suppress(zenoh.ZError):
+        session.close()  # type: ignore[no-untyped-call]

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import json
 import shutil
-import subprocess
 import sys
 
 import pytest
-from swarm_testing.zenoh_network import make_certificates, zenoh_link
+from swarm_testing.zenoh_network import expire, make_certificates, zenoh_link
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.link.zenoh.certificates import certificate_files, date_problem
@@ -93,9 +92,7 @@ def test_a_missing_package_is_a_warning_here_and_an_error_on_the_robot(check, mo
 
 def test_an_expired_certificate_is_named_but_does_not_keep_the_link_from_opening(check, tls):
     assert date_problem(certificate_files(str(tls), 'robot_1')) == ''
-    command = 'openssl x509 -in robot_1.pem -CA ca.pem -CAkey ca.key -days 0 -out expired.pem'
-    subprocess.run(command.split(), cwd=tls, check=True, capture_output=True)
-    (tls / 'expired.pem').replace(tls / 'robot_1.pem')
+    expire(tls, 'robot_1')
     code, printed = check(certificates='tls')
     assert code == 0 and 'robot_1.pem is valid from' in printed
     zenoh_link('robot_1', certificates=str(tls), discovery='off').destroy()

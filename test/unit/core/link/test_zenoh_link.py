@@ -12,7 +12,7 @@ import time
 
 import pytest
 from swarm_testing.patience import WAIT_S
-from swarm_testing.zenoh_network import frame, make_certificates, router_config, zenoh_link
+from swarm_testing.zenoh_network import expire, frame, make_certificates, router_config, zenoh_link
 import zenoh
 
 from swarm_consensus.core.link.zenoh import session
@@ -40,7 +40,15 @@ def tls(tmp_path_factory):
     own, other = (make_certificates(tmp_path_factory.mktemp(x)) for x in ('own', 'other'))
     trusting = shutil.copytree(other, other.with_name('trusting'))
     (trusting / 'ca.pem').write_text((other / 'ca.pem').read_text() + (own / 'ca.pem').read_text())
-    return {'own': str(own), 'other': str(other), 'trusting': str(trusting), 'none': ''}
+    expired = shutil.copytree(own, own.with_name('expired'))
+    expire(expired, 'robot_1')
+    return {
+        'expired': str(expired),
+        'own': str(own),
+        'other': str(other),
+        'trusting': str(trusting),
+        'none': '',
+    }
 
 
 def free_port():
@@ -186,6 +194,7 @@ def test_members_use_the_next_router_and_say_when_none_is_there(member, tls):
         ('none', '127.0.0.1', 'if it requires TLS, set network.certificates'),
         ('other', '127.0.0.1', 'ca.pem does not vouch for'),
         ('trusting', '127.0.0.1', 'refuses the certificate'),
+        ('expired', '127.0.0.1', 'is valid from 2000-01-01'),
         ('own', 'localhost', 'has a certificate for another name'),
     ],
 )
