@@ -14,6 +14,8 @@ from itertools import count
 from random import Random
 from typing import Any
 
+from fuzz.examples import examples
+from fuzz.outputs import consume
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.messages import BeliefSeen, ProposeRequest
 from swarm_consensus.core.decisions.types import ANY_REVISION
@@ -27,6 +29,7 @@ from swarm_consensus.core.runtime.wire import KINDS, MESSAGES
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.storage.memory import DiskCopy, MemoryDisk
 from swarm_consensus.core.storage.recovery import open_recovering
+from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.compression import Expander
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.frame import (
@@ -39,6 +42,8 @@ from swarm_consensus.core.transport.frame import (
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.keyring import KeyHolder
 from swarm_consensus.core.transport.signing import Signer
+from swarm_consensus.features.objects.map.pages import MapPage
+from swarm_consensus.features.objects.messages import PAGE_KIND, ObjectPagesUpdate
 from swarm_consensus.features.shared_state.messages import SharedRequest
 from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
 from swarm_consensus.features.stations.messages import (
@@ -63,6 +68,8 @@ _DEALT = deal(SWARM, ROBOTS, 1, Random(1).randbytes)
 KEYS = {name: replace(keys, members=(_OPERATOR,)) for name, keys in _DEALT.items()}
 KEYS[STATION] = replace(KEYS[ROBOT], robot=STATION, signing_key=bytes(32), coin_share=None)
 SIGNERS = {name: keys.signer() for name, keys in KEYS.items()}
+# This key is not admitted at first.
+SIGNERS['guest'] = Signer(b'g' * 32)
 _SUBJECTS: dict[str, dict[str, str]] = {
     'committed': {},
     'agreed': {'level': 'agreed'},
@@ -77,7 +84,7 @@ def settings(robot: str) -> dict[str, Any]:
     """Return the parameters of a robot's node."""
     given: dict[str, Any] = {'swarm': SWARM, 'robot': robot, 'robots': list(ROBOTS)}
     given |= {'subjects': list(_SUBJECTS), 'name_probe': 0.0, 'membership': 'open'}
-    given |= {'memory': True, 'streams': ['s'], 'stream.s.copies': 2}
+    given |= {'memory': True, 'objects': True, 'streams': ['s'], 'stream.s.copies': 2}
     given['priority'] = 2 if robot == 'r2' else 1
     for name, own in _SUBJECTS.items():
         own_and_labels = {'labels': ['a', 'b'], **own}
@@ -143,6 +150,8 @@ def scene() -> Scene:
     world.put(
         'r2', ProposeRequest(1, 'mode', 'go', Random(1).randbytes(3_000), ANY_REVISION, '', SECOND)
     )
+    for number, page in enumerate(examples(Codec({PAGE_KIND: MapPage}), MapPage, 2)):
+        world.put('r2', ObjectPagesUpdate(((number, page),)))
     world.put('r2', TaskRequest(2, AddTask(Task('task', 1.0, 1.0)), '', SECOND))
     for key, action in enumerate(Action, 10):
         world.put('r2', SharedRequest(key, SharedOperation(action, f'k{key}', b'', 0), SECOND))
@@ -239,6 +248,7 @@ class Robot(Member):
 
     def __init__(self, signed: bool, disk: MemoryDisk | None = None) -> None:
         super().__init__(signed)
+        self._outputs: list[tuple[int, Output]] = []
         self._disk = disk or _disk(scene().disk)
         opened = open_recovering(self._disk, robot=ROBOT, now_ms=0)
         self.runtime = RobotRuntime(
@@ -261,6 +271,7 @@ class Robot(Member):
         """Run the loop, and answer calls."""
         outputs = super().step(inputs, wait_ms)
         for each in outputs:
+            self._outputs.append((self._now_ns, each))
             if isinstance(each, CallOpened):
                 super().step([CallItem(each.call, each.payload), CallEnd(each.call)])
         return outputs
@@ -294,4 +305,5 @@ class Robot(Member):
     def finish(self) -> None:
         """Also boot again: a frame must not leave a disk that stops the robot."""
         super().finish()
+        consume(ROBOT, self._outputs)
         Robot(self._signed, self._disk)

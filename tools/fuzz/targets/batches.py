@@ -15,14 +15,32 @@ from typing import Any
 import msgspec
 
 from fuzz.examples import examples
-from fuzz.robot import ROBOT, STATION, Member, Robot, Station, local_inputs, messages_of, scene
+from fuzz.robot import (
+    KEYS,
+    ROBOT,
+    SIGNERS,
+    STATION,
+    SWARM,
+    Member,
+    Robot,
+    Station,
+    local_inputs,
+    messages_of,
+    scene,
+)
 from fuzz.trees import mutate as mutate
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.raft.entry import Entry, EntryKind
 from swarm_consensus.core.raft.messages import AppendEntries, ProposalForward
 from swarm_consensus.core.runtime.wire import KINDS, MESSAGES
-from swarm_consensus.core.state.commands import COMMANDS
+from swarm_consensus.core.state.commands import COMMANDS, keyvalue_command
 from swarm_consensus.core.transport.codec import Unknown
 from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.transport.frame import FORMAT_MARK
+from swarm_consensus.features.access.history import changes
+from swarm_consensus.features.access.history.messages import KeyNews, KeyringChange
+from swarm_consensus.features.access.runtime import log_key
+from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 
 class Receiver(IntEnum):
@@ -59,6 +77,30 @@ def _calls(signed: bool) -> Iterator[bytes]:
     yield _input(traffic[ROBOT], Receiver.STATION, signed)
 
 
+def _key_changes() -> Iterator[bytes]:
+    """Yield an admission and a revocation, as news and as entries of the log."""
+    admit = KeyringChange(1, b'', 'guest', SIGNERS['guest'].public_key, 'robot', b'', STATION)
+    previous = changes.digest(SWARM, _signed(admit))
+    revoke = KeyringChange(2, previous, 'r3', b'', '', SIGNERS['r3'].public_key, STATION)
+    news = MESSAGES.encode_batch([KeyNews(2, b'', (ROBOT,), (admit, revoke))])
+    for sender in ('r2', 'guest', STATION):
+        yield _input([(sender, 5, news)], signed=True)
+    yield _input([(ROBOT, 5, news)], Receiver.STATION, signed=True)
+    put = Put(log_key(SWARM, _signed(admit)), changes.CHANGES.encode(_signed(admit)))
+    yield _input(_committed([COMMANDS.encode(keyvalue_command('a', put, 0, 0))]), signed=True)
+
+
+def _signed(change: KeyringChange) -> KeyringChange:
+    return changes.signed(SWARM, change, KEYS[STATION].signing_key)
+
+
+def _committed(commands: list[bytes]) -> list[_Sent]:
+    term, index = scene().term, scene().last_index
+    entries = [Entry(n, term, EntryKind.COMMAND, c) for n, c in enumerate(commands, index + 1)]
+    append = AppendEntries(term, 'r2', index, term, tuple(entries), index + len(entries))
+    return [('r2', 5, MESSAGES.encode_batch([append]))]
+
+
 def seeds() -> Iterator[bytes]:
     """Yield the real traffic of each protocol, and examples of every message and command."""
     protocols: dict[str, list[_Sent]] = defaultdict(list)
@@ -68,7 +110,7 @@ def seeds() -> Iterator[bytes]:
             sent.append((frame.header.sender, 5, MESSAGES.encode_batch([message])))
     for sent in protocols.values():
         yield from (_input(sent[:3]), _input(sent[:_BATCHES_MAX], signed=True))
-    yield from (*_calls(signed=False), *_calls(signed=True))
+    yield from (*_calls(signed=False), *_calls(signed=True), *_key_changes())
     for cls in MESSAGES.table.values():
         batch = MESSAGES.join(examples(MESSAGES, cls, 2))
         assert MESSAGES.decode_batch(batch), f'{cls.__name__} has no example'
@@ -76,14 +118,11 @@ def seeds() -> Iterator[bytes]:
         if '.stations.' in cls.__module__:
             yield _input([(STATION, 5, batch)])
             yield _input([(ROBOT, 5, batch)], Receiver.STATION)
-    term, index = scene().term, scene().last_index
     for cls in COMMANDS.table.values():
         commands = examples(COMMANDS, cls, 4)
         assert commands, f'{cls.__name__} has no example'
-        entries = [Entry(n, term, EntryKind.COMMAND, c) for n, c in enumerate(commands, index + 1)]
-        append = AppendEntries(term, 'r2', index, term, tuple(entries), index + len(entries))
         forward = ProposalForward('r2', tuple('abcd'[: len(commands)]), tuple(commands))
-        yield _input([('r2', 5, MESSAGES.encode_batch([append]))])
+        yield _input(_committed(commands))
         yield _input([('r2', 5, MESSAGES.encode_batch([forward]))], Receiver.LEADER)
 
 
@@ -99,6 +138,9 @@ def _decoded(batch: bytes) -> tuple[Any, ...]:
 
 def _deliver(member: Member, sender: str, wait_ms: int, batch: bytes, first: object) -> None:
     to = f'>{ROBOT if isinstance(member, Robot) else STATION}'
+    if type(first) is KeyNews:
+        to = f'{FORMAT_MARK}{KINDS[KeyNews].format}' if sender == 'guest' else to
+        batch = MESSAGES.encode_batch([replace(first, changes=tuple(map(_signed, first.changes)))])
     frame = member.frame(sender, KINDS[type(first)].traffic_class, to, batch)
     member.step([frame], wait_ms % _WAIT_MS_MAX)
 

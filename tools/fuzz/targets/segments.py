@@ -14,6 +14,7 @@ from random import Random
 import struct
 import zlib
 
+from fuzz.files import MemoryFiles
 from swarm_consensus.features.event_log.protocol import batches, chunks, mcap, segments
 from swarm_consensus.features.event_log.protocol.records import (
     Channel,
@@ -34,41 +35,13 @@ _CHUNK = struct.Struct('<BQQQQIIQ')
 _MARK_AT, _POSITION_AT = 58, 70
 
 
-class _Files(dict[str, bytes]):
-    """A directory in memory."""
-
-    def names(self) -> list[str]:
-        return sorted(self)
-
-    def size(self, name: str) -> int:
-        return len(self[name])
-
-    def read(self, name: str, at: int = 0, size: int = -1) -> bytes:
-        return self[name][at : None if size < 0 else at + size]
-
-    def create(self, name: str, data: bytes) -> None:
-        self[name] = data
-
-    def write(self, name: str, at: int, data: bytes) -> None:
-        self[name] = self[name][:at].ljust(at, b'\0') + data
-
-    def remove(self, name: str) -> None:
-        del self[name]
-
-    def sync(self, name: str) -> None:
-        """Do nothing: memory needs no sync."""
-
-    def close(self) -> None:
-        """Do nothing: no file is open."""
-
-
-def _open(files: _Files) -> Stream:
+def _open(files: MemoryFiles) -> Stream:
     return Stream(files, 's', StreamSettings())
 
 
 def seeds() -> Iterator[bytes]:
     """Yield a growing segment, a closed one, and batches."""
-    stream = _open(files := _Files())
+    stream = _open(files := MemoryFiles())
     records = (NewRecord(b'one', _TYPED, 'k'), NewRecord(b'{}', Channel('/b', 'json')))
     for append in (RecordAppend(records, 'p', 1), RecordAppend(records[:1])):
         stream.append([append], _NOW_NS)
@@ -132,7 +105,7 @@ def _all_records(stream: Stream) -> list[StreamRecord]:
     return found
 
 
-def _use(files: _Files) -> None:
+def _use(files: MemoryFiles) -> None:
     """Open a stream, read it, append to it and open it again."""
     try:
         stream = _open(files)
@@ -155,14 +128,14 @@ def run(data: bytes) -> None:
         return
     mode, data = data[0], data[1:] if data[0] & _UNREPAIRED else _repaired(data[1:])
     if not mode & _BATCH:
-        _use(_Files({segments.name_of(0): data}))
+        _use(MemoryFiles({segments.name_of(0): data}))
         return
     try:
         batch = batches.decode(data)
     except batches.BatchError:
         return
     assert batches.decode(batches.encode(batch, 's')) == batch
-    stream = _open(files := _Files())
+    stream = _open(files := MemoryFiles())
     stream.copy(batch, _NOW_NS)
     stream.close()
     assert _all_records(_open(files)) == list(batch.records)
