@@ -120,6 +120,8 @@ class Reporter:
             f'{SUBJECT_CHARACTERS_MAX} characters',
             'NOT_SENT_OVERSIZE': 'messages were not sent: they are larger than frame_bytes_max '
             f'({config.frame_bytes_max}) allows',
+            'NOT_SENT_INVALID': 'messages were not sent: a field is out of bounds, because of a '
+            'faulty peer or a bug',
             'BELIEFS_REFUSED': 'beliefs were dropped: they arrived faster than this robot can '
             'process them; lower rate_max of inference_node',
         }

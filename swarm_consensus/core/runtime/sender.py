@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.values import replace
@@ -18,6 +18,7 @@ from swarm_consensus.core.runtime.ports import Transport
 from swarm_consensus.core.runtime.wire import KINDS, MESSAGES, coalescing_key
 from swarm_consensus.core.transport.budget import Budget
 from swarm_consensus.core.transport.compression import Compressor
+from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.core.transport.frame import (
     DIRECT_MARK,
     ClassTraffic,
@@ -168,7 +169,7 @@ class Sender:
             in_class = rules.traffic_class
         format_ = rules.format
         if format_ == 1 or rules.any_time or self._formats.allows(format_):
-            outcome = self._outbox.offer(message, to, in_class, slot, DIRECT if direct else format_)
+            outcome = self._enqueue(message, to, in_class, slot, DIRECT if direct else format_)
         else:
             outcome = EnqueueResult.TOO_NEW
         if not outcome.taken:
@@ -178,9 +179,18 @@ class Sender:
 
     def offer_to_station(self, message: object, station: str, of_class: TrafficClass) -> None:
         """Queue a message in a direct frame of its own, whichever format is in force."""
-        outcome = self._outbox.offer(message, (station,), of_class, None, SINGLE)
+        outcome = self._enqueue(message, (station,), of_class, None, SINGLE)
         if not outcome.taken:
             self._dropped[f'NOT_SENT_{outcome.name}'] += 1
+
+    def _enqueue(
+        self, message: object, to: Sequence[str], of_class: TrafficClass, key: object, format_: int
+    ) -> EnqueueResult:
+        try:
+            return self._outbox.offer(message, to, of_class, key, format_)
+        except EncodeError:
+            # Protocols derive their numbers from those of peers, which may be the largest allowed.
+            return EnqueueResult.INVALID
 
     def holds_calls(self, of_class: TrafficClass) -> bool:
         """Return whether a message for a station is still queued in a class."""

@@ -59,6 +59,7 @@ class EnqueueResult(Enum):
     OVERSIZE = 'oversize'  # too large for any frame
     FULL = 'full'  # the class's queue is full; retry after a flush
     TOO_NEW = 'too_new'  # not all robots are known to support its kind
+    INVALID = 'invalid'  # a field is out of bounds
 
     @property
     def taken(self) -> bool:

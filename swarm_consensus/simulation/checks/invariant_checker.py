@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.events import Output, StatusReport
 from swarm_consensus.core.runtime.robot import RobotRuntime
 from swarm_consensus.core.transport.frame import Frame, TrafficClass
 from swarm_consensus.simulation.checks.facts import Facts, InvariantBroken, RobotFacts
@@ -108,6 +108,10 @@ class InvariantChecker(Observer):
 
     def stepped(self, now_ns: int, robot: str, outputs: Sequence[Output]) -> None:
         """Inspect the robot and notify the rules of changes."""
+        for output in outputs:
+            if type(output) is StatusReport:
+                invalid = output.status.evidence_dropped.get('NOT_SENT_INVALID')
+                assert not invalid, f'{robot} has made a message that is out of bounds'
         facts = self.facts.robots[robot]
         probe = facts.probe
         if probe is None:

@@ -7,6 +7,7 @@ from swarm_testing.virtual_swarm import Swarm, policy
 
 from swarm_consensus.core.decisions.messages import BeliefsRefused
 from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.membership.protocol.messages import Ping
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.events import Notice
 
@@ -36,6 +37,14 @@ def test_a_proposal_too_large_is_refused_with_the_limit(
     answer = swarm.proposed(key)
     assert answer is not None and answer.status is Status.REFUSED
     assert reason in answer.reason
+
+
+def test_a_message_out_of_bounds_is_dropped_with_a_warning() -> None:
+    swarm = Swarm(3)
+    swarm.elect()
+    assert not swarm.world.runtime('r1')._sender.offer(Ping(2**63)).taken
+    swarm.run(2.0)
+    assert any('a field is out of bounds' in text for text in warnings(swarm, 'r1'))
 
 
 def test_more_labels_than_a_frame_carries_are_refused_at_start() -> None:

@@ -53,6 +53,9 @@ ROBOTS_MAX = 1024
 # Maximum number of task kinds for which an example of a clamped bid is kept.
 KINDS_MAX = 16
 
+# The largest version that a robot continues from; a message holds 63 bits.
+VERSION_MAX = 2**62
+
 
 @value
 class AllocationSend:
@@ -279,8 +282,8 @@ class Bidder:
         """Supersede a statement in this robot's name that is newer than any it has sent."""
         number = (statement.incarnation, statement.version)
         if number > (self._config.incarnation, self._version):
-            if statement.incarnation > self._config.incarnation:
-                return  # a statement from a later boot cannot be superseded
+            if statement.incarnation > self._config.incarnation or statement.version > VERSION_MAX:
+                return  # it is from a later boot, or leaves no room for later versions
             self._version = statement.version
             self._stated = None
             self._stale = True
