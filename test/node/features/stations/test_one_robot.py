@@ -1,0 +1,100 @@
+"""Requests for one particular robot, made with the ordinary commands through a real station."""
+
+import asyncio
+from contextlib import contextmanager
+import json
+import os
+import sys
+import threading
+
+import pytest
+from rclpy.node import Node
+from sensor_msgs.msg import Image
+from swarm_testing.commands import swarm
+from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
+from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
+
+from swarm_consensus.client import AsyncioSwarmClient
+from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.context import make_context
+from swarm_consensus.core.ros.participant import destroy_last_node
+from swarm_consensus.features.agents.cameras import cameras_of
+
+FILE = """
+swarm: pair
+robots: [r1, r2]
+network: {{link: private, domain_id: {domain}}}
+subjects: {{mode: {{labels: [a, b]}}}}
+consensus:
+  record: {folder}/recordings
+  station_topics: ["/front/image:sensor_msgs/msg/Image"]
+"""
+IMAGE = Image(width=640, height=480, encoding='rgb8', step=1920, data=os.urandom(921_600))
+
+
+@contextmanager
+def camera():
+    context, done = make_context(), threading.Event()
+    node = Node('camera', context=context)
+    publisher = node.create_publisher(Image, '/front/image', 1)
+
+    def publish():
+        while not done.wait(0.2):
+            publisher.publish(IMAGE)
+
+    thread = threading.Thread(target=publish)
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
+        destroy_last_node(node)
+        context.try_shutdown()
+
+
+async def look():
+    async with AsyncioSwarmClient('r1') as client:
+        return await cameras_of(client).look('', '', 60.0)
+
+
+def test_a_camera_a_stop_a_release_alone_and_their_audit(tmp_path):
+    with (
+        shared_processes(tmp_path) as group,
+        camera(),
+        reserve_domain_id() as domain,
+        pytest.MonkeyPatch.context() as patch,
+    ):
+        text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)
+        keys = write_keys_section(tmp_path, 'pair', ['r1', 'r2'])
+        robots = SwarmProcesses(group, tmp_path, text + keys)
+        robots.start()
+        robots.wait_for_quorum()
+        command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'station']
+        command += [str(tmp_path / 'swarm.yaml'), '--name', OPERATOR, '--domain', str(domain)]
+        station = group.start(command, 'station')
+        station.wait_for_output('mirrors r1, r2')
+        patch.setenv('ROS_DOMAIN_ID', str(domain))
+
+        shot = asyncio.run(look())
+        assert shot.camera == 'front/image' and IMAGE.data.tobytes() in shot.data
+
+        robots.kill('r2')
+        code, out, errors = swarm('stop', '--robot', 'r1', '--timeout', '5')
+        print(code, out, errors)
+        assert code != 0
+        code, out, errors = swarm('stop', '--release', '--robot', 'r1')
+        print(code, out, errors)
+        assert code != 0
+        code, out, errors = swarm('stop', '--release-alone', '--robot', 'r1')
+        print(code, out, errors)
+        assert code == 0
+
+        print(swarm('log', 'read', 'audit', '--robot', 'r1')[1])
+        code, out, _ = swarm('log', 'read', 'audit', '--robot', 'r1', '--json')
+        print(out)
+        assert station.interrupt() == 0
+        assert robots.consensus('r1').interrupt() == 0
+        print(list((tmp_path / 'recordings').rglob('*')))
+        for each in (tmp_path / 'recordings').rglob('*r1*'):
+            print(swarm('replay', str(each)))
