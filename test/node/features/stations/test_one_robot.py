@@ -1,7 +1,7 @@
 """Requests for one particular robot, made with the ordinary commands through a real station."""
 
 import asyncio
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 import json
 import os
 import sys
@@ -53,48 +53,74 @@ def camera():
         context.try_shutdown()
 
 
+@contextmanager
+def station_of(name, group, folder):
+    """Run a station in a domain of its own, and join that domain."""
+    with reserve_domain_id() as domain, pytest.MonkeyPatch.context() as patch:
+        command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'station']
+        command += [str(folder / 'swarm.yaml'), '--name', name, '--domain', str(domain)]
+        station = group.start(command, 'station')
+        station.wait_for_output('mirrors r1, r2')
+        patch.setenv('ROS_DOMAIN_ID', str(domain))
+        yield
+        assert station.interrupt() == 0
+
+
 async def look():
     async with AsyncioSwarmClient('r1') as client:
         return await cameras_of(client).look('', '', 60.0)
 
 
 def test_a_camera_a_stop_a_release_alone_and_their_audit(tmp_path):
-    with (
-        shared_processes(tmp_path) as group,
-        camera(),
-        reserve_domain_id() as domain,
-        pytest.MonkeyPatch.context() as patch,
-    ):
+    with shared_processes(tmp_path) as group, camera(), ExitStack() as stack:
         text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)
         keys = write_keys_section(tmp_path, 'pair', ['r1', 'r2'])
         robots = SwarmProcesses(group, tmp_path, text + keys)
         robots.start()
         robots.wait_for_quorum()
-        command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'station']
-        command += [str(tmp_path / 'swarm.yaml'), '--name', OPERATOR, '--domain', str(domain)]
-        station = group.start(command, 'station')
-        station.wait_for_output('mirrors r1, r2')
-        patch.setenv('ROS_DOMAIN_ID', str(domain))
+        stack.enter_context(station_of(OPERATOR, group, tmp_path))
 
         shot = asyncio.run(look())
         assert shot.camera == 'front/image' and IMAGE.data.tobytes() in shot.data
 
         robots.kill('r2')
-        code, out, errors = swarm('stop', '--robot', 'r1', '--timeout', '5')
-        print(code, out, errors)
-        assert code != 0
-        code, out, errors = swarm('stop', '--release', '--robot', 'r1')
-        print(code, out, errors)
-        assert code != 0
-        code, out, errors = swarm('stop', '--release-alone', '--robot', 'r1')
-        print(code, out, errors)
-        assert code == 0
+        code, out, _ = swarm('stop', '--robot', 'r1', '--timeout', '3')
+        assert code == 1 and 'no velocity_gate' in out and 'NOT HEARD' in out
+        code, _, errors = swarm('stop', '--release', '--robot', 'r1', '--timeout', '3')
+        assert code == 1 and 'NO_QUORUM' in errors
+        code, out, _ = swarm('stop', '--release-alone', '--robot', 'r1')
+        assert code == 0 and 'released: r1' in out
 
-        print(swarm('log', 'read', 'audit', '--robot', 'r1')[1])
-        code, out, _ = swarm('log', 'read', 'audit', '--robot', 'r1', '--json')
-        print(out)
-        assert station.interrupt() == 0
+        _, out, _ = swarm('log', 'read', 'audit', '--robot', 'r1', '--json')
+        records = [json.loads(line)['value'] for line in out.splitlines()]
+        assert {each['station'] for each in records} == {OPERATOR}
+        rights = [right for each in records for right in each.get('rights', ())]
+        assert [*dict.fromkeys(rights)] == ['stop_robots', 'release_stop', 'release_alone']
+
         assert robots.consensus('r1').interrupt() == 0
-        print(list((tmp_path / 'recordings').rglob('*')))
-        for each in (tmp_path / 'recordings').rglob('*r1*'):
-            print(swarm('replay', str(each)))
+        (recording,) = (tmp_path / 'recordings').glob('r1-*')
+        assert 'the same again' in swarm('replay', str(recording))[1]
+
+
+def test_a_role_without_rights_can_stop_although_the_audit_cannot_be_written(tmp_path):
+    with shared_processes(tmp_path) as group:
+        text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)
+        keys = write_keys_section(
+            tmp_path, 'pair', ['r1', 'r2'], {'vic': 'visitor'}, {'visitor': ()}
+        )
+        robots = SwarmProcesses(group, tmp_path, text + keys)
+        robots.start()
+        robots.wait_for_quorum()
+        # A file where the stream needs its directory.
+        for streams in (tmp_path / 'storage').rglob('streams'):
+            (streams / 'audit').write_text('')
+        with station_of('vic', group, tmp_path):
+            _, out, errors = swarm('stop', '--timeout', '3')
+            assert 'stops in force: r' in out
+            _, out, errors = swarm('stop', '--robot', 'r1', '--timeout', '3')
+            assert 'stops in force: r' in out
+            code, out, errors = swarm('stop', '--release', '--robot', 'r1')
+            assert code != 0 and 'lacks the right' in errors
+        assert '"station":"vic"' in robots.consensus('r1').wait_for_output(
+            'audit record may be lost'
+        )

@@ -45,3 +45,21 @@ def test_a_flood_of_refusals_is_counted_but_logs_one_harmless_line():
     lines = [counts.count_refusal('otto', 'propose', 'a\n\x1b[2J' * 1000) for _ in range(1000)]
     assert counts.refused == 1000 and not any(lines[1:])
     assert lines[0].isprintable() and len(lines[0]) <= 300
+
+
+def test_repetitions_share_their_records_but_cannot_hide_another_change_or_outcome():
+    records = []
+    audit = Audit(lambda record, _: records.append(json.loads(record)), None, print)
+    answers = [
+        audit.begin(call, 'olga', 'key_value', (), request)
+        for call, request in enumerate(
+            KeyValue.Request(key='a', value=value, timeout=timeout, request_id='r')
+            for value, timeout in [(b'1', 3.0), (b'1', 2.0), (b'1', 1.0), (b'2', 1.0)]
+        )
+    ]
+    for answer, status in zip(answers, [6, 6, 1, 1], strict=True):
+        answer(KeyValue.Response(status=status))
+    assert [(each['call'], each.get('outcome', {}).get('status')) for each in records] == [
+        *(('0', None), ('3', None)),
+        *(('0', 'unknown'), ('0', 'decided'), ('3', 'decided')),
+    ]

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from array import array
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
+from dataclasses import dataclass
+import hashlib
 import json
 import math
 import threading
@@ -26,6 +28,13 @@ _OMITTED = ('timeout', 'request_id')
 Write = Callable[[bytes, Callable[[str], None]], None]
 
 
+@dataclass
+class _Change:
+    head: dict[str, Any]
+    attempts: int = 0
+    outcome: Any = None
+
+
 class Audit:
     """
     Writes the records in the background, so that no change waits for the disk.
@@ -42,6 +51,7 @@ class Audit:
         self._warn = warn
         self._lock = threading.Lock()
         self._waiting = 0
+        self._unanswered: dict[Hashable, _Change] = {}
         self.written = 0
         self.lost = 0
         self.problem = ''
@@ -49,16 +59,37 @@ class Audit:
     def begin(
         self, call: int, station: str, what: str, needs: Sequence[Need], request: Any
     ) -> Callable[[Any], None]:
-        """Record a request; return a function that records its response."""
-        holder = None if self._keyring is None else self._keyring.holders.get(station)
-        head = {'station': station, 'request': what, 'call': call}
-        identity = {
-            'role': '' if holder is None else holder.role,
-            'key': '' if holder is None else holder.key[:KEY_BYTES_SHOWN].hex(),
-        }
-        rights = brief([f'{right.name}:{scope}' if scope else right.name for right, scope in needs])
-        self._add({**head, **identity, 'rights': rights, 'arguments': brief(request)})
-        return lambda response: self._add({**head, 'outcome': _outcome(response)})
+        """
+        Record a request, unless it repeats one that is unanswered; call it in one thread.
+
+        :returns: a function that records the response, unless a repetition had the same one.
+        """
+        key = station, what, _identity(request) or call
+        change = self._unanswered.get(key)
+        if change is None:
+            # As text, because JSON tools round numbers of this size.
+            head = {'station': station, 'request': what, 'call': f'{call:x}'}
+            change = self._unanswered[key] = _Change(head)
+            holder = None if self._keyring is None else self._keyring.holders.get(station)
+            rights = [f'{right.name}:{scope}' if scope else right.name for right, scope in needs]
+            details = {
+                'role': '' if holder is None else holder.role,
+                'key': '' if holder is None else holder.key[:KEY_BYTES_SHOWN].hex(),
+                'rights': brief(rights),
+                'arguments': brief(request),
+            }
+            self._add(head | details)
+        change.attempts += 1
+
+        def answered(response: Any) -> None:
+            change.attempts -= 1
+            if not change.attempts:
+                del self._unanswered[key]
+            if (outcome := _outcome(response)) != change.outcome:
+                change.outcome = outcome
+                self._add({**change.head, 'outcome': outcome})
+
+        return answered
 
     def _add(self, fields: dict[str, Any]) -> None:
         record = json.dumps(fields, separators=(',', ':'))
@@ -78,6 +109,23 @@ class Audit:
             self.problem = problem
         if problem:
             self._warn(f'an audit record may be lost ({problem}): {record}')
+
+
+def _identity(request: Any) -> bytes:
+    """Return what the repetitions of a request share; b'' if it has no `request_id`."""
+    if not getattr(request, 'request_id', ''):
+        return b''
+    # Each repetition has a shorter timeout. The serialized request has undefined padding.
+    return hashlib.blake2b(repr(_values(request)).encode()).digest()
+
+
+def _values(value: Any) -> Any:
+    if hasattr(value, 'get_fields_and_field_types'):
+        names = value.get_fields_and_field_types()
+        return [_values(getattr(value, name)) for name in names if name != 'timeout']
+    if isinstance(value, list):
+        return [_values(each) for each in value]
+    return hashlib.blake2b(value).digest() if hasattr(value, 'tobytes') else value
 
 
 def _outcome(response: Any) -> Any:

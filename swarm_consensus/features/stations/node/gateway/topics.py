@@ -10,16 +10,17 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy
-from rclpy.serialization import deserialize_message
 
 from swarm_consensus.core.ros.offered_qos import matching_qos
 from swarm_consensus.core.ros.sensor_subscription import NO_EVENTS
 from swarm_consensus.features.stations.endpoints import Endpoint
 from swarm_consensus.features.stations.node.gateway.permission import RefusedError
+from swarm_consensus.features.stations.node.gateway.untrusted import read_request
 
 # A newest-only topic sends at most one message of each key in this time.
 PERIOD_S = 0.1
 MATCH_PERIOD_S = 1.0
+WARNING_PERIOD_S = 60.0
 
 
 class TopicStream:
@@ -108,7 +109,12 @@ class TopicStream:
         if not offer.newest_only:
             self._send(data, '')
             return
-        key = '' if offer.by is None else offer.by(deserialize_message(data, self._kind))
+        try:
+            key = '' if offer.by is None else offer.by(read_request(self._kind, data))
+        except ValueError as error:
+            text = f'an invalid message on {self._endpoint.name} is not sent to stations: {error}'
+            self._node.get_logger().warning(text, throttle_duration_sec=WARNING_PERIOD_S)
+            return
         # The empty slot is that of messages which must arrive.
         slot = f'/{key}'
         if slot in self._held and not offer.urgent:

@@ -9,24 +9,20 @@ are first checked against the fields of the type, without allocating anything.
 from __future__ import annotations
 
 from importlib import import_module
+import re
 import struct
 from typing import Any
 
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.serialization import deserialize_message
-from rosidl_parser.definition import (
-    AbstractNestedType,
-    AbstractString,
-    Array,
-    BasicType,
-    NamespacedType,
-)
 
 from swarm_consensus.core.ros.cdr import ORDERS, CdrReader
 
 # Strings and nested messages in one request. Each costs some microseconds of the executor.
 ELEMENTS_MAX = 20_000
 
+# The type of a field as a message names it: `sequence<string>`, `uint8[16]`, `a_msgs/Pose`.
+_FIELD = re.compile(r'(sequence<)?([\w/]+)(?:\[(\d+)\])?')
 _SIZES = {
     **dict.fromkeys(('boolean', 'octet', 'char', 'int8', 'uint8'), 1),
     **dict.fromkeys(('int16', 'uint16'), 2),
@@ -61,29 +57,26 @@ class _Walk:
         self._elements = 0
 
     def message(self, kind: Any) -> None:
-        for field in kind.SLOT_TYPES:
-            if not isinstance(field, AbstractNestedType):
-                self._values(kind, field, 1)
-            elif isinstance(field, Array):
-                self._values(kind, field.value_type, field.size)
-            else:
-                self._values(kind, field.value_type, self._reader.length())
+        for field in kind.get_fields_and_field_types().values():
+            match = _FIELD.match(field)
+            assert match is not None
+            is_sequence, element, size = match.groups()
+            self._values(kind, element, self._reader.length() if is_sequence else int(size or 1))
 
-    def _values(self, owner: type, kind: Any, count: int) -> None:
-        if isinstance(kind, BasicType):
-            self._reader.skip(_SIZES[kind.typename], count)
+    def _values(self, owner: type, element: str, count: int) -> None:
+        if element in _SIZES:
+            self._reader.skip(_SIZES[element], count)
             return
         self._elements += count
         if self._elements > ELEMENTS_MAX:
             raise ValueError(f'it has more than {ELEMENTS_MAX} strings and nested messages')
-        if isinstance(kind, AbstractString):
+        if element == 'string':
             for _ in range(count):
-                if '\0' in self._reader.text():
-                    raise ValueError('a string contains a NUL')
+                self._reader.text()
             return
-        assert isinstance(kind, NamespacedType), 'no offered request has a wide string'
-        # The package of an action does not export its goal.
-        module = owner.__module__ if 'action' in kind.namespaces else '.'.join(kind.namespaces)
-        nested = getattr(import_module(module), kind.name)
+        package, _, name = element.partition('/')
+        # The goal of an action is defined in the module of its request.
+        module = owner.__module__ if name.endswith('_Goal') else f'{package}.msg'
+        nested = getattr(import_module(module), name)
         for _ in range(count):
             self.message(nested)
