@@ -17,7 +17,8 @@ from rclpy.qos import qos_profile_sensor_data
 from sensor_msgs.msg import Image
 from std_msgs.msg import String
 from swarm_testing.bare_station import WAIT_S, BareStation, CallFailedError
-from swarm_testing.keyed_swarm import swarm_keys, write_keys_section
+from swarm_testing.commands import swarm as run_swarm
+from swarm_testing.keyed_swarm import holder, swarm_keys, write_keys_section
 from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
 from unique_identifier_msgs.msg import UUID
 
@@ -31,8 +32,8 @@ from swarm_consensus.msg import RobotMotion
 from swarm_consensus.srv import ChangeMission, KeyValue
 
 ROBOTS = ['robot_1']
-STATIONS = {'olga': 'operator', 'otto': 'observer', 'pia': 'pilot'}
-ROLES = {'pilot': ('propose:mode', 'read_missions', 'begin_mission:decide_each')}
+STATIONS = {'olga': 'operator', 'otto': 'observer', 'pia': 'pilot', 'tom': 'observer'}
+ROLES = {'visitor': (), 'pilot': ('propose:mode', 'read_missions', 'begin_mission:decide_each')}
 CAMERA = '/camera/image:sensor_msgs/msg/Image'
 NOTES = 'notes:std_msgs/msg/String'
 SWARM = f"""
@@ -69,7 +70,7 @@ def fleet(tmp_path_factory):
         robots.wait_for_quorum()
         for station in stations.values():
             station.wait_for_robot()
-        yield SimpleNamespace(**stations, node=node)
+        yield SimpleNamespace(**stations, node=node, file=str(folder / 'swarm.yaml'))
 
 
 def wait_until(condition):
@@ -246,6 +247,16 @@ def test_cancelling_the_goal_of_a_mission_needs_the_right_to_cancel_the_mission(
     # The audit has the end although no station asks for the result.
     request, outcome = audit_of(fleet, 'run_mission/send_goal')
     assert (request['station'], outcome['outcome']['state']['mission']) == ('pia', 'm1')
+
+
+def test_a_subscription_ends_when_its_key_gets_a_role_without_the_right(fleet):
+    events = fleet.tom.listen('task_events')
+    assert fleet.tom.ask('list_tasks').status == Status.DECIDED
+    change = ('--admit', 'tom', holder('tom').key.hex(), '--role', 'visitor', '--as', 'olga')
+    code, _, errors = run_swarm('keys', fleet.file, *change)
+    assert code == 0, errors
+    with refused('`read_tasks`'):
+        next(events)
 
 
 def test_an_invalid_call_is_refused_with_its_cause(fleet):

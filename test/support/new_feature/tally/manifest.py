@@ -1,5 +1,6 @@
 """Manifest of the tally."""
 
+from swarm_consensus.core.graph.access import Right, Use, offer
 from swarm_consensus.core.graph.name import service
 from swarm_consensus.core.manifest import (
     ClientAttribute,
@@ -25,7 +26,14 @@ MANIFEST = Manifest(
         RuntimePart('runtime:TallyFeature', requests=('messages:TallyRequest',), receives=True),
     ),
     part=Part('node:TallyServices'),
-    names=(service('add_to_tally', 'SharedChange', 'Add to the tally.'),),
+    names=(
+        service(
+            'add_to_tally',
+            'SharedChange',
+            'Add to the tally.',
+            stations=offer(Right('add_to_tally', Use.CHANGE, 'Add to the tally.')),
+        ),
+    ),
     client=ClientAttribute('tally', 'client:TallyMethods', 'client:AsyncioTallyMethods'),
     verbs=(Verb('tally', 'cli'),),
 )
