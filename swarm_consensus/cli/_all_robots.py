@@ -25,22 +25,47 @@ _SPIN_S = 0.005
 class _Domain(Generic[T]):
     """A node in one ROS domain, with its requests by the namespace of the robot."""
 
-    def __init__(self, stack: ExitStack, domain_id: int | None) -> None:
+    def __init__(
+        self,
+        stack: ExitStack,
+        domain_id: int | None,
+        question: Callable[[SwarmClient], PollingFuture[T]],
+        find_s: float,
+    ) -> None:
         context = make_context(domain_id)
         stack.callback(context.try_shutdown)
         name = f'swarm_client_{uuid.uuid4().hex[:8]}'
-        self.node = Node(name, context=context, enable_rosout=False, start_parameter_services=False)
-        stack.callback(destroy_last_node, self.node)
+        self._node = Node(name, context=context, enable_rosout=False, start_parameter_services=False)
+        stack.callback(destroy_last_node, self._node)
         self.executor = make_executor(context)
         stack.callback(self.executor.shutdown)
-        self.executor.add_node(self.node)
-        self._stack = stack
-        self.requests: dict[str, PollingFuture[T]] = {}
+        self.executor.add_node(self._node)
+        self._stack, self._question = stack, question
+        self._search_until = time.monotonic() + find_s
+        self._requests: dict[str, PollingFuture[T]] = {}
 
-    def ask(self, namespace: str, question: Callable[[SwarmClient], PollingFuture[T]]) -> None:
-        client = SwarmClient(self.node, namespace=namespace)
-        self._stack.callback(client.close)
-        self.requests[namespace] = question(client)
+    def search(self, named: Sequence[str], expected: Collection[str]) -> None:
+        """Send the request to each robot that is new."""
+        for namespace in named or robots_there(self._node):
+            if namespace not in self._requests:
+                client = SwarmClient(self._node, namespace=namespace)
+                self._stack.callback(client.close)
+                self._requests[namespace] = self._question(client)
+                complete = named or (expected and self._requests.keys() >= set(expected))
+                self._search_until = 0.0 if complete else time.monotonic() + SETTLED_S
+
+    def results(self) -> dict[str, T | SwarmClientError] | None:
+        """Return the result or error of each request, or None if more may come."""
+        requests = self._requests
+        if time.monotonic() < self._search_until or not all(x.done() for x in requests.values()):
+            return None
+        found: dict[str, T | SwarmClientError] = {}
+        for namespace in sorted(requests):
+            try:
+                found[namespace] = requests[namespace].result()
+            except SwarmClientError as error:
+                found[namespace] = error
+        return found
 
 
 def ask_all_robots(
@@ -51,12 +76,14 @@ def ask_all_robots(
     named: Sequence[str],
     expected: Collection[str],
     find_s: float,
-) -> dict[str, T | SwarmClientError]:
+) -> tuple[int | None, dict[str, T | SwarmClientError]]:
     """
-    Return the result or the error for each robot, by its namespace.
+    Return the first domain in which a robot answers, and its results and errors by namespace.
 
-    :param answered: returns whether a result came from the robot. Until one does, the requests to
-        it in other domains are awaited.
+    The request goes to all domains at once. A later domain never cuts an earlier one short: it may
+    hold other robots with the same names, such as those of a simulation.
+
+    :param answered: returns whether a result came from the robot.
     :param domains: the domains to search; None is that of the environment.
     :param named: absolute namespaces of the robots to ask; () asks all that are discovered.
     :param expected: namespaces whose discovery ends the search early.
@@ -64,42 +91,20 @@ def ask_all_robots(
     :raises ValueError: a name or a request is invalid.
     """
     with ExitStack() as stack:
-        places: list[_Domain[T]] = [_Domain(stack, each) for each in domains]
-        found = set(named)
-        for place in places:
-            for namespace in dict.fromkeys(named):
-                place.ask(namespace, question)
-        search_until = 0.0 if named else time.monotonic() + find_s
+        places = {each: _Domain(stack, each, question, find_s) for each in domains}
         while True:
-            for place in () if named else places:
-                for namespace in set(robots_there(place.node)) - place.requests.keys():
-                    place.ask(namespace, question)
-                    found.add(namespace)
-                    complete = expected and found.issuperset(expected)
-                    search_until = 0.0 if complete else time.monotonic() + SETTLED_S
-            results = {each: _result(places, each, answered) for each in sorted(found)}
-            ended = {name: each for name, each in results.items() if each is not None}
-            if len(ended) == len(results) and time.monotonic() >= search_until:
-                return ended
+            for place in places.values():
+                place.search(named, expected)
+            ended = []
+            for domain, place in places.items():
+                if (results := place.results()) is None:
+                    break
+                if any(not isinstance(x, Exception) and answered(x) for x in results.values()):
+                    return domain, results
+                ended.append((domain, results))
+            else:
+                return ended[0]
             spin_until = time.monotonic() + _SEARCH_S
             while time.monotonic() < spin_until:
-                for place in places:
+                for place in places.values():
                     place.executor.spin_once(timeout_sec=_SPIN_S)
-
-
-def _result(
-    places: Sequence[_Domain[T]], namespace: str, answered: Callable[[T], bool]
-) -> T | SwarmClientError | None:
-    """Return the best result of the requests to one robot, or None if a better one may come."""
-    requests = [place.requests[namespace] for place in places if namespace in place.requests]
-    results: list[T] = []
-    errors: list[SwarmClientError] = []
-    for request in (each for each in requests if each.done()):
-        try:
-            results.append(request.result())
-        except SwarmClientError as error:
-            errors.append(error)
-    best = next(filter(answered, results), None)
-    if best is not None or len(results) + len(errors) < len(requests):
-        return best
-    return results[0] if results else errors[0]

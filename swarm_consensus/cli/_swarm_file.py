@@ -6,6 +6,7 @@ import argparse
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
+import importlib
 import os
 import sys
 
@@ -25,6 +26,7 @@ def run_with_file(run: Callable[[argparse.Namespace], int], arguments: argparse.
     network, domains = swarm.network, [graph_domain(swarm.network)]
     # The default of the link's domain depends on the environment, which changes below.
     swarm = replace(swarm, network=replace(network, link_domain_id=link_domain(network)))
+    started: Callable[[], bool] | None = None
     with ExitStack() as stack:
         if network.link != 'shared':
             # Imported late, since it loads the cryptography.
@@ -32,13 +34,18 @@ def run_with_file(run: Callable[[argparse.Namespace], int], arguments: argparse.
             from swarm_consensus.features.stations.station_settings import station_graph
 
             try:
-                domain = stack.enter_context(station_domain(swarm, arguments.station))
+                domain, started = stack.enter_context(station_domain(swarm, arguments.station))
             except (ValueError, OSError, RuntimeError) as error:
                 print(f'no station can start: {error}', file=sys.stderr)
                 print('only a robot that runs on this host can be reached', file=sys.stderr)
             else:
                 network, domains = station_graph(network, domain), [domain, *domains]
         stack.enter_context(_environment(lasting_tool_environment(network)))
+        if started is not None and arguments.waits_for_station:
+            # The verb needs the client anyway, and the station is starting meanwhile.
+            importlib.import_module('swarm_consensus.client')
+            if not started():
+                return 1
         arguments.described, arguments.domains = swarm, tuple(dict.fromkeys(domains))
         if getattr(arguments, 'swarm', None) == '':
             arguments.swarm = swarm.name

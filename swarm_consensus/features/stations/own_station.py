@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from concurrent.futures import Future
 from contextlib import contextmanager
 import select
 import signal
@@ -25,16 +26,16 @@ from swarm_consensus.features.stations.station_settings import compose_station
 
 # Time for a station to end its sessions and leave the link; it is killed after that.
 END_S = 1.0
-_LOG_FORMAT = {'RCUTILS_COLORIZED_OUTPUT': '0', 'RCUTILS_CONSOLE_OUTPUT_FORMAT': '{message}'}
+_LOG_FORMAT = {'RCUTILS_LOGGING_USE_STDOUT': '0', 'RCUTILS_COLORIZED_OUTPUT': '0', 'RCUTILS_CONSOLE_OUTPUT_FORMAT': '{severity} {message}'}
 
 
 @contextmanager
-def station_domain(swarm: Swarm, name: str) -> Iterator[int]:
+def station_domain(swarm: Swarm, name: str) -> Iterator[tuple[int, Callable[[], bool]]]:
     """
-    Yield the domain of a station's graph; use it in the main thread.
+    Yield the domain of a station's graph, and a function that returns whether it has started.
 
-    A new station starts in the background, and its warnings go to stderr. It is killed if this
-    process is.
+    A new station starts in the background, and the function waits for that. Its warnings go to
+    stderr. It is killed if this process is, or this thread ends.
 
     :param name: name of the key to use; '' for any.
     :raises ValueError: no station can start; the message says why.
@@ -42,7 +43,7 @@ def station_domain(swarm: Swarm, name: str) -> Iterator[int]:
     link = link_domain(swarm.network)
     running = running_station(swarm, link)
     if running is not None and name in ('', running.name):
-        yield running.domain_id
+        yield running.domain_id, lambda: True
         return
     name, _ = station_identity(swarm, name)
     with reserve_domain_id(avoid=(graph_domain(swarm.network), link)) as domain:
@@ -50,12 +51,13 @@ def station_domain(swarm: Swarm, name: str) -> Iterator[int]:
         folder = lock_folder() / f'station_files_{domain}'
         folder.mkdir(exist_ok=True)
         spec = compose_station(swarm, domain, name, exclusive=True)
-        (command,) = node_commands([spec], folder, log_level='warn', environment=_LOG_FORMAT)
+        (command,) = node_commands([spec], folder, environment=_LOG_FORMAT)
         station = ChildProcess(command)
-        printer = threading.Thread(target=_print_output, args=(station,), daemon=True)
+        started: Future[bool] = Future()
+        printer = threading.Thread(target=_print_output, args=(station, started), daemon=True)
         printer.start()
         try:
-            yield domain
+            yield domain, started.result
         finally:
             station.signal(signal.SIGINT)
             printer.join(END_S)
@@ -66,10 +68,16 @@ def station_domain(swarm: Swarm, name: str) -> Iterator[int]:
             station.release()
 
 
-def _print_output(station: ChildProcess) -> None:
+def _print_output(station: ChildProcess, started: Future[bool]) -> None:
+    """Print the warnings of a station. Its first other message says that it is active."""
     ended = False
     while not ended:
         select.select([station.output], (), ())
         lines, ended = station.read_lines()
         for line in lines:
-            print(f'station: {escaped(line)}', file=sys.stderr, flush=True)
+            if not line.startswith('INFO '):
+                print(f'station: {escaped(line)}', file=sys.stderr, flush=True)
+            elif not started.done():
+                started.set_result(True)
+    if not started.done():
+        started.set_result(False)

@@ -27,6 +27,7 @@ LOOK_S = 1.0
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     add_file_arguments(parser, positional=True)
+    parser.set_defaults(waits_for_station=False)
     parser.add_argument(
         '--robot', nargs='+', help='robots to send the request to (default: all discovered robots)'
     )
@@ -91,7 +92,7 @@ def _tell_all(
     from swarm_consensus.cli._all_robots import ask_all_robots
     from swarm_consensus.client import FleetMotion
 
-    results = ask_all_robots(
+    domain, results = ask_all_robots(
         lambda client: (client.fleet.stop if stop else client.fleet.motion)(timeout=timeout),
         lambda answer: bool(answer.robots),
         domains=domains,
@@ -99,6 +100,8 @@ def _tell_all(
         expected=_listed(arguments).values(),
         find_s=max(FIND_S if arguments.described is None else FIND_WITH_FILE_S, arguments.timeout),
     )
+    if domain != domains[0]:
+        print('the station reaches no robot; a robot on this host has answered', file=sys.stderr)
     if not results:
         hint = '; is ROS_DOMAIN_ID that of the robots?' if arguments.described is None else ''
         print(f'no robot is found{hint}', file=sys.stderr)

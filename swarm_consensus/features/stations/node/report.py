@@ -81,7 +81,7 @@ class StationReport:
         summary = f'mirrors {_named(mirrors.mirrored) or "no robot"}'
         if mirrors.local:
             summary += f'; on this graph already: {_named(mirrors.local)}'
-        if summary != self._summary and (started or mirrors.heard):
+        if summary != self._summary and (started or mirrors.mirrored):
             self._summary = summary
             self._node.get_logger().info(summary)
         level = DiagnosticStatus.WARN if problems or not mirrors.heard else DiagnosticStatus.OK

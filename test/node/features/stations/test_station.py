@@ -142,11 +142,15 @@ def test_a_station_with_an_unknown_key_says_so(yard):
         assert station.interrupt() == 0
 
 
-def test_the_stop_works_on_a_robot_without_a_station(yard):
+def test_the_stop_works_with_and_without_a_station(yard):
     for file in ([yard.file], []):
         _, out, errors = run_swarm('stop', *file, '--robot', 'r1', '--timeout', '2')
         assert all(robot in out for robot in ROBOTS) and 'stops in force: r' in out
         assert ('no station can start' in errors) == bool(file)
+    _, out, _ = run_swarm('stop', yard.file, '--as', OBSERVER, '--timeout', '2')
+    assert 'stops in force: r' in out and 'NOT HEARD' not in out
+    code, _, errors = run_swarm('stop', yard.file, '--as', OBSERVER, '--release', '--robot', 'r1')
+    assert code == 1 and 'lacks the right `release_stop`' in errors
     assert run_swarm('stop', '--release', '--timeout', str(WAIT_S))[0] == 0
 
 
