@@ -46,6 +46,7 @@ MODULES = {
     'traffic': 'bench.traffic',
     'radio': 'bench.radio',
     'link': 'bench.link',
+    'stations': 'bench.features.stations.stations',
     'in_process': 'bench.in_process',
     'overload': 'bench.overload',
     'models': 'bench.features.models.models',

@@ -16,7 +16,7 @@ from swarm_consensus.cli._launch import actions_of, argument
 from swarm_consensus.core.processes.domains import graph_domain
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.stations.identity import station_identity
-from swarm_consensus.features.stations.station_settings import compose_station, station_graph
+from swarm_consensus.features.stations.station_spec import compose_station, station_graph
 
 
 def generate_launch_description() -> LaunchDescription:

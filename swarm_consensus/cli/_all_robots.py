@@ -35,7 +35,9 @@ class _Domain(Generic[T]):
         context = make_context(domain_id)
         stack.callback(context.try_shutdown)
         name = f'swarm_client_{uuid.uuid4().hex[:8]}'
-        self._node = Node(name, context=context, enable_rosout=False, start_parameter_services=False)
+        self._node = Node(
+            name, context=context, enable_rosout=False, start_parameter_services=False
+        )
         stack.callback(destroy_last_node, self._node)
         self.executor = make_executor(context)
         stack.callback(self.executor.shutdown)

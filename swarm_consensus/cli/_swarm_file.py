@@ -31,7 +31,7 @@ def run_with_file(run: Callable[[argparse.Namespace], int], arguments: argparse.
         if network.link != 'shared':
             # Imported late, since it loads the cryptography.
             from swarm_consensus.features.stations.own_station import station_domain
-            from swarm_consensus.features.stations.station_settings import station_graph
+            from swarm_consensus.features.stations.station_spec import station_graph
 
             try:
                 domain, started = stack.enter_context(station_domain(swarm, arguments.station))

@@ -12,7 +12,7 @@ from swarm_consensus.core.processes.domains import DOMAIN_ID_MAX, graph_domain, 
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.stations.identity import station_identity
-from swarm_consensus.features.stations.station_settings import compose_station, station_graph
+from swarm_consensus.features.stations.station_spec import compose_station, station_graph
 from swarm_consensus.views.view_spec import compose_view
 
 

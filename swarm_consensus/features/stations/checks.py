@@ -5,8 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from swarm_consensus.core.graph.topics import NAMES
-from swarm_consensus.core.settings.schema import YamlSchema
+from swarm_consensus.core.settings.schema import ParameterTable, YamlSchema
 from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
+from swarm_consensus.features.stations.station_settings import STATION_PARAMETERS
+
+_TITLE = '`station_node` (`swarm station` and `station.launch.py` set them)'
 
 
 def _gateway(swarm: Swarm, robot: Robot) -> Values:
@@ -28,6 +31,7 @@ def _warnings(swarm: Swarm) -> Iterator[str]:
 
 
 SCHEMA = YamlSchema(
+    tables=(ParameterTable(_TITLE, STATION_PARAMETERS, rank=101),),
     warnings=_warnings,
     consensus=_gateway,
     owned={'station_cameras': 'inference.topic', 'station_renames': 'topics'},

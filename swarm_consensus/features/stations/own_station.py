@@ -22,11 +22,15 @@ from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.stations.identity import station_identity
 from swarm_consensus.features.stations.registry import running_station
-from swarm_consensus.features.stations.station_settings import compose_station
+from swarm_consensus.features.stations.station_spec import compose_station
 
 # Time for a station to end its sessions and leave the link; it is killed after that.
 END_S = 1.0
-_LOG_FORMAT = {'RCUTILS_LOGGING_USE_STDOUT': '0', 'RCUTILS_COLORIZED_OUTPUT': '0', 'RCUTILS_CONSOLE_OUTPUT_FORMAT': '{severity} {message}'}
+_LOG_FORMAT = {
+    'RCUTILS_LOGGING_USE_STDOUT': '0',
+    'RCUTILS_COLORIZED_OUTPUT': '0',
+    'RCUTILS_CONSOLE_OUTPUT_FORMAT': '{severity} {message}',
+}
 
 
 @contextmanager

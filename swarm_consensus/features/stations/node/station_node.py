@@ -37,11 +37,8 @@ from swarm_consensus.features.stations.node.mirrors import RobotMirrors, Station
 from swarm_consensus.features.stations.node.report import StationReport
 from swarm_consensus.features.stations.registry import RunningStation, registered
 from swarm_consensus.features.stations.runtime.station import StationConfig, StationRuntime
-from swarm_consensus.features.stations.station_settings import (
-    STATION_PARAMETERS,
-    StationSettings,
-    station_graph,
-)
+from swarm_consensus.features.stations.station_settings import STATION_PARAMETERS, StationSettings
+from swarm_consensus.features.stations.station_spec import station_graph
 
 # Period of the search for subscribers and clients; rclpy has no event for changes of the graph.
 UPDATE_S = 0.05

@@ -60,9 +60,10 @@ def test_a_release_leaves_a_stop_that_is_called_meanwhile(
     monkeypatch.setattr(
         _all_robots,
         'ask_all_robots',
-        lambda question, _, named, **more: (None, {
-            each: question(SimpleNamespace(fleet=made_up)) for each in named
-        }),
+        lambda question, _, named, **more: (
+            None,
+            {each: question(SimpleNamespace(fleet=made_up)) for each in named},
+        ),
     )
     parser = argparse.ArgumentParser()
     stop.add_arguments(parser)
