@@ -32,13 +32,22 @@ while True:
 """
 
 
-def look_around(processes, hosts, host, name, **variables):
+def another_machine(folder: Path) -> list[str]:
+    """Return a command prefix after which Fast DDS does not take the robots for local."""
+    if not Path('/etc/machine-id').exists():
+        return []
+    (folder / 'machine-id').write_text(32 * 'a' + '\n')
+    script = 'mount --bind "$0" /etc/machine-id && exec "$@"'
+    return ['unshare', '--mount', 'sh', '-c', script, str(folder / 'machine-id')]
+
+
+def look_around(processes, hosts, host, name, *prefix, **variables):
     """Start a node with the defaults of ROS and the given variables."""
     ours = (*UNWANTED, 'CYCLONEDDS_URI', 'ROS_AUTOMATIC_DISCOVERY_RANGE')
     environment = {key: text for key, text in os.environ.items() if key not in ours}
     with hosts.entered(host):
         return processes.start(
-            [sys.executable, '-c', LOOKS_AROUND, name], name, environment | variables
+            [*prefix, sys.executable, '-c', LOOKS_AROUND, name], name, environment | variables
         )
 
 
@@ -72,7 +81,9 @@ def test_only_frames_leave_a_robot_and_only_its_own_programs_reach_it(
         limited.wait_for_output('found /robot_2 consensus_node')
 
         peers = f'{hosts.address(0)};{hosts.address(1)}'
-        outsider = look_around(processes, hosts, 2, 'outsider', ROS_STATIC_PEERS=peers)
+        outsider = look_around(
+            processes, hosts, 2, 'outsider', *another_machine(tmp_path), ROS_STATIC_PEERS=peers
+        )
         outsider.wait_for_output('found / limited')
         ordinary = look_around(processes, hosts, 1, 'ordinary')
         ordinary.wait_for_output('found /robot_2 consensus_node')
@@ -99,20 +110,29 @@ def test_the_same_capture_finds_the_names_on_the_shared_link(processes, tmp_path
         assert {'rt/robot_1/swarm_status', 'rq/robot_1/proposeRequest'} <= names_in(packets)
 
 
-def test_the_graph_may_use_an_internal_interface_but_not_the_radio(processes, tmp_path):
+def test_the_graph_may_use_an_internal_interface_but_not_the_radio(processes, tmp_path, repository):
     with on_hosts(processes, Namespaces(2)) as hosts:
         # The second computer of robot_1 is on host 1, and its radio is the far end of a wire.
         hosts.wire(0, '10.78.0.1')
         network = {'link': 'private', 'graph_interface': hosts.INTERFACE, 'interface': 'wire'}
         start_robot(processes, hosts, 0, tmp_path, 1, **network).wait_for_output(QUORUM)
-        for host in (0, 1):
-            found = look_around(processes, hosts, host, f'on_{host}')
-            found.wait_for_output('found /robot_1 consensus_node')
+        for node in (
+            look_around(processes, hosts, 0, 'own', **documented_variables(repository, tmp_path)),
+            look_around(processes, hosts, 1, 'second', *another_machine(tmp_path)),
+        ):
+            node.wait_for_output('found /robot_1 consensus_node')
 
         processes.end()
         network |= {'graph_interface': 'wire', 'interface': hosts.INTERFACE}
         start_robot(processes, hosts, 0, tmp_path, 1, **network).wait_for_output(QUORUM)
-        outsider = look_around(processes, hosts, 1, 'outsider', ROS_STATIC_PEERS=hosts.address(0))
+        outsider = look_around(
+            processes,
+            hosts,
+            1,
+            'outsider',
+            *another_machine(tmp_path),
+            ROS_STATIC_PEERS=hosts.address(0),
+        )
         look_around(processes, hosts, 0, 'own').wait_for_output('found /robot_1 consensus_node')
         outsider.wait_for_output('found / own')
         assert 'consensus_node' not in outsider.output

@@ -61,6 +61,7 @@ def _dds_network(network: NetworkSettings) -> NetworkSettings:
     return replace(
         network,
         link='shared',
+        graph_interface='',
         domain_id=link_domain(network),
         transport='udp' if by_profile else 'default',
         middleware='rmw_fastrtps_cpp'

@@ -15,10 +15,12 @@ FORGETS = 11  # major version
 
 # Cyclone DDS assumes that loopback has no multicast, and would then disable multicast on all
 # interfaces.
+LOOPBACK_INTERFACE = '<NetworkInterface address="127.0.0.1" multicast="true"/>'
+LOOPBACK_PEER = '<Peers><Peer address="127.0.0.1"/></Peers>'
 _LOOPBACK_TOO = (
     '<CycloneDDS><Domain><General><Interfaces><NetworkInterface autodetermine="true"/>'
-    '<NetworkInterface address="127.0.0.1" multicast="true"/></Interfaces></General>'
-    '<Discovery><Peers><Peer address="127.0.0.1"/></Peers></Discovery></Domain></CycloneDDS>'
+    f'{LOOPBACK_INTERFACE}</Interfaces></General>'
+    f'<Discovery>{LOOPBACK_PEER}</Discovery></Domain></CycloneDDS>'
 )
 _INLINE = re.compile(r'(<CycloneDDS.*?</CycloneDDS>,?)*', re.DOTALL)
 

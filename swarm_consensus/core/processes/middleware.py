@@ -362,8 +362,10 @@ def _cyclone(network: NetworkSettings, robots: int) -> dict[str, str]:
     if network.interface:
         key = 'address' if _is_address(network.interface) else 'name'
         interface = f'<NetworkInterface {key}="{escape(network.interface)}"/>'
+        if network.graph_interface:
+            interface += cyclone.LOOPBACK_INTERFACE
         general = f'<General><Interfaces>{interface}</Interfaces></General>'
-    discovery = cyclone.lasting_peers()
+    discovery = cyclone.lasting_peers() + (cyclone.LOOPBACK_PEER if network.graph_interface else '')
     if robots:
         discovery += f'<SPDPInterval>{_announcement_s(network, robots)} s</SPDPInterval>'
     if discovery:
@@ -443,9 +445,10 @@ def _transports(network: NetworkSettings) -> tuple[str, str]:
         # Fast DDS accepts an interface list only for transports defined in a profile. Robots on one
         # machine still find each other, since the interface's own address loops back.
         key = 'address' if _is_address(interface) else 'interface'
-        details = (
-            f'      <interfaceWhiteList><{key}>{escape(interface)}</{key}></interfaceWhiteList>\n'
-        )
+        allowed = f'<{key}>{escape(interface)}</{key}>'
+        if network.graph_interface:
+            allowed += f'<address>{_LOOPBACK}</address>'
+        details = f'      <interfaceWhiteList>{allowed}</interfaceWhiteList>\n'
     if interface != _LOOPBACK and network.transport != _LOCALHOST_UDP:
         # A robot must not block in `sendmsg`, even if the kernel grants a smaller buffer.
         details += (
