@@ -7,7 +7,9 @@ from pathlib import Path
 import re
 import subprocess
 import sys
+import time
 
+from mcap.reader import make_reader
 import pytest
 from swarm_testing.environment import UNWANTED
 from swarm_testing.fleet import on_hosts
@@ -15,6 +17,7 @@ from swarm_testing.link_robots import captured, start_robot
 from swarm_testing.namespaces import Namespaces
 from swarm_testing.new_address import DRIVER, FILE, SWARM
 from swarm_testing.onnx_models import mean_colour_model
+from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
 
@@ -186,11 +189,19 @@ def test_only_the_link_restarts_for_a_late_network_and_a_new_address(processes, 
         hosts.take_address(1)
         hosts.give_address(1, '10.77.0.33')
         robots[1].wait_for_output('gained the address 10.77.0.33')
+        run(0, 'stop', '--timeout', '2')
         # The answer needs the driver, the gate and consensus_node of the other robot.
-        while not re.search(r'robot_2 +at rest', run(0, 'stop', '--timeout', '5')):
-            assert robots[1].alive
+        deadline_s = time.monotonic() + WAIT_S
+        while not re.search(r'robot_2 +at rest', run(0, 'stop', '--look', '--timeout', '2')):
+            assert time.monotonic() < deadline_s
         echo = start(0, *SWARM, 'echo', str(file), '--sender', 'robot_2', '--count', '20')
         assert echo.wait() == 0
         assert 'robot_2 -> robot_1' in echo.output
+        bag = tmp_path / 'run.mcap'
+        assert start(0, *SWARM, 'record', str(file), '--seconds', '5', '-o', str(bag)).wait() == 0
+        with bag.open('rb') as recording:
+            topics = {channel.topic for _, channel, _ in make_reader(recording).iter_messages()}
+        assert {'/swarm/frames/link', '/swarm/frames/decoded', '/robot_2/swarm_status'} <= topics
         for robot in robots:
-            assert not re.search('node restarts|Traceback', robot.output)
+            assert robot.interrupt() == 0
+            assert not re.search('node restarts|Traceback|SIGKILL', robot.output)
