@@ -1,4 +1,4 @@
-"""Robots in two subnets without multicast decide through a Zenoh router, with mutual TLS."""
+"""What the Zenoh link puts on the network: packet captures in network namespaces."""
 
 from __future__ import annotations
 
@@ -16,6 +16,8 @@ from swarm_testing.zenoh_network import COMMAND, make_certificates
 SWARM = str(Path(sys.executable).with_name('swarm'))
 ROUTER = '10.77.0.1'
 VALUE = 'a_secret_goal'
+
+pytestmark = pytest.mark.skipif(not shutil.which('tcpdump'), reason='tcpdump is not installed')
 
 
 class TwoSubnets(Namespaces):
@@ -43,8 +45,6 @@ class TwoSubnets(Namespaces):
 
 
 def test_decisions_cross_a_router_encrypted_and_strangers_stay_out(processes, tmp_path):
-    if shutil.which('tcpdump') is None:
-        pytest.skip('no network namespaces here: tcpdump is not installed')
     make_certificates(tmp_path, ROUTER)
     file = tmp_path / 'swarm.yaml'
     network = {'link': 'zenoh', 'routers': [ROUTER], 'certificates': 'tls'}
@@ -79,3 +79,25 @@ def test_decisions_cross_a_router_encrypted_and_strangers_stay_out(processes, tm
     # The header of each frame names its sender, and each DDS packet begins with RTPS.
     for plain in (VALUE, 'robot_', 'swarm/test', 'RTPS'):
         assert plain not in capture.output
+
+
+@pytest.mark.parametrize('network', [{}, {'discovery': 'subnet', 'interface': 'wire'}])
+def test_localhost_and_another_interface_keep_the_link_off_the_radio(network, processes):
+    with on_hosts(processes, Namespaces(2)) as hosts:
+        hosts.wire(0, '10.79.0.1')
+
+        def start(host, name, network):
+            with hosts.entered(host):
+                return processes.start([*COMMAND, 'member', name, json.dumps(network)], name)
+
+        with hosts.entered(1):
+            capture = processes.start(['tcpdump', '-i', 'radio', '-ln', 'udp or tcp'])
+        capture.wait_for_output('listening on')
+        outside = start(1, 'outside', {'discovery': 'subnet', 'static_peers': [hosts.address(0)]})
+        one, _ = (start(0, name, network) for name in ('one', 'two'))
+        one.wait_for_output('hears two')
+        outside.wait_for_output('does not answer')
+        capture.interrupt()
+    assert 'hears' not in outside.output
+    assert f'IP {hosts.address(1)}.' in capture.output
+    assert f'IP {hosts.address(0)}.' not in capture.output and 'IP 10.79.' not in capture.output

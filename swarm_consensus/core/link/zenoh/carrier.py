@@ -107,7 +107,7 @@ class ZenohLink:
         swarm, name = self._settings.swarm, self._settings.name
         keys = [_key(swarm, ''), _key(swarm, name)]
         if self._settings.role == 'listener':
-            keys = [f'{_prefix(swarm)}/**']
+            keys = [zenoh.KeyExpr(f'{_prefix(swarm)}/**')]
         for key in keys:
             # The session owns a subscriber with a callback. `indirect` would add a thread.
             session.declare_subscriber(key, Callback(self._received, indirect=False))

@@ -46,7 +46,7 @@ def connection_problems(
 def _connection_problem(settings: LinkSettings, kind: str, endpoint: str) -> str:
     """Try to connect, and return why that fails, or ''."""
     try:
-        zenoh.open(config.probe_config(settings, endpoint)).close()
+        zenoh.open(config.probe_config(settings, endpoint)).close()  # type: ignore[no-untyped-call]
     except zenoh.ZError as error:
         cause = config.cause_of(error)
         return f'the Zenoh {kind} {_short(endpoint)} {_meaning(settings, cause)} ({cause})'
@@ -85,7 +85,7 @@ def _scouted(
         time.sleep(SCOUT_S)
         hellos = list(iter(scout.try_recv, None))
     finally:
-        scout.stop()
+        scout.stop()  # type: ignore[no-untyped-call]
     return sorted({x.locators[0] for x in hellos if x.locators and not is_own(x.zid)})
 
 
