@@ -41,7 +41,7 @@ def run_with_file(run: Callable[[argparse.Namespace], int], arguments: argparse.
             else:
                 network, domains = station_graph(network, domain), [domain, *domains]
         stack.enter_context(_environment(lasting_tool_environment(network)))
-        if started is not None and arguments.waits_for_station:
+        if started is not None and getattr(arguments, 'waits_for_station', True):
             # The verb needs the client anyway, and the station is starting meanwhile.
             importlib.import_module('swarm_consensus.client')
             if not started():

@@ -22,14 +22,14 @@ def add_file_arguments(parser: argparse.ArgumentParser, *, positional: bool = Fa
 
     `run` finds the `Swarm` in `arguments.described`, or None. `arguments.domains` are the domains
     in which robots may be: that of the environment, then that of a robot's own graph.
-    `run` is called once a new station is up, unless the default `waits_for_station` is False.
+    `run` is called once a new station is up, unless the verb sets `waits_for_station` to False.
 
     :param positional: also accept the file without a flag.
     """
     text = (
         'path of the swarm.yaml; sets the domain and the middleware, and uses a station if needed'
     )
-    parser.set_defaults(described=None, domains=(None,), waits_for_station=True)
+    parser.set_defaults(described=None, domains=(None,))
     parser.add_argument('--swarm-file', type=file_name, metavar='FILE', help=text)
     if positional:
         parser.add_argument(

@@ -141,6 +141,7 @@ def actions_of(parser: argparse.ArgumentParser) -> set[str]:
 @pytest.mark.parametrize('page', PAGES, ids=name_of)
 def test_commands_are_understood(page: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Every `swarm` command in a code block has a valid verb, options and arguments."""
+    monkeypatch.setattr('swarm_consensus.cli._swarm_file.run_with_file', lambda *_: 0)
     for line in '\n'.join(examples(page, 'sh')).splitlines():
         if line.startswith('swarm '):
             arguments = shlex.split(line, comments=True)[1:]
