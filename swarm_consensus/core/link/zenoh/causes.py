@@ -29,7 +29,11 @@ def connection_problems(
     if network.zenoh_config:
         kind, endpoints = 'endpoint', config.file_endpoints(network)
     elif not endpoints:
-        seen = [] if network.discovery == 'off' else _scouted(settings, addresses, is_own)
+        try:
+            seen = [] if network.discovery == 'off' else _scouted(settings, addresses, is_own)
+        except zenoh.ZError as error:
+            yield f'Zenoh cannot look for peers: {config.cause_of(error)}'
+            return
         kind = 'peer'
         endpoints = (seen or config.static_endpoints(network, addresses))[:PEERS_PROBED_MAX]
     for endpoint in endpoints:

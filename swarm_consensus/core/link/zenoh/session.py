@@ -1,9 +1,9 @@
 """
 Keeps a Zenoh session open, in a thread of its own, because opening and closing may take seconds.
-A second thread looks for the cause while there is no connection, so that it delays no retry.
 
 A session is replaced when waiting would take longer: Zenoh reads the host's addresses only when it
-opens, scouts only every 8 s, and its connections back off exponentially during an outage.
+opens, scouts only every 8 s, and its connections back off exponentially during an outage. A second
+thread looks for the cause while there is no connection, so that this delays no retry.
 """
 
 from __future__ import annotations
