@@ -173,11 +173,6 @@ def test_only_the_link_restarts_for_a_late_network_and_a_new_address(processes, 
             with hosts.entered(host):
                 return processes.start(words, words[-1])
 
-        def run(host, *words):
-            command = start(host, *SWARM, *words, '--robot', f'robot_{host + 1}')
-            command.wait()
-            return command.output
-
         hosts.take_address(1)
         robots = [start(n, *SWARM, 'up', str(file), '--robots', f'robot_{n + 1}') for n in (0, 1)]
         driver = start(1, sys.executable, '-c', DRIVER, 'driver')
@@ -189,11 +184,12 @@ def test_only_the_link_restarts_for_a_late_network_and_a_new_address(processes, 
         hosts.take_address(1)
         hosts.give_address(1, '10.77.0.33')
         robots[1].wait_for_output('gained the address 10.77.0.33')
-        run(0, 'stop', '--timeout', '2')
-        # The answer needs the driver, the gate and consensus_node of the other robot.
-        deadline_s = time.monotonic() + WAIT_S
-        while not re.search(r'robot_2 +at rest', run(0, 'stop', '--look', '--timeout', '2')):
-            assert time.monotonic() < deadline_s
+        # The driver has not restarted, and still gets the velocities of the gate.
+        for words, last in ((['stop'], 'stands'), (['stop', '--release'], 'drives')):
+            deadline_s = time.monotonic() + WAIT_S
+            while not driver.output.endswith(last):
+                assert time.monotonic() < deadline_s
+                start(0, *SWARM, *words, '--robot', 'robot_1', '--timeout', '2').wait()
         echo = start(0, *SWARM, 'echo', str(file), '--sender', 'robot_2', '--count', '20')
         assert echo.wait() == 0
         assert 'robot_2 -> robot_1' in echo.output
