@@ -13,7 +13,11 @@ import pytest
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.core.link import dds_link
-from swarm_consensus.core.link.port import FrameLink, open_link
+from swarm_consensus.core.link.dds_topics import DdsTopics
+from swarm_consensus.core.link.port import FrameLink, link_settings, open_link
+from swarm_consensus.core.node import inbox_topics
+from swarm_consensus.core.ros.context import make_context
+from swarm_consensus.core.ros.serialized import frame_to_serialized
 from swarm_consensus.core.runtime.events import FramesOutOfReach
 from swarm_consensus.core.transport.frame import Frame, FrameHeader, TrafficClass
 
@@ -77,6 +81,33 @@ def test_a_direct_frame_reaches_its_receiver_and_a_listener_and_no_other_robot(j
     deliver(a, frame('guest', b'guest'), guest)
     deliver(guest, frame('b', b'from guest', sender='guest'), b)
     assert a.problems() == ()
+
+
+def test_a_second_station_gets_an_inbox_publisher_until_it_leaves(ros_environment, monkeypatch):
+    monkeypatch.setattr(inbox_topics, 'DISCOVERY_S', 0.1)
+    contexts = [make_context() for _ in range(3)]
+    members = ('a', 'robot'), ('first', 'station'), ('second', 'station')
+    robot, first, second = (
+        DdsTopics(context, link_settings({**VALUES, 'robot': name}, role))
+        for context, (name, role) in zip(contexts, members, strict=True)
+    )
+
+    def receivers() -> list[bool]:
+        robot.send('second', frame_to_serialized(*frame('second', b'status')))
+        return [bool(list(station.receive(0.05))) for station in (second, first)]
+
+    def publishers() -> int:
+        robot.prune()
+        return first._node.count_publishers('/swarm/frames/stations/to/second')
+
+    until(lambda: receivers() == [True, True])
+    until(lambda: receivers() == [True, False] and publishers() == 1)
+    second.destroy()
+    until(lambda: publishers() == 0)
+    robot.destroy()
+    first.destroy()
+    for context in contexts:
+        context.try_shutdown()
 
 
 def test_a_relay_that_dies_or_hangs_is_reported_and_replaced(join, monkeypatch):

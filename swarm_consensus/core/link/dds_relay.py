@@ -38,7 +38,6 @@ from swarm_consensus.core.processes.parameter_file import tool_environment
 from swarm_consensus.core.ros.dds_writes import retry_writes
 from swarm_consensus.core.ros.host_addresses import (
     LOOK_S,
-    LOOKS,
     host_addresses,
     loopback_too,
     reaches_out,
@@ -47,6 +46,7 @@ from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 # Interval at which a listener looks for new topics.
 _FOLLOW_S = 0.25
+_END_S = 10
 # These variables describe the robot's own graph.
 _OF_GRAPH = (
     *middleware.FASTDDS_PROFILES,
@@ -101,6 +101,8 @@ def _send(topics: DdsTopics, outgoing: socket.socket, size: int, closed: threadi
     except Exception:  # noqa: BLE001 -- a relay that only receives must not stay
         traceback.print_exc()
         os._exit(1)
+    # A relay that hangs in DDS must not outlive its parent.
+    signal.alarm(_END_S)
     closed.set()
     topics.wake()
 
@@ -131,7 +133,10 @@ def _receive(
             look_at_s = now_s + LOOK_S
             # A DHCP client may still change the address, so it must be seen twice.
             before, seen = seen, host_addresses()
-            if seen == before and seen - known and now_s - heard_at_s >= (LOOKS - 1) * LOOK_S:
+            # A further address does not interrupt a link that works. Otherwise frames prove
+            # nothing, because they may come from this host.
+            works = bool(known) and known <= seen and now_s - heard_at_s < LOOK_S
+            if seen == before and seen - known and not works:
                 return seen - known
     return frozenset()
 
@@ -156,7 +161,7 @@ def main() -> int:
     threading.Thread(target=_send, args=arguments, daemon=True).start()
     if new := _receive(topics, queues, known, closed):
         print(f'this host has gained the address {", ".join(sorted(new))}', flush=True)
-        # The sending thread still uses the participant, and no member would hear it leave.
+        # The sending thread still uses the participant, so it cannot be destroyed.
         os._exit(EXIT_NEW_ADDRESS)
     topics.destroy()
     context.destroy()
