@@ -30,10 +30,10 @@ def fuzz(name: str, seconds: int) -> bool:
         shutil.rmtree(findings)
     findings.mkdir()
     print(f'{name}: {seconds} s, progress in {log}', flush=True)
-    options = [f'-max_total_time={seconds}', f'-artifact_prefix={findings}/', folder / 'inputs']
+    options = [f'-max_total_time={seconds}', f'-artifact_prefix={findings}/', f'{folder}/inputs']
     before_s = _cpu_s()
     with log.open('w') as output:
-        command = [sys.executable, '-m', 'fuzz.engine', name, folder, *options]
+        command = [sys.executable, '-m', 'fuzz.engine', name, str(folder), *options]
         code = subprocess.call(command, stdout=output, stderr=output)
     progress = re.findall(r'^#(\d+)\s+\w+\s+cov: (\d+)', log.read_text(errors='replace'), re.M)
     if progress:

@@ -73,10 +73,10 @@ def main(name: str, folder: Path, options: list[str]) -> None:
         random = Random(seed)
 
         def mutate_bytes(part: bytes) -> bytes:
-            return atheris.Mutate(part or b'\0', size_max)
+            return bytes(atheris.Mutate(part or b'\0', size_max))
 
         if hasattr(target, 'mutate') and random.random() < STRUCTURED_SHARE:
-            return target.mutate(data, random, mutate_bytes)[:size_max]
+            return bytes(target.mutate(data, random, mutate_bytes)[:size_max])
         return mutate_bytes(data)
 
     target = import_module(f'fuzz.targets.{name}')

@@ -53,5 +53,7 @@ def _example(hint: Any, name: str, bounds: Bounds, random: Random) -> Any:
     if hint is str:
         return random.choice(('agreed', 'relay')) if name in _SUBJECT_FIELDS else 'r2'
     if hint is bytes:
-        return bytes(bounds.length_max if 0 < (bounds.length_max or 0) <= 64 else 1)
+        # A small bound is usually the exact size of a hash, key or signature.
+        size = bounds.length_max or 1
+        return bytes(size if size <= 64 else 1)
     return random.random() < 0.5 if hint is bool else None

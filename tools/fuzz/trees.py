@@ -14,7 +14,7 @@ _INTEGERS = (0, 1, 2, 3, -1, 255, 256, 65_535, 65_536, 10**9, 2**31, 2**32, 2**5
 _LARGEST = (2**63 - 1, 2**63 - 2, 2**63, 2**64 - 1, -(2**63))
 _FLOATS = (0.0, 1.0, -1.0, 5e-324, 1e9, 1e38, 1e300, sys.float_info.max, -sys.float_info.max)
 _TEXTS = ('', 'r1', 'r2', 'r3', 'r4', 'guest', 'a/b', '..', '\0', 'x' * 256, '\U0010ffff' * 256)
-_ANY = (None, True, 0, 1.0, '', b'', [], [[]], {}, float('nan'))
+_ANY: tuple[Any, ...] = (None, True, 0, 1.0, '', b'', [], [[]], {}, float('nan'))
 
 
 def mutate(data: bytes, random: Random, mutate_bytes: Callable[[bytes], bytes]) -> bytes:

@@ -71,7 +71,7 @@ _SERVICES = [each for each in endpoints([], {}).values() if each.kind is Interfa
 def _filled(message: Any) -> Any:
     """Give each string and sequence of a message some content."""
     for name, kind in zip(message.get_fields_and_field_types(), message.SLOT_TYPES, strict=True):
-        item = kind.value_type if isinstance(kind, AbstractSequence) else kind
+        item: Any = kind.value_type if isinstance(kind, AbstractSequence) else kind
         if isinstance(item, NamespacedType) and item is kind:
             _filled(getattr(message, name))
         elif isinstance(item, NamespacedType):

@@ -47,7 +47,7 @@ _MACS = {name: keys.authentication(keys.keyring())[2] for name, keys in KEYS.ite
 
 def seeds() -> Iterator[bytes]:
     """Yield real traffic, and frames of each kind of sender with each wrapping."""
-    real = [(5, Wrapping.SIGN, astuple(header), batch) for header, batch, _ in scene().frames]
+    real: list[_Sent] = [(5, Wrapping.SIGN, astuple(x.header), x.batch) for x in scene().frames]
     pieces = [each for each in real if len(each[3]) > 800]
     inputs: list[list[_Sent]] = [real[:4], real[4:_FRAMES_MAX], pieces[:5]]
     robot, presence = Robot(signed=False), MESSAGES.encode_batch([Presence(probing=False)])

@@ -87,7 +87,7 @@ def seeds() -> Iterator[bytes]:
         writer = Writer(file, compression=CompressionType.ZSTD, enable_crcs=False)
         writer.start()
         writer.add_message(writer.register_channel(_TOPIC, 'cdr', 0), 0, bytes(100), 0, 1)
-        writer.finish()
+        writer.finish()  # type: ignore[no-untyped-call]
     yield _FILE.read_bytes()[:-10]
 
 

@@ -64,7 +64,7 @@ def mutate(data: bytes, random: Random, mutate_bytes: Callable[[bytes], bytes]) 
     at = random.randrange(max(1, len(data) - size))
     old = int.from_bytes(data[at : at + size], 'little')
     new = random.choice((0, 1, -1, -2, 1 << (8 * size - 1), old + 1, old - 1, old + 16, old * 2))
-    return data[:at] + (new % 256**size).to_bytes(size, 'little') + data[at + size :]
+    return data[:at] + (new % (1 << 8 * size)).to_bytes(size, 'little') + data[at + size :]
 
 
 def _repaired(damaged: bytes) -> bytes:
