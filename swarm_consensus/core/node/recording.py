@@ -91,7 +91,7 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
     Return a factory that recreates the runtime of a recorded robot.
 
     :param keys_folder: directory with the robot's keys; None uses the recorded path.
-    :raises OtherRelease: settings are missing.
+    :raises OtherRelease: settings are missing, or the release was newer.
     :raises ValueError: the settings are invalid in this version.
     :raises KeysError: the keys are missing or do not match.
     """
@@ -107,6 +107,8 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
         known = values[KNOWN_FORMAT]
         if type(known) is not int:
             raise ValueError(f'{KNOWN_FORMAT} is not a number')
+        if known > NEWEST_FORMAT:
+            raise OtherRelease(f'it knew format {known}')
         values['format_max'] = min(values['format_max'] or known, known)
         config, keys = robot_from(values)
         arguments: dict[str, Any] = {}

@@ -294,11 +294,12 @@ class SnapshotReceiver:
         if incoming.complete:
             self._incoming = None
             snapshot = incoming.snapshot()
-            if snapshot is not None:
+            log = self._log
+            kept = log.slice(log.handed + 1, log.sealed)
+            continues = None if snapshot is None else self._host.continues(kept, snapshot)
+            if snapshot is not None and continues is not None:
                 self._ack = None
-                log = self._log
-                kept = log.slice(log.handed + 1, log.sealed)
-                if self._host.continues(kept, snapshot.data):
+                if continues:
                     state.install(snapshot)
                     self._follower.reach(snapshot.mark.index)
                 else:

@@ -38,14 +38,14 @@ class RaftHost:
         True, snapshot chunks). These are not resent.
     :ivar lossy: live view of the robots with lossy links.
     :ivar continues: takes the undelivered committed entries and a leader's snapshot, and returns
-        whether the snapshot can continue the same log.
+        whether the snapshot can continue the same log, or None if its data is invalid.
     :ivar may_succeed: returns whether a voter with higher priority may take over now; if not, it is
         called again at the next heartbeat.
     """
 
     in_transit: Callable[[str, bool], bool] = lambda robot, snapshot: False
     lossy: Container[str] = ()
-    continues: Callable[[Sequence[Entry], bytes], bool] = lambda entries, data: True
+    continues: Callable[[Sequence[Entry], Snapshot], bool | None] = lambda entries, snapshot: True
     may_succeed: Callable[[str], bool] = lambda robot: True
     appends_paused: bool = False
     chunks_paused: bool = False

@@ -29,7 +29,13 @@ from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, Formats
 from swarm_consensus.core.runtime.raft_settings import SNAPSHOT_BYTES_MAX
 from swarm_consensus.core.state.commands import AnyCommand, KeyValueCommand, TimeCommand, format_of
 from swarm_consensus.core.state.replicated import Applied, Event, ReplicatedState
-from swarm_consensus.core.state.snapshots import continues, encode_state, restore_state
+from swarm_consensus.core.state.snapshots import (
+    NewerSnapshotError,
+    SnapshotError,
+    continues,
+    encode_state,
+    restore_state,
+)
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.core.transport.frame import TrafficClass
@@ -254,9 +260,11 @@ class RaftDriver:
             if before.get(subject) != decision:
                 self._decided(decision, now_ns, outputs)
 
-    def _continues(self, entries: Sequence[Entry], data: bytes) -> bool:
+    def _continues(self, entries: Sequence[Entry], snapshot: Snapshot) -> bool | None:
         """
         Return whether a snapshot can be a continuation of the locally committed log.
+
+        None means that it is invalid. Once stored, it would stop the robot at every boot.
 
         :param entries: entries committed in an earlier boot and not yet applied in this one.
         """
@@ -267,7 +275,13 @@ class RaftDriver:
             # Unreadable entries are reported later, when they are applied.
             command = self._read(entry, state.format, []) if entry.kind is _COMMAND else None
             state.apply(entry.index, entry.term, entry.data, command)
-        return continues(data, state)
+        try:
+            return continues(snapshot.data, snapshot.mark.index, state)
+        except NewerSnapshotError as error:
+            self.outdated = str(error)
+        except SnapshotError:
+            self._deciding.dropped['INVALID_SNAPSHOT'] += 1
+        return None
 
     # -- apply --------------------------------------------------------------------------------
 

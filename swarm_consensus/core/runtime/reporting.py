@@ -122,6 +122,7 @@ class Reporter:
             f'({config.frame_bytes_max}) allows',
             'NOT_SENT_INVALID': 'messages were not sent: a field is out of bounds, because of a '
             'faulty peer or a bug',
+            'INVALID_SNAPSHOT': 'snapshots of the leader were invalid; this robot cannot catch up',
             'BELIEFS_REFUSED': 'beliefs were dropped: they arrived faster than this robot can '
             'process them; lower rate_max of inference_node',
         }

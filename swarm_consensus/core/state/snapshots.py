@@ -93,6 +93,10 @@ class SnapshotError(Exception):
     """This version cannot read the snapshot; the message gives the reason."""
 
 
+class NewerSnapshotError(SnapshotError):
+    """The snapshot is from a newer release."""
+
+
 def encode_state(state: ReplicatedState) -> bytes:
     """Serialize a state as a snapshot."""
     body = _bytes(state.image(), state.types)
@@ -105,19 +109,29 @@ def restore_state(state: ReplicatedState, data: bytes) -> None:
 
     :raises SnapshotError: if the data is corrupt, from a newer version, or not a snapshot.
     """
+    _restore(state, _image(data, state.types))
+
+
+def _restore(state: ReplicatedState, image: AnyImage) -> None:
     try:
-        state.restore(_image(data, state.types))
+        state.restore(image)
     except ImageError as error:
         raise SnapshotError(f'the snapshot is whole but not of a valid state: {error}') from error
 
 
-def continues(data: bytes, state: ReplicatedState) -> bool:
+def continues(data: bytes, index: int, state: ReplicatedState) -> bool:
     """
     Return whether a snapshot can be a continuation of the log that produced `state`.
 
-    :raises SnapshotError: see `restore_state`.
+    :param index: the last entry that the snapshot is said to cover.
+    :param state: a copy, which is overwritten to validate the snapshot.
+    :raises SnapshotError: see `restore_state`; or the snapshot is of another index.
     """
-    return descends(_image(data, state.types), state.image())
+    newer, older = _image(data, state.types), state.image()
+    _restore(state, newer)
+    if state.index != index:
+        raise SnapshotError(f'the snapshot of entry {index} has the state of entry {state.index}')
+    return descends(newer, older)
 
 
 def _codec_of(kind: type[ReplicatedType]) -> Codec[Any]:
@@ -151,7 +165,7 @@ def _opened(image: Any, types: Mapping[int, type[ReplicatedType]]) -> AnyImage:
     found = []
     for row in image.types:
         if row.number not in types:
-            raise SnapshotError(
+            raise NewerSnapshotError(
                 f'the snapshot has state of a type {row.number} that this release does not know; '
                 'bring this robot to the release of the others'
             )
@@ -169,7 +183,7 @@ def _image(data: bytes, types: Mapping[int, type[ReplicatedType]]) -> AnyImage:
         raise SnapshotError(f'{len(data)} bytes that are no snapshot of the replicated state')
     version = data[len(_MAGIC)]
     if version != VERSION:
-        raise SnapshotError(
+        raise NewerSnapshotError(
             f'a snapshot of version {version}, this robot reads version {VERSION}; bring it to '
             'the version of the other robots'
         )

@@ -18,6 +18,7 @@ from fuzz.examples import examples
 from fuzz.robot import (
     KEYS,
     ROBOT,
+    ROBOTS,
     SIGNERS,
     STATION,
     SWARM,
@@ -30,9 +31,12 @@ from fuzz.robot import (
 )
 from fuzz.trees import mutate as mutate
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.raft.entry import Entry, EntryKind
-from swarm_consensus.core.raft.messages import AppendEntries, ProposalForward
+from swarm_consensus.core.raft.changes import encode_membership
+from swarm_consensus.core.raft.chunks import digest_of
+from swarm_consensus.core.raft.entry import Entry, EntryKind, Membership
+from swarm_consensus.core.raft.messages import AppendEntries, ProposalForward, SnapshotChunk
 from swarm_consensus.core.runtime.wire import KINDS, MESSAGES
+from swarm_consensus.core.state import snapshots
 from swarm_consensus.core.state.commands import COMMANDS, keyvalue_command
 from swarm_consensus.core.transport.codec import Unknown
 from swarm_consensus.core.transport.errors import MalformedError
@@ -90,6 +94,26 @@ def _key_changes() -> Iterator[bytes]:
     yield _input(_committed([COMMANDS.encode(keyvalue_command('a', put, 0, 0))]), signed=True)
 
 
+def _log_changes() -> Iterator[bytes]:
+    """Yield a change of membership, and a snapshot with the effects of all kinds of commands."""
+    term, index = scene().term, scene().last_index
+    membership = Membership(ROBOTS[1:], (ROBOT,))
+    entry = Entry(index + 1, term, EntryKind.CONFIG, encode_membership(membership))
+    append = AppendEntries(term, 'r2', index, term, (entry,), index + 1)
+    yield _input([('r2', 5, MESSAGES.encode_batch([append]))])
+    robot = Robot(signed=False)
+    commands = [each for cls in COMMANDS.table.values() for each in examples(COMMANDS, cls, 2)]
+    _deliver(robot, *_committed(commands)[0], append)
+    state = robot.runtime.state
+    image = snapshots.encode_state(state)[len(_snapshot(b'')) :]
+    chunk = SnapshotChunk(term, 'r2', state.index, term, Membership(ROBOTS), 0, b'', 0, image)
+    yield _input([('r2', 5, MESSAGES.encode_batch([chunk]))])
+
+
+def _snapshot(image: bytes) -> bytes:
+    return snapshots._MAGIC + bytes([snapshots.VERSION]) + snapshots._check(image) + image
+
+
 def _signed(change: KeyringChange) -> KeyringChange:
     return changes.signed(SWARM, change, KEYS[STATION].signing_key)
 
@@ -110,7 +134,7 @@ def seeds() -> Iterator[bytes]:
             sent.append((frame.header.sender, 5, MESSAGES.encode_batch([message])))
     for sent in protocols.values():
         yield from (_input(sent[:3]), _input(sent[:_BATCHES_MAX], signed=True))
-    yield from (*_calls(signed=False), *_calls(signed=True), *_key_changes())
+    yield from (*_calls(signed=False), *_calls(signed=True), *_key_changes(), *_log_changes())
     for cls in MESSAGES.table.values():
         batch = MESSAGES.join(examples(MESSAGES, cls, 2))
         assert MESSAGES.decode_batch(batch), f'{cls.__name__} has no example'
@@ -137,10 +161,15 @@ def _decoded(batch: bytes) -> tuple[Any, ...]:
 
 
 def _deliver(member: Member, sender: str, wait_ms: int, batch: bytes, first: object) -> None:
+    """Send a batch, with right signatures and digests in its first message."""
     to = f'>{ROBOT if isinstance(member, Robot) else STATION}'
     if type(first) is KeyNews:
         to = f'{FORMAT_MARK}{KINDS[KeyNews].format}' if sender == 'guest' else to
         batch = MESSAGES.encode_batch([replace(first, changes=tuple(map(_signed, first.changes)))])
+    elif type(first) is SnapshotChunk and not first.digest:
+        data = _snapshot(first.data)
+        whole = replace(first, size=len(data), digest=digest_of(data), data=data)
+        batch = MESSAGES.encode_batch([whole])
     frame = member.frame(sender, KINDS[type(first)].traffic_class, to, batch)
     member.step([frame], wait_ms % _WAIT_MS_MAX)
 
