@@ -1,0 +1,332 @@
+"""Robots and a station on hosts of their own, with keys, used as an operator would use them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from http.client import HTTPConnection
+import json
+from pathlib import Path
+import re
+import sys
+import time
+from typing import Any, TypeVar
+
+import numpy as np
+import pytest
+from swarm_testing.browser import browser_page, find_browser, keep_screenshot
+from swarm_testing.capture import captured
+from swarm_testing.fleet import on_hosts
+from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
+from swarm_testing.namespaces import Hosts, Namespaces
+from swarm_testing.patience import WAIT_S
+from swarm_testing.processes import Process, ProcessGroup
+import yaml
+
+from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.examples.demo.digits import TrainedModel, train
+from swarm_consensus.examples.demo.show import DemoOptions, swarm_yaml
+from swarm_consensus.examples.demo.views import look, scene_of, view_of
+
+T = TypeVar('T')
+Picture = dict[str, Any]
+SWARM = [sys.executable, '-m', 'swarm_consensus.cli.main']
+FETCH = 'swarm_consensus.examples.fetch_mission'
+PORT = 8080
+# The name of a topic or service in a robot's namespace, or of one that every ROS graph has.
+GRAPH_NAME = re.compile(rb'/robot_\d/\w+|rt/(?:rosout|parameter_events|diagnostics)|dear diary')
+# Fields of the picture that differ between two runs; only their types must be equal.
+MEASURED = {
+    *('age_s', 'time_ns', 'latency_s', 'old_s', 'rate_hz', 'round_trip_s', 'loss_in', 'loss_out'),
+    *('term', 'index', 'commit_index', 'applied_index', 'lag', 'proposer', 'worker', 'health'),
+    *('bytes_per_second', 'one_copy_bytes_per_second', 'waiting_bytes', 'coalesced'),
+}
+
+
+def until(condition: Callable[[], T]) -> T:
+    """Return the first true result of a condition; an AssertionError counts as false for a while."""
+    deadline = time.monotonic() + WAIT_S
+    while True:
+        try:
+            result = condition()
+            assert result
+            return result
+        except AssertionError:
+            if time.monotonic() > deadline:
+                raise
+        time.sleep(0.3)
+
+
+class Site:
+    """Robots on the first hosts, and the operator's laptop on the last."""
+
+    def __init__(
+        self, processes: ProcessGroup, hosts: Hosts, folder: Path, content: dict[str, Any]
+    ) -> None:
+        self.robots = [f'robot_{number}' for number in range(1, hosts.count)]
+        self.hosts, self.laptop = hosts, hosts.count - 1
+        self._processes, self._folder = processes, folder
+        self._running: dict[str, Process] = {}
+        folder.mkdir(exist_ok=True)
+        self.file = folder / 'swarm.yaml'
+        keys = write_keys_section(folder, content['swarm'], self.robots, {OPERATOR: 'operator'})
+        self.file.write_text(yaml.safe_dump(content, sort_keys=False) + keys)
+
+    def start(self, host: int, *words: str) -> Process:
+        with self.hosts.entered(host):
+            return self._processes.start([*SWARM, *words], f'{words[0]} on host {host}')
+
+    def start_robot(self, robot: str) -> Process:
+        words = ('up', str(self.file), '--robots', robot, '--ready-timeout', '0', '--no-respawn')
+        self._running[robot] = self.start(self.robots.index(robot), *words)
+        return self._running[robot]
+
+    def end_robot(self, robot: str) -> None:
+        assert self._running.pop(robot).interrupt() == 0
+
+    def start_bodies(self) -> None:
+        """Start each robot's own nodes, in the environment of its graph."""
+        graph = node_commands(compose(load_swarm(self.file)), self._folder)[0].environment
+        for host, robot in enumerate(self.robots):
+            command = [sys.executable, '-m', 'swarm_testing.robot_body', robot, str(host)]
+            environment = {**(self._processes.environment or {}), **graph}
+            with self.hosts.entered(host):
+                self._processes.start([*command, str(self._folder)], f'{robot}/body', environment)
+
+    def run(self, *words: str, code: int = 0) -> str:
+        """Run a verb on the laptop, and return its output."""
+        process = self.start(self.laptop, *words, '--swarm-file', str(self.file), '--timeout', '60')
+        assert process.wait() == code, process.output
+        return process.output
+
+    def start_dashboard(self) -> None:
+        token = ('--token-file', str(self._folder / 'token'))
+        dashboard = self.start(
+            self.laptop, 'dashboard', str(self.file), '--port', str(PORT), *token
+        )
+        dashboard.wait_for_output('http://127.0.0.1:')
+
+    def http(self, path: str, **fields: object) -> dict[str, Any]:
+        """Ask the dashboard; with fields, as a POST."""
+        token = (self._folder / 'token').read_text().strip()
+        headers = {'Authorization': f'Bearer {token}', 'Content-Type': 'application/json'}
+        with self.hosts.entered(self.laptop):
+            connection = HTTPConnection('127.0.0.1', PORT, timeout=WAIT_S)
+            connection.connect()
+        try:
+            body = json.dumps(fields) if fields else None
+            connection.request('POST' if fields else 'GET', f'/api/{path}', body, headers)
+            return dict(json.load(connection.getresponse()))
+        finally:
+            connection.close()
+
+    def picture(self, wanted: Callable[[Picture], object]) -> Picture:
+        """Return the first picture that satisfies `wanted`."""
+
+        def satisfying() -> Picture:
+            picture = self.http('picture')
+            assert wanted(picture), json.dumps(picture)
+            return picture
+
+        return until(satisfying)
+
+    def together(self, picture: Picture) -> bool:
+        """Return whether the dashboard hears all robots, and they follow one leader."""
+        rows = [(r['heard'], r['state'], r['leader'], r['has_quorum']) for r in picture['robots']]
+        return rows == [(True, 'alive', picture['leader'], True)] * len(self.robots)
+
+    def propose(self, choice: str, robot: str) -> None:
+        fields = {'subject': 'mode', 'choice': choice, 'robot': robot}
+        until(lambda: self.http('propose', **fields).get('status') == 'DECIDED')
+
+    def show(self, model: TrainedModel, number: int) -> None:
+        """Show the demo's sign to all cameras, and wait until all robots have decided rightly."""
+        views, random = self._folder / 'views', np.random.default_rng(number)
+        views.mkdir()
+        for index, robot in enumerate(self.robots):
+            np.save(views / robot, look(scene_of(model.signs[number]), view_of(index), random))
+        views.rename(self._folder / f'sign{number}')
+        right = [f'sign/sign{number}', str(model.truths[number]), self.robots]
+        self.picture(
+            lambda p: right in [[d['subject'], d['choice'], d['known_by']] for d in p['decisions']]
+        )
+
+
+def demo_site(
+    processes: ProcessGroup, hosts: Hosts, folder: Path, model: TrainedModel, link: str
+) -> Site:
+    """Start the demo's swarm, with a mission, and a dashboard on the laptop."""
+    content = yaml.safe_load(swarm_yaml(DemoOptions(hosts.count - 1, 0, 0.0, 0, folder), model, 0))
+    content['network'] |= {'link': link, 'discovery': 'subnet'}
+    content['inference'][0]['model'] = str(model.path)
+    # With the evidence of all robots, each run makes the same decisions.
+    content['subjects']['sign'] |= {'quorum': 'all', 'deadline': WAIT_S, 'confidence': 0.3}
+    content['subjects']['mode'] = None
+    content['consensus'] = {
+        'missions': [f'{FETCH}:fetch'],
+        'activities': [f'{FETCH}:{name}' for name in ('drive', 'grip', 'release')],
+        # The machine may be busy, and a second election would show in the picture.
+        'election_ticks': 100,
+    }
+    site = Site(processes, hosts, folder, content)
+    for robot in site.robots:
+        site.start_robot(robot)
+    site.start_bodies()
+    if link != 'shared':
+        site.start(site.laptop, 'station', str(site.file)).wait_for_output('station of swarm')
+    site.start_dashboard()
+    site.picture(site.together)
+    return site
+
+
+def work_until_stopped(site: Site, model: TrainedModel) -> Picture:
+    """Decide, run a mission, add a task and stop the fleet; return the picture of the result."""
+    for number in range(2):
+        site.show(model, number)
+    site.propose('search', 'robot_3')
+    order = json.dumps({'item': 'box', 'shelf': 1.0, 'dock': 1.0})
+    site.run('missions', 'begin', 'errand', 'fetch', order, '--robot', 'robot_2')
+    site.run('missions', 'signal', 'errand', 'taken', '--robot', 'robot_4')
+    assert 'delivered' in site.run('missions', 'wait', 'errand', '--robot', 'robot_5')
+    site.run('tasks', 'add', 'weld', '3', '4', '--capability', 'torch', '--robot', 'robot_1')
+    until(lambda: site.http('transfer', target='robot_1').get('leader') == 'robot_1')
+    # Without velocity gates it is unknown whether the robots are at rest.
+    stopped = site.run('stop', code=1)
+    assert all(re.search(f'{robot} .*UNKNOWN', stopped) for robot in site.robots), stopped
+    site.picture(
+        lambda p: (
+            site.together(p)
+            and p['leader'] == p['work']['robot'] == 'robot_1'
+            and p['stops']
+            and p['work']['tasks']
+            and len(p['places']) == len(p['detectors']) == len(site.robots)
+            and not any(belief['fresh'] for belief in subject(p, 'sign/sign0')['beliefs'])
+        )
+    )
+    return steady(site)
+
+
+def subject(picture: Picture, name: str) -> dict[str, Any]:
+    return next(each for each in picture['subjects'] if each['subject'] == name)
+
+
+def steady(site: Site) -> Picture:
+    """Return a picture whose fields have not changed for three seconds."""
+
+    def unchanged() -> Picture:
+        before = site.http('picture')
+        time.sleep(3.0)
+        assert fields_of(site.http('picture')) == fields_of(before)
+        return before
+
+    return until(unchanged)
+
+
+def fields_of(picture: Picture) -> dict[str, object]:
+    """Return each field of a picture by its path, without what differs between two runs."""
+
+    def leaves(value: Any, path: str) -> Iterator[tuple[str, object]]:
+        if value and isinstance(value, (dict, list)):
+            for key, each in value.items() if isinstance(value, dict) else enumerate(value):
+                yield from leaves(each, f'{path}/{key}')
+        elif path.rpartition('/')[2] in MEASURED:
+            yield path, type(value).__name__
+        elif isinstance(value, str):
+            yield path, value.replace(stop, 'STOP')
+        else:
+            yield path, round(value, 4) if isinstance(value, float) else value
+
+    (stop,) = picture['stops']
+    # The links are sorted by their measured quality.
+    rows = sorted(picture['link_rows'], key=lambda row: (row['robot'], row['peer']))
+    return dict(leaves({**picture, 'link_rows': rows}, ''))
+
+
+def graph_names(packets: list[bytes]) -> set[bytes]:
+    return {name for packet in packets for name in GRAPH_NAME.findall(packet)}
+
+
+@contextmanager
+def watched_hosts(processes: ProcessGroup, robots: int) -> Iterator[tuple[Hosts, list[bytes]]]:
+    with on_hosts(processes, Namespaces(robots + 1)) as hosts, captured(hosts) as packets:
+        yield hosts, packets
+
+
+@pytest.fixture(scope='module')
+def model(tmp_path_factory: pytest.TempPathFactory) -> TrainedModel:
+    return train(tmp_path_factory.mktemp('model'), 1)
+
+
+_SHARED: dict[str, object] = {}
+
+
+@pytest.fixture
+def on_a_shared_graph(
+    processes: ProcessGroup, tmp_path: Path, model: TrainedModel
+) -> dict[str, object]:
+    """The fields of the picture that the same work gives without a station; made once."""
+    find_browser()
+    if not _SHARED:
+        with watched_hosts(processes, 5) as (hosts, packets):
+            site = demo_site(processes, hosts, tmp_path / 'shared', model, 'shared')
+            picture = work_until_stopped(site, model)
+        assert {b'/robot_1/diary', b'/robot_5/proposeRequest', b'rt/rosout'} <= graph_names(packets)
+        _SHARED.update(fields_of(picture))
+    return _SHARED
+
+
+@pytest.mark.parametrize('link', ['private', 'zenoh'])
+def test_five_robots_work_through_a_station_as_on_a_shared_graph(
+    on_a_shared_graph: dict[str, object],
+    processes: ProcessGroup,
+    tmp_path: Path,
+    model: TrainedModel,
+    link: str,
+) -> None:
+    with watched_hosts(processes, 5) as (hosts, packets):
+        site = demo_site(processes, hosts, tmp_path, model, link)
+        work_until_stopped(site, model)
+
+        def equal() -> bool:
+            assert fields_of(site.http('picture')) == on_a_shared_graph
+            return True
+
+        until(equal)
+        with hosts.entered(site.laptop), browser_page() as page:
+            page.goto(f'http://127.0.0.1:{PORT}')
+            page.wait_for_selector('#robots tr[data-state=alive] >> nth=4')
+            page.wait_for_selector('#graph line.both >> nth=9', state='attached')
+            page.wait_for_selector('#detectors tr >> nth=4')
+            page.wait_for_selector('#decisions tr[data-subject=mode][data-choice=search]')
+            keep_screenshot(page, f'dashboard_on_a_{link}_station')
+        site.run('stop', '--release')
+        site.picture(lambda p: not p['stops'])
+
+        for robot, other in zip(site.robots, [*site.robots[1:], site.robots[0]], strict=True):
+            site.end_robot(robot)
+            site.propose(f'without {robot}', other)
+            site.start_robot(robot).wait_for_output('in contact with a quorum')
+            site.picture(site.together)
+            site.propose(f'with {robot}', robot)
+        site.show(model, 2)
+    assert len(packets) > 1000 and graph_names(packets) == set()
+
+
+def test_a_command_with_its_own_station_stops_a_robot_whose_graph_stays_private(
+    processes: ProcessGroup, tmp_path: Path
+) -> None:
+    content = {
+        'swarm': 'small',
+        'robots': 1,
+        'network': {'link': 'private', 'discovery': 'subnet'},
+        'storage': {'folder': 'state'},
+    }
+    with watched_hosts(processes, 1) as (hosts, packets):
+        site = Site(processes, hosts, tmp_path, content)
+        site.start_robot('robot_1').wait_for_output('it is used from now on')
+        assert re.search('robot_1 .*UNKNOWN', site.run('stop', code=1))
+        site.run('stop', '--release')
+    assert any(b'>robot_1' in packet and OPERATOR.encode() in packet for packet in packets)
+    assert graph_names(packets) == set()
