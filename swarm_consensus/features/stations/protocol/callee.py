@@ -54,12 +54,19 @@ Reply = SessionOffer | SessionData | SessionEnd
 
 @dataclass(slots=True, eq=False)
 class _Call:
-    """`number` is the station's number of the call, and `local` the robot's, once it is open."""
+    """
+    A call, from its first fragment on.
+
+    :param number: the station's number of the call.
+    :param local: the robot's number of the call, once it is open.
+    :param has_items: whether an item was queued for it.
+    """
 
     process: _Process
     urgent: bool
     number: int
     local: int | None = None
+    has_items: bool = False
 
 
 @dataclass(slots=True, eq=False)
@@ -158,10 +165,9 @@ class Callee:
             return
         process, urgent = call.process, call.urgent
         if reason := oversize('item', len(item.data), urgent):
-            self.refused['OVERSIZE'] += 1
-            self._finish(call, CallStatus.INTERRUPTED, reason)
-            self.events.append(CallClosed(item.call, reason))
+            self._interrupt(call, 'OVERSIZE', reason)
             return
+        call.has_items = True
         process.session.lanes[urgent].queue.put(call.number, UnitKind.ITEM, item.data, item.slot)
         most = CALL_BOUNDS[urgent].held_bytes_max
         queues = {p: p.session.lanes[urgent].queue for p in process.station.processes.values()}
@@ -327,7 +333,13 @@ class Callee:
         if not spend(station.new_calls[urgent], now_ns):
             return 'CALL_RATE', f'a station may open {bounds.calls_per_second} {calls} a second'
         if sum(len(each.calls[urgent]) for each in processes) >= bounds.calls_max:
-            return 'TOO_MANY_CALLS', f'a station may have {bounds.calls_max} open {calls}'
+            reason = f'a station may have {bounds.calls_max} open {calls}'
+            if not urgent:
+                return 'TOO_MANY_CALLS', reason
+            # Requests that wait for a robot to come to rest must not keep a new stop out.
+            others = [call for each in processes for call in each.calls[urgent].values()]
+            oldest = min(others, key=lambda call: (call.has_items, call.local or 0))
+            self._interrupt(oldest, 'TOO_MANY_CALLS', reason)
         if reason := oversize('payload', size, urgent):
             return 'OVERSIZE', reason
         most = bounds.held_bytes_max
@@ -351,6 +363,13 @@ class Callee:
     def _refuse(self, call: _Call, counter: str, reason: str) -> None:
         self.refused[counter] += 1
         self._finish(call, CallStatus.REFUSED, reason)
+
+    def _interrupt(self, call: _Call, counter: str, reason: str) -> None:
+        self.refused[counter] += 1
+        call.process.session.lanes[call.urgent].assembler.drop(call.number)
+        self._finish(call, CallStatus.INTERRUPTED, reason)
+        if call.local is not None:
+            self.events.append(CallClosed(call.local, reason))
 
     def _finish(self, call: _Call, status: CallStatus, reason: str) -> None:
         """Forget a call, and queue its end."""

@@ -35,8 +35,11 @@ Picture = dict[str, Any]
 SWARM = [sys.executable, '-m', 'swarm_consensus.cli.main']
 FETCH = 'swarm_consensus.examples.fetch_mission'
 PORT = 8080
+STOP_S = 3.0
 # The name of a topic or service in a robot's namespace, or of one that every ROS graph has.
 GRAPH_NAME = re.compile(rb'/robot_\d/\w+|rt/(?:rosout|parameter_events|diagnostics)|dear diary')
+# One command may stop the fleet at several robots, each with a name of its own.
+STOP_NAME = re.compile(r'(?:robot_\d:\d+#\d+(?:, )?)+')
 # Fields of the picture that differ between two runs; only their types must be equal.
 MEASURED = {
     *('age_s', 'time_ns', 'latency_s', 'old_s', 'rate_hz', 'round_trip_s', 'loss_in', 'loss_out'),
@@ -46,7 +49,7 @@ MEASURED = {
 
 
 def until(condition: Callable[[], T]) -> T:
-    """Return the first true result of a condition; an AssertionError counts as false for a while."""
+    """Return the first true result of a condition; a failed assertion is retried too."""
     deadline = time.monotonic() + WAIT_S
     while True:
         try:
@@ -95,11 +98,22 @@ class Site:
             with self.hosts.entered(host):
                 self._processes.start([*command, str(self._folder)], f'{robot}/body', environment)
 
-    def run(self, *words: str, code: int = 0) -> str:
+    def run(self, *words: str, code: int = 0, timeout_s: float = 60.0) -> str:
         """Run a verb on the laptop, and return its output."""
-        process = self.start(self.laptop, *words, '--swarm-file', str(self.file), '--timeout', '60')
+        process = self.start(
+            self.laptop, *words, '--swarm-file', str(self.file), '--timeout', str(timeout_s)
+        )
         assert process.wait() == code, process.output
         return process.output
+
+    def stop(self) -> None:
+        """Stop the fleet. Without velocity gates, the verb waits in vain for its whole timeout."""
+
+        def reported() -> bool:
+            output = self.run('stop', code=1, timeout_s=STOP_S)
+            return all(re.search(f'{robot} +unknown: stopped', output) for robot in self.robots)
+
+        until(reported)
 
     def start_dashboard(self) -> None:
         token = ('--token-file', str(self._folder / 'token'))
@@ -192,9 +206,7 @@ def work_until_stopped(site: Site, model: TrainedModel) -> Picture:
     assert 'delivered' in site.run('missions', 'wait', 'errand', '--robot', 'robot_5')
     site.run('tasks', 'add', 'weld', '3', '4', '--capability', 'torch', '--robot', 'robot_1')
     until(lambda: site.http('transfer', target='robot_1').get('leader') == 'robot_1')
-    # Without velocity gates it is unknown whether the robots are at rest.
-    stopped = site.run('stop', code=1)
-    assert all(re.search(f'{robot} .*UNKNOWN', stopped) for robot in site.robots), stopped
+    site.stop()
     site.picture(
         lambda p: (
             site.together(p)
@@ -234,14 +246,13 @@ def fields_of(picture: Picture) -> dict[str, object]:
         elif path.rpartition('/')[2] in MEASURED:
             yield path, type(value).__name__
         elif isinstance(value, str):
-            yield path, value.replace(stop, 'STOP')
+            yield path, STOP_NAME.sub('STOP', value)
         else:
             yield path, round(value, 4) if isinstance(value, float) else value
 
-    (stop,) = picture['stops']
     # The links are sorted by their measured quality.
     rows = sorted(picture['link_rows'], key=lambda row: (row['robot'], row['peer']))
-    return dict(leaves({**picture, 'link_rows': rows}, ''))
+    return dict(leaves({**picture, 'link_rows': rows, 'stops': bool(picture['stops'])}, ''))
 
 
 def graph_names(packets: list[bytes]) -> set[bytes]:
@@ -326,7 +337,7 @@ def test_a_command_with_its_own_station_stops_a_robot_whose_graph_stays_private(
     with watched_hosts(processes, 1) as (hosts, packets):
         site = Site(processes, hosts, tmp_path, content)
         site.start_robot('robot_1').wait_for_output('it is used from now on')
-        assert re.search('robot_1 .*UNKNOWN', site.run('stop', code=1))
+        site.stop()
         site.run('stop', '--release')
     assert any(b'>robot_1' in packet and OPERATOR.encode() in packet for packet in packets)
     assert graph_names(packets) == set()

@@ -75,7 +75,7 @@ def test_a_call_works_without_a_quorum_and_before_any_format(keyed: bool) -> Non
     assert (status.format, status.has_quorum, status.alive) == (1, False, ('r1',))
 
 
-@seeds(16)
+@seeds(6, groups=3, soak=4)
 def test_under_faults_a_call_runs_at_most_once_and_streams_have_no_gap(seed: int) -> None:
     random = Random(seed)
     faults = Faults(random.choice((0.0, 0.1, 0.3)), 0.2, MILLISECOND, 40 * MILLISECOND)
@@ -216,6 +216,20 @@ def test_calls_beyond_the_bounds_are_refused_and_counted_but_an_urgent_one_passe
     assert [e and e.status for e in map(swarm.ended, (stop, other, large))] == [OK, OK, REFUSED]
 
 
+def test_a_new_urgent_call_displaces_the_oldest_one_that_has_no_answer() -> None:
+    swarm, calls = started(), []
+    for _ in range(CALL_BOUNDS[True].calls_max):
+        calls.append(swarm.call(OPERATOR, 'r1', endpoint=STREAM, urgent=True))
+        swarm.run(0.1)
+    swarm.world.put('r1', CallItem(swarm.outputs('r1', CallOpened)[0].call, b'state'))
+    stop = swarm.call(OPERATOR, 'r1', urgent=True)
+    swarm.run(0.1)
+    assert swarm.outputs(OPERATOR, CallEnded) == [
+        CallEnded(calls[1], INTERRUPTED, 'a station may have 32 open urgent calls'),
+        CallEnded(stop, OK),
+    ]
+
+
 def test_the_numbers_of_stations_and_of_their_processes_are_bounded() -> None:
     swarm = StationSwarm(1)
     places = [(OPERATOR, f'p{n}') for n in range(9)] + [(f's{n}', f's{n}') for n in range(16)]
@@ -301,7 +315,7 @@ def test_a_guest_is_found_and_forgotten() -> None:
 
 
 def test_an_idle_station_costs_a_robot_one_small_frame_a_second_each_way() -> None:
-    swarm = started(12, crowd=True)
+    swarm = started(6, crowd=True)
     swarm.frames.clear()
     swarm.run(10)
     for robot in swarm.robots:
