@@ -1,5 +1,5 @@
 """
-The other nodes of a robot: a camera, a worker that stands still, and a private topic.
+The other nodes of a robot: a camera, a detector's status, an idle worker, and a private topic.
 
     python -m swarm_testing.robot_body ROBOT X DIRECTORY
 
@@ -12,6 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 import sys
 
+from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 import numpy as np
 import rclpy
 from rclpy.executors import ExternalShutdownException
@@ -31,8 +32,13 @@ def main(robot: str, x: str, directory: str) -> None:
     camera = node.create_publisher(Image, 'image', qos_profile_sensor_data)
     worker = node.create_publisher(WorkerState, 'worker', 1)
     diary = node.create_publisher(String, 'diary', 1)
+    diagnostics = node.create_publisher(DiagnosticArray, '/diagnostics', 1)
+    values = {'model': 'm.onnx', 'rate_hz': '2', 'result_age_s': '0', 'last_detections': 'box'}
+    detector = DiagnosticStatus(name=f'{robot}/body: detection', hardware_id=robot)
+    detector.values = [KeyValue(key=key, value=value) for key, value in values.items()]
 
     def publish() -> None:
+        diagnostics.publish(DiagnosticArray(status=[detector]))
         diary.publish(String(data='dear diary'))
         worker.publish(WorkerState(on_duty=True, x=float(x)))
         for file in sorted(Path(directory).glob(f'sign*/{robot}.npy'))[-1:]:
