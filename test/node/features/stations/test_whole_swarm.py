@@ -308,10 +308,13 @@ def test_five_robots_work_through_a_station_as_on_a_shared_graph(
         until(equal)
         with hosts.entered(site.laptop), browser_page() as page:
             page.goto(f'http://127.0.0.1:{PORT}')
-            page.wait_for_selector(f'#robots tr[data-state=alive] >> nth={ROBOTS - 1}')
-            page.wait_for_selector(f'#graph line.both >> nth={ROBOTS - 1}', state='attached')
-            page.wait_for_selector(f'#detectors tr >> nth={ROBOTS - 1}')
-            page.wait_for_selector('#decisions tr[data-subject=mode][data-choice=search]')
+            counts = {
+                '#robots tr[data-state=alive]': ROBOTS,
+                '#graph line.both': ROBOTS * (ROBOTS - 1) // 2,
+                '#detectors tr': ROBOTS,
+                '#decisions tr[data-subject=mode][data-choice=search]': 1,
+            }
+            until(lambda: all(page.locator(each).count() == n for each, n in counts.items()))
             keep_screenshot(page, f'dashboard_on_a_{link}_station')
         site.run('stop', '--release')
         site.picture(lambda p: not p['stops'])
