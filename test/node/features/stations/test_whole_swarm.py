@@ -306,16 +306,6 @@ def test_five_robots_work_through_a_station_as_on_a_shared_graph(
             return True
 
         until(equal)
-        with hosts.entered(site.laptop), browser_page() as page:
-            page.goto(f'http://127.0.0.1:{PORT}')
-            counts = {
-                '#robots tr[data-state=alive]': ROBOTS,
-                '#graph line.both': ROBOTS * (ROBOTS - 1) // 2,
-                '#detectors tr': ROBOTS,
-                '#decisions tr[data-subject=mode][data-choice=search]': 1,
-            }
-            until(lambda: all(page.locator(each).count() == n for each, n in counts.items()))
-            keep_screenshot(page, f'dashboard_on_a_{link}_station')
         site.run('stop', '--release')
         site.picture(lambda p: not p['stops'])
 
@@ -326,6 +316,16 @@ def test_five_robots_work_through_a_station_as_on_a_shared_graph(
             site.picture(site.together)
             site.propose(f'with {robot}', robot)
         site.show(model, 2)
+        with hosts.entered(site.laptop), browser_page() as page:
+            page.goto(f'http://127.0.0.1:{PORT}')
+            counts = {
+                '#robots tr[data-state=alive]': ROBOTS,
+                '#graph line.both': ROBOTS * (ROBOTS - 1) // 2,
+                '#detectors tr': ROBOTS,
+                '#decisions tr[data-subject=mode][data-choice="with robot_1"]': 1,
+            }
+            until(lambda: all(page.locator(each).count() == n for each, n in counts.items()))
+            keep_screenshot(page, f'dashboard_on_a_{link}_station')
     assert len(packets) > 1000 and graph_names(packets) == set()
 
 
