@@ -16,7 +16,9 @@ from typing import Any
 from mcap.writer import Writer
 import msgspec
 import pytest
+from swarm_testing.keyed_swarm import OPERATOR, swarm_keys
 from swarm_testing.mission_swarm import MissionSwarm
+from swarm_testing.virtual_stations import StationSwarm
 from swarm_testing.virtual_swarm import Swarm, names, policy
 
 from swarm_consensus.cli.main import main
@@ -137,7 +139,10 @@ class Studio:
 
 
 def maker(
-    config: RuntimeConfig, keys: Keys | None = None, missions: Registry | None = None
+    config: RuntimeConfig,
+    keys: Keys | None = None,
+    missions: Registry | None = None,
+    **arguments: Any,
 ) -> Callable[[Begun], Make]:
     """Return the runtime factory for a replay."""
 
@@ -156,6 +161,7 @@ def maker(
                 before=begun.before,
                 keys=keys,
                 missions=missions,
+                **arguments,
             )
 
         return make
@@ -198,6 +204,23 @@ def studio(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Studio:
     swarm.run(3.0)
     swarm.world.leave(other)
     return found
+
+
+def test_the_calls_of_a_station_replay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    keys = swarm_keys(names(1))
+    studio = Studio(tmp_path, monkeypatch, StationSwarm, robots=1, keys=keys, faults=Faults(0.1))
+    swarm = studio.swarm
+    assert isinstance(swarm, StationSwarm)
+    swarm.add_station(OPERATOR, keys[OPERATOR])
+    swarm.run(1.0)
+    call = swarm.call(OPERATOR, 'r1', bytes(30_000))
+    swarm.run(2.0)
+    swarm.world.leave('r1')
+    assert swarm.items(call) == [bytes(30_000)]
+    ((path, config),) = studio.configs.items()
+    found = replay(path, maker(config, keys['r1'], stations=True))
+    assert found.divergence is None and found.whole
+    assert replay(path, maker(config, keys['r1'])).divergence is not None
 
 
 def test_every_boot_of_every_robot_does_the_same_again(studio: Studio) -> None:
