@@ -56,7 +56,7 @@ class TopicRefusals:
     def _on_refusals(self, message: DiagnosticStatus) -> None:
         reasons = {each.key: each.value for each in message.values}
         for key, (topic, refused) in tuple(self._watchers.items()):
-            if topic in reasons and self._watchers.pop(key, None):
+            if topic in reasons and self._watchers.pop(key, None) is not None:
                 refused(TopicRefusedError(f'{topic} is refused: {reasons[topic]}'))
 
     def close(self) -> None:

@@ -124,7 +124,9 @@ class RobotMirror:
 
     def destroy(self) -> None:
         """End the calls of topics and results, and remove the node."""
-        for each in (*self._services.values(), *self._topics.values()):
-            each.withdraw()
+        for service in self._services.values():
+            service.withdraw()
+        for topic in self._topics.values():
+            topic.withdraw()
         self._executor.remove_node(self._node)
         self._node.destroy_node()

@@ -6,11 +6,16 @@ import asyncio
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+import json
 import os
 from pathlib import Path
+import re
 import sys
 import time
 
+import aiohttp
+from mcap.reader import make_reader
+from mcp import Client, StdioServerParameters
 import pytest
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, secret_of, write_keys_section
@@ -131,6 +136,34 @@ def test_commands_start_their_own_stations_side_by_side_and_leave_no_process(yar
     while any(map(is_running, started)):
         assert time.monotonic() < end
         time.sleep(0.05)
+
+
+def test_an_assistant_and_the_views_work_with_the_file(yard, tmp_path):
+    command = ['-m', 'swarm_consensus.cli.main', 'mcp', yard.file, '--as', OBSERVER]
+    command += ['--robot', 'r1', '--timeout', str(WAIT_S)]
+    server = StdioServerParameters(command=sys.executable, args=command, env=yard.group.environment)
+
+    async def use(url: str) -> None:
+        async with Client(server) as client:
+            status = await client.call_tool('swarm_status', {})
+            assert json.loads(status.content[0].text)['can_decide']
+        async with aiohttp.ClientSession() as session, session.ws_connect(f'{url}api/live') as live:
+            while sum(row['heard'] for row in (await live.receive_json())['robots']) < len(ROBOTS):
+                pass
+
+    dashboard = yard.start('dashboard', yard.file, '--as', OBSERVER, '--port', '0')
+    url = re.search(r'http://\S+', dashboard.wait_for_output('http://'))[0]
+    asyncio.run(asyncio.wait_for(use(url), 2 * WAIT_S))
+    assert dashboard.interrupt() == 0
+
+    bag = tmp_path / 'run.mcap'
+    record = yard.start('record', yard.file, '--as', OBSERVER, '-o', str(bag))
+    record.wait_for_output('refused: ')
+    time.sleep(2.0)
+    assert record.interrupt() == 0
+    with bag.open('rb') as file:
+        topics = {each.topic for each in make_reader(file).get_summary().channels.values()}
+    assert any(topic.endswith('/swarm_status') for topic in topics)
 
 
 def test_a_station_with_an_unknown_key_says_so(yard):
