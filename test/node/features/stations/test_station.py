@@ -13,9 +13,6 @@ import re
 import sys
 import time
 
-import aiohttp
-from mcap.reader import make_reader
-from mcp import Client, StdioServerParameters
 import pytest
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, secret_of, write_keys_section
@@ -139,6 +136,11 @@ def test_commands_start_their_own_stations_side_by_side_and_leave_no_process(yar
 
 
 def test_an_assistant_and_the_views_work_with_the_file(yard, tmp_path):
+    # Imported late: this takes seconds, and the test is a long one.
+    import aiohttp
+    from mcap.reader import make_reader
+    from mcp import Client, StdioServerParameters
+
     command = ['-m', 'swarm_consensus.cli.main', 'mcp', yard.file, '--as', OBSERVER]
     command += ['--robot', 'r1', '--timeout', str(WAIT_S)]
     server = StdioServerParameters(command=sys.executable, args=command, env=yard.group.environment)
