@@ -33,6 +33,7 @@ MODULES = {
     'raft_disk': 'bench.raft_disk',
     'client': 'bench.client',
     'keys': 'bench.keys',
+    'refusals': 'bench.refusals',
     'raft_memory': 'bench.raft_memory',
     'event_log': 'bench.features.event_log.event_log',
     'recall': 'bench.features.recall.recall',
