@@ -335,7 +335,7 @@ class RobotRuntime:
         if self._stopped:
             return outputs
         now_ns = self._clock.now_ns()
-        self._allowances.begin_step(now_ns)
+        self._allowances.begin_step(now_ns, self._raft.leader)
         self._sender.begin(now_ns)
         notice = self._sender.notice
         ticked = self._tick(now_ns)

@@ -43,6 +43,7 @@ SUSPECT_NS = 1_000_000_000
 # How long a dropped frame is reported as a current problem.
 REPORT_NS = 10_000_000_000
 _SECOND = 1_000_000_000
+_LOG = TrafficClass.LOG
 
 
 def batch_work(size: int, messages: Sequence[object]) -> int:
@@ -105,6 +106,7 @@ class Allowances:
 
     def __init__(self) -> None:
         self._steps = self._now_ns = 0
+        self._leader = ''
         self._robots: dict[str, _Bucket] = {}
         # A station's urgent frames have their own allowance, so an upload cannot delay its stop.
         self._urgent: dict[str, _Bucket] = {}
@@ -113,8 +115,14 @@ class Allowances:
         self._suspect_until_ns: dict[str, int] = {}
         self._limited: dict[str, _Dropped] = {}
 
-    def begin_step(self, now_ns: int) -> None:
-        """Start a step of the receiver's loop."""
+    def begin_step(self, now_ns: int, leader: str = '') -> None:
+        """
+        Start a step of the receiver's loop.
+
+        :param leader: the robot whose log the receiver follows. Its frames of the class LOG are
+            free: the window of appends for a follower that catches up exceeds any useful limit.
+        """
+        self._leader = leader
         self._steps += 1
         self._now_ns = now_ns
 
@@ -129,6 +137,8 @@ class Allowances:
 
     def charge(self, header: FrameHeader, station: bool, work: int) -> None:
         """Charge the work for an authentic frame that `admits` has let in."""
+        if header.sender == self._leader and header.traffic_class == _LOG:
+            return
         buckets, refilled, burst = self._account(header, station)
         if header.sender not in buckets:
             buckets[header.sender] = _Bucket(burst, refilled)

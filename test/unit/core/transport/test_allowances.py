@@ -93,6 +93,15 @@ def test_a_robot_has_no_limit_in_time_while_the_receiver_keeps_up() -> None:
         assert it.step(0, *frames(fast, 256)) == {ACCEPTED: 256}
 
 
+def test_the_leader_may_fill_its_window_of_appends_but_not_flood_other_classes() -> None:
+    it, leader = Receiver(), sender(KEYS['r2'])
+    for of_class, limited in ((LOG, False), (BULK, True)):
+        it.allowances.begin_step(0, leader='r2')
+        for frame in frames(leader, 64, MANY_ITEMS, of_class):
+            it.guard.receive(*frame)
+        assert bool(it.allowances.limited()) is limited
+
+
 def test_batches_from_pieces_count_although_one_frame_completes_them() -> None:
     it, flood = Receiver(), sender(KEYS['r2'])
     header, whole = frames(flood, 1)[0].header, flood.whole(LOG, MANY_MESSAGES)
