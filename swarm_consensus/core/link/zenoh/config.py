@@ -32,6 +32,8 @@ SCOUTING_PORT, LISTENING_PORT = 6800, 7100
 SUBNET_GROUP, LOOPBACK_GROUP = '224.0.0.224', '239.255.74.46'
 ROUTER_PORT = 7447
 CONNECT_TIMEOUT_MS = 4000
+# The maximum is below the idle timeout of QUIC, 30 s.
+LEASE_S_MIN, LEASE_S_MAX = 4, 25
 
 _ROUTER = re.compile(r'(?:(\w+)/)?([\w.-]+|\[[\da-fA-F:.]+\])(?::(\d{1,5}))?([?#].*)?')
 _QUEUES = ('real_time', 'interactive_high', 'interactive_low', 'data', 'background')
@@ -72,9 +74,10 @@ def scouting_options(network: NetworkSettings, addresses: Mapping[str, str]) -> 
 
 
 def peer_options(
-    network: NetworkSettings, addresses: Mapping[str, str], *, fixed_port: bool
+    settings: LinkSettings, addresses: Mapping[str, str], *, fixed_port: bool
 ) -> Options:
     """Return the options of a session that connects to each other member."""
+    network = settings.network
     host = '0.0.0.0'
     if network.interface:
         host = next(iter(addresses.values()), LOOPBACK)
@@ -87,11 +90,11 @@ def peer_options(
         'connect/endpoints': static_endpoints(network, addresses),
         'connect/retry': {'period_init_ms': 500, 'period_max_ms': 2000},
         **scouting_options(network, addresses),
-        # Static peers introduce the members that they know, such as a second one on their host.
-        'scouting/gossip/enabled': bool(network.static_peers),
-        # Keep-alives grow with the square of the swarm, and SWIM detects failures anyway.
-        'transport/link/tx/lease': 60_000,
-        'transport/link/tx/keep_alive': 4,
+        # Peers introduce the members that they know; only one side of each pair then connects.
+        'scouting/gossip/autoconnect_strategy': 'greater-zid',
+        # A connection that backs off after an outage is replaced when its lease ends. Keep-alives
+        # grow with the square of the swarm, so the lease grows too.
+        'transport/link/tx/lease': 1000 * min(max(len(settings.robots), LEASE_S_MIN), LEASE_S_MAX),
     }
 
 
@@ -147,7 +150,7 @@ def client_options(router: str) -> Options:
         **_NO_DISCOVERY,
         'mode': 'client',
         'connect/endpoints': [router],
-        'transport/link/tx/lease': 4000,
+        'transport/link/tx/lease': 1000 * LEASE_S_MIN,
     }
 
 
@@ -202,7 +205,7 @@ def check_config(settings: LinkSettings) -> None:
     try:
         for router in router_endpoints(network):
             session_config(settings, client_options(router))
-        session_config(settings, peer_options(network, {}, fixed_port=True))
+        session_config(settings, peer_options(settings, {}, fixed_port=True))
     except zenoh.ZError as error:
         raise ValueError(f'network.{source or "static_peers"}: {cause_of(error)}') from None
 

@@ -108,12 +108,12 @@ class SessionKeeper:
 
     def _open(self, addresses: Mapping[str, str]) -> zenoh.Session | None:
         """Return a new session of a peer, or None after setting the problem."""
-        settings, network = self._settings, self._settings.network
+        settings = self._settings
         # Only one member on a host can have the fixed port; stations leave it to the robot.
         # The previous session holds it for a moment after it was closed.
         tries = PORT_TRIES if self._had_fixed_port else int(settings.role == 'robot')
         for left in reversed(range(tries + 1)):
-            options = config.peer_options(network, addresses, fixed_port=bool(left))
+            options = config.peer_options(settings, addresses, fixed_port=bool(left))
             try:
                 session = zenoh.open(config.session_config(settings, options))
             except zenoh.ZError as error:
