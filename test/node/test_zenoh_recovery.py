@@ -90,3 +90,21 @@ def test_members_hear_each_other_again_after_each_fault(kind, processes, tmp_pat
             members[0].wait_for_output(f'{ROUTER}:7447')
             start(3)
             recover('a restart of the router')
+
+
+def test_two_groups_hear_each_other_again_after_a_cut(processes, figure):
+    """Each member still hears another, so none opens a new session."""
+    with on_hosts(processes, Namespaces(4)) as hosts:
+        members = []
+        for host in range(hosts.count):
+            with hosts.entered(host):
+                arguments = ['member', f'robot_{host}', json.dumps(NETWORKS['multicast'])]
+                members.append(processes.start([*COMMAND, *arguments], f'robot_{host}'))
+        pairs = [(one, other.name) for one in members for other in members if one is not other]
+        seconds_until(lambda: all(hears(*pair) for pair in pairs))
+        hosts.cut_off([2, 3])
+        time.sleep(CUT_S)
+        assert not hears(members[0], members[2].name)
+        hosts.heal()
+        took = seconds_until(lambda: all(hears(*pair) for pair in pairs))
+    figure(f'Zenoh, two groups: all hear each other {took:.1f} s after a cut of {CUT_S} s')
