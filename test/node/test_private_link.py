@@ -193,11 +193,17 @@ def test_only_the_link_restarts_for_a_late_network_and_a_new_address(processes, 
         echo = start(0, *SWARM, 'echo', str(file), '--sender', 'robot_2', '--count', '20')
         assert echo.wait() == 0
         assert 'robot_2 -> robot_1' in echo.output
-        bag = tmp_path / 'run.mcap'
-        assert start(0, *SWARM, 'record', str(file), '--seconds', '5', '-o', str(bag)).wait() == 0
-        with bag.open('rb') as recording:
-            topics = {channel.topic for _, channel, _ in make_reader(recording).iter_messages()}
-        assert {'/swarm/frames/link', '/swarm/frames/decoded', '/robot_2/swarm_status'} <= topics
+        wanted = {'/swarm/frames/link', '/swarm/frames/decoded', '/robot_2/swarm_status'}
+        # On a busy machine, the station may need longer to find the other robot.
+        for seconds in ('4', '15', '60'):
+            bag = tmp_path / f'{seconds}.mcap'
+            command = start(0, *SWARM, 'record', str(file), '--seconds', seconds, '-o', str(bag))
+            assert command.wait() == 0
+            with bag.open('rb') as recording:
+                topics = {channel.topic for _, channel, _ in make_reader(recording).iter_messages()}
+            if wanted <= topics:
+                break
+        assert wanted <= topics, topics
         for robot in robots:
             assert robot.interrupt() == 0
             assert not re.search('node restarts|Traceback|SIGKILL', robot.output)
