@@ -8,6 +8,7 @@ import time
 from rclpy.node import Node
 
 from swarm_consensus.core.graph.name import IN
+from swarm_consensus.core.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.graph.renaming import resolved
 from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.runtime.events import Input
@@ -64,6 +65,9 @@ class RobotMirrors:
     def deliver(self, output: StationOutput) -> None:
         """Process an output of the runtime."""
         if isinstance(output, RobotHeard):
+            if problem := name_problem(NameKind.ROBOT, output.robot, 'the name of a guest'):
+                self._warn(problem)
+                return
             if output.robot not in self._robots:
                 self._robots[output.robot] = guest_of(self._swarm, output.robot)
             self.heard[output.robot] = output.incarnation

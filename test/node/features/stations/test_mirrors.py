@@ -269,6 +269,7 @@ def test_a_waiting_request_holds_few_calls_and_keeps_its_first(bench):
 
 def test_a_robot_on_the_same_graph_is_not_mirrored_and_a_guest_is(bench):
     bench.node('consensus_node', '/r1')
+    bench.mirrors.deliver(RobotHeard('no namespace', 1, guest=True))
     bench.mirrors.deliver(RobotHeard('visitor', 1, guest=True))
     bench.until(lambda: robots_there(bench.user) == ['/visitor'])
     assert bench.mirrors.local == ['r1']
