@@ -148,11 +148,13 @@ def _ask_robot(swarm: Swarm, arguments: argparse.Namespace) -> int:
         )
     # The robot that loses its key could not confirm the change.
     losing = arguments.revoke or (arguments.replace or [''])[0]
-    others = [robot.name for robot in swarm.robots if robot.name != losing]
+    others = [robot for robot in swarm.robots if robot.name != losing] or swarm.robots
+    # The client fails over only between robots whose namespace is their name.
+    usual = tuple(robot.name for robot in others if robot.namespace == f'/{robot.name}')
     where = argparse.Namespace(
         swarm_file=arguments.file,
         station=arguments.author,
-        robot=arguments.robot or tuple(others) or losing,
+        robot=arguments.robot or usual or others[0].name,
         namespace=None,
         timeout=arguments.timeout,
     )

@@ -43,7 +43,9 @@ def make_own_key(swarm: Swarm, folder: Path, name: str, role: str, *, force: boo
     """
     path = folder / key_file(name)
     if path.exists() and not force:
-        raise KeysError(path, 'exists already; to overwrite it with a new key, add --force')
+        raise KeysError(
+            path, 'exists already; add --force to overwrite it, or --out for another directory'
+        )
     secret = secrets.token_bytes(SEED_BYTES)
     write_own_key(folder, swarm.name, name, secret)
     key = Signer(secret).public_key.hex()
