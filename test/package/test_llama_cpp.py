@@ -21,7 +21,7 @@ import pytest
 from swarm_testing.environment import without_bootstrap
 from swarm_testing.scratch_environment import run, scratch_python
 
-from swarm_consensus.features.agents.judge.endpoint import Endpoint
+from swarm_consensus.features.agents.judge.endpoint import ChatEndpoint
 from swarm_consensus.features.agents.judge.endpoint_settings import chat_url
 from swarm_consensus.features.agents.judge.judge import EndpointError, Judge
 from swarm_consensus.features.agents.judge.question import Case, LabelQuestion
@@ -54,7 +54,7 @@ def llama_server(directory: Path) -> str | Path:
     return directory / 'bin' / 'llama-server'
 
 
-def first_answer(endpoint: Endpoint, server: subprocess.Popen, log: Path) -> str:
+def first_answer(endpoint: ChatEndpoint, server: subprocess.Popen, log: Path) -> str:
     """Wait until the model is loaded, and return its answer to a simple question."""
     message = {'role': 'user', 'content': 'What is the capital of France?'}
     request = json.dumps({'messages': [message], 'max_tokens': 8, 'temperature': 0}).encode()
@@ -68,7 +68,7 @@ def first_answer(endpoint: Endpoint, server: subprocess.Popen, log: Path) -> str
 
 
 @pytest.fixture
-def endpoint(repository: Path) -> Iterator[Endpoint]:
+def endpoint(repository: Path) -> Iterator[ChatEndpoint]:
     # pytest would keep tmp_path, which would hold 1 GB.
     with tempfile.TemporaryDirectory() as name:
         directory = Path(name)
@@ -85,7 +85,7 @@ def endpoint(repository: Path) -> Iterator[Endpoint]:
                 command, env=without_bootstrap(), stdout=output, stderr=subprocess.STDOUT
             )
         try:
-            endpoint = Endpoint(chat_url(f'http://127.0.0.1:{port}'), '', PATIENCE_S)
+            endpoint = ChatEndpoint(chat_url(f'http://127.0.0.1:{port}'), '', PATIENCE_S)
             assert 'Paris' in first_answer(endpoint, server, log), 'the conversion is wrong'
             yield endpoint
         finally:
@@ -93,7 +93,7 @@ def endpoint(repository: Path) -> Iterator[Endpoint]:
             server.wait()
 
 
-def test_at_least_19_of_20_answers_are_used(endpoint: Endpoint, figure) -> None:
+def test_at_least_19_of_20_answers_are_used(endpoint: ChatEndpoint, figure) -> None:
     # The judge reads these fields for each request, so each answer gets its own seed.
     fields: dict[str, int] = {}
     judge = Judge(LabelQuestion('Is the door open?', ['open', 'closed']), 1, fields, endpoint.post)

@@ -35,7 +35,7 @@ from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
 from swarm_consensus.core.transport.hashes import labels_hash
-from swarm_consensus.features.agents.judge.endpoint import Endpoint
+from swarm_consensus.features.agents.judge.endpoint import ChatEndpoint
 from swarm_consensus.features.agents.judge.judge import EndpointError, Judge
 from swarm_consensus.features.agents.judge.learner import CalibratedJudge, UselessAnswersError
 from swarm_consensus.features.agents.judge.question import Case
@@ -83,7 +83,7 @@ class AgentNode(ManagedNode):
 
     def __init__(self, **arguments: Any) -> None:
         super().__init__('agent_node', **arguments)
-        self._endpoint: Endpoint | None = None
+        self._endpoint: ChatEndpoint | None = None
         self._settings = NodeParameters(self, frozen=lambda: self._endpoint is not None)
         values = self._settings.declare(JUDGE_PARAMETERS)
         self._settings.warn_of_unknown()
@@ -143,13 +143,13 @@ class AgentNode(ManagedNode):
         self._endpoint = endpoint
         self.get_logger().info(f'a model at {endpoint.name} judges {self._subject!r}')
 
-    def _judge_of(self, values: Mapping[str, Any]) -> Endpoint:
+    def _judge_of(self, values: Mapping[str, Any]) -> ChatEndpoint:
         """Create the judge and return its endpoint."""
         try:
             settings, key = validate_judge(values)
         except ValueError as error:
             raise StartError(str(error)) from None
-        endpoint = Endpoint(settings.url, key, values['timeout'])
+        endpoint = ChatEndpoint(settings.url, key, values['timeout'])
         self._model = Judge(settings.question, values['asks'], settings.fields, endpoint.post)
         self._learner = CalibratedJudge(self._model, len(self._labels), settings.examples)
         self._examples = len(settings.examples)

@@ -61,7 +61,7 @@ def read_key(variable: str, file: str, environment: Mapping[str, str] = os.envir
     return key
 
 
-class Endpoint:
+class ChatEndpoint:
     """
     HTTP client that sends one request at a time.
 

@@ -12,7 +12,7 @@ import time
 
 import pytest
 
-from swarm_consensus.features.agents.judge.endpoint import Endpoint, read_key
+from swarm_consensus.features.agents.judge.endpoint import ChatEndpoint, read_key
 from swarm_consensus.features.agents.judge.endpoint_settings import (
     chat_url,
     request_fields,
@@ -79,7 +79,7 @@ def test_the_answer_comes_back_and_the_key_goes_along() -> None:
     requests: list[bytes] = []
     with server(response('200 OK', b'{"choices": []}'), requests) as url:
         assert url.endswith('/v1/chat/completions')
-        assert Endpoint(url, KEY, 10.0).post(b'{}') == b'{"choices": []}'
+        assert ChatEndpoint(url, KEY, 10.0).post(b'{}') == b'{"choices": []}'
     [request] = requests
     assert request.startswith(b'POST /v1/chat/completions HTTP/1.1\r\n')
     assert f'\r\nAuthorization: Bearer {KEY}\r\n'.encode() in request
@@ -89,7 +89,7 @@ def test_the_key_goes_nowhere_else() -> None:
     requests: list[bytes] = []
     with server(response('307 There', b'', 'Location: /there'), requests) as url:
         with pytest.raises(EndpointError, match='refuses: 307'):
-            Endpoint(url, KEY, 10.0).post(b'{}')
+            ChatEndpoint(url, KEY, 10.0).post(b'{}')
     assert len(requests) == 1
 
 
@@ -98,7 +98,7 @@ def test_a_slow_endpoint_is_given_up_in_time(talk) -> None:
     with server(talk) as url:
         begun = time.monotonic()
         with pytest.raises(EndpointError, match=r'does not answer within 0\.5 s'):
-            Endpoint(url, KEY, 0.5).post(b'{}')
+            ChatEndpoint(url, KEY, 0.5).post(b'{}')
         # The full response would take minutes.
         assert time.monotonic() - begun < 60.0
 
@@ -111,7 +111,7 @@ def test_a_request_ends_when_the_node_stops() -> None:
         hang(connection)
 
     with server(talk) as url:
-        endpoint = Endpoint(url, KEY, 3600.0)
+        endpoint = ChatEndpoint(url, KEY, 3600.0)
         errors: list[Exception] = []
 
         def ask() -> None:
@@ -147,7 +147,7 @@ def test_a_request_ends_when_the_node_stops() -> None:
 )
 def test_another_answer_is_an_error_without_the_key(talk, why: str, refused: bool) -> None:
     with server(talk) as url, pytest.raises(EndpointError, match=why) as error:
-        Endpoint(url, KEY, 10.0).post(b'{}')
+        ChatEndpoint(url, KEY, 10.0).post(b'{}')
     assert bool(error.value.refused) is refused
     assert KEY not in str(error.value)
 
@@ -163,7 +163,7 @@ def test_a_request_is_retried_after_the_pause(status: str) -> None:
     talk = in_turn(response(status, b'', 'Retry-After: 0.2'), response('200 OK', b'fine'))
     with server(talk) as url:
         begun = time.monotonic()
-        assert Endpoint(url, KEY, 60.0).post(b'{}') == b'fine'
+        assert ChatEndpoint(url, KEY, 60.0).post(b'{}') == b'fine'
         # A lower bound holds on a busy machine, too.
         assert time.monotonic() - begun >= 0.2
 
@@ -180,7 +180,7 @@ def test_a_request_is_retried_after_the_pause(status: str) -> None:
 def test_nothing_is_sent_during_a_long_pause(headers: list[str]) -> None:
     requests: list[bytes] = []
     with server(response('429 No', b'slow down', *headers), requests) as url:
-        endpoint = Endpoint(url, KEY, 60.0)
+        endpoint = ChatEndpoint(url, KEY, 60.0)
         for _ in range(2):
             with pytest.raises(EndpointError, match=r"429 'slow down'; .* wait for [23]\d\d\d s"):
                 endpoint.post(b'{}')
@@ -196,7 +196,7 @@ def test_retries_are_limited_and_need_a_valid_header(header: str, sent: int) -> 
     requests: list[bytes] = []
     with server(response('429 No', b'', f'Retry-After: {header}'), requests) as url:
         with pytest.raises(EndpointError, match='refuses: 429'):
-            Endpoint(url, KEY, 60.0).post(b'{}')
+            ChatEndpoint(url, KEY, 60.0).post(b'{}')
     assert len(requests) == sent
 
 
@@ -207,7 +207,7 @@ def test_a_pause_ends_when_the_node_stops() -> None:
         threading.Timer(0.1, endpoint.close).start()
 
     with server(talk) as url:
-        endpoint = Endpoint(url, KEY, 3600.0)
+        endpoint = ChatEndpoint(url, KEY, 3600.0)
         with pytest.raises(EndpointError, match='stopped'):
             endpoint.post(b'{}')
 
@@ -231,7 +231,7 @@ def judge_of(
     with HTTPServer(('127.0.0.1', 0), Handler) as http:
         thread = threading.Thread(target=http.serve_forever, args=(0.01,))
         thread.start()
-        endpoint = Endpoint(chat_url(f'http://127.0.0.1:{http.server_port}'), '', 60.0)
+        endpoint = ChatEndpoint(chat_url(f'http://127.0.0.1:{http.server_port}'), '', 60.0)
         try:
             yield Judge(LabelQuestion('Is it open?', ['open', 'closed']), 2, fields, endpoint.post)
         finally:
@@ -273,7 +273,7 @@ def test_nobody_there() -> None:
     with server(hang) as url:
         pass
     with pytest.raises(EndpointError, match='cannot be reached: Connection refused'):
-        Endpoint(url, KEY, 10.0).post(b'{}')
+        ChatEndpoint(url, KEY, 10.0).post(b'{}')
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,7 @@ from typing import Any
 
 import numpy as np
 
-from swarm_consensus.features.stations.node.gateway.permission import Need, RefusedError
+from swarm_consensus.features.stations.node.gateway.permission import CallRefusedError, Need
 
 # For each station: its running goals, and the ended ones that its status topic still shows.
 GOALS_MAX = 256
@@ -41,14 +41,14 @@ class StationGoals:
         Register a new goal, and give it its ID on the robot.
 
         :param cancel: what the station needs to cancel it.
-        :raises RefusedError: the ID is in use, or the station has too many goals.
+        :raises CallRefusedError: the ID is in use, or the station has too many goals.
         """
         own = bytes(goal_id.uuid)
         local = self.to_robot(station, goal_id)
         if local in self._goals:
-            raise RefusedError('a goal with this ID was sent before')
+            raise CallRefusedError('a goal with this ID was sent before')
         if len(self._running[station]) >= GOALS_MAX:
-            raise RefusedError(f'"{station}" already has {GOALS_MAX} goals at this action')
+            raise CallRefusedError(f'"{station}" already has {GOALS_MAX} goals at this action')
         self._goals[local] = _Goal(station, own, cancel)
         self._running[station].add(local)
 
@@ -80,12 +80,12 @@ class StationGoals:
         """
         Translate the request to cancel a goal, and return what it needs.
 
-        :raises RefusedError: it does not name exactly one goal of this station.
+        :raises CallRefusedError: it does not name exactly one goal of this station.
         """
         goal = self._goals.get(self.to_robot(station, goal_info.goal_id))
         # A time selects all earlier goals.
         if goal is None or goal_info.stamp.sec or goal_info.stamp.nanosec:
-            raise RefusedError('a station can cancel only its own goals, each by its ID')
+            raise CallRefusedError('a station can cancel only its own goals, each by its ID')
         return goal.cancel
 
 

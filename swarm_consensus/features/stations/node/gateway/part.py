@@ -41,8 +41,8 @@ from swarm_consensus.features.stations.node.gateway.audit import Audit
 from swarm_consensus.features.stations.node.gateway.diagnostics import GatewayCounts
 from swarm_consensus.features.stations.node.gateway.goals import StationGoals
 from swarm_consensus.features.stations.node.gateway.permission import (
+    CallRefusedError,
     Need,
-    RefusedError,
     needs_of,
     refusal,
 )
@@ -134,7 +134,7 @@ class Gateway(NodePart):
         endpoint = self._endpoints.get(call.endpoint)
         try:
             if endpoint is None:
-                raise RefusedError(
+                raise CallRefusedError(
                     'the robot does not offer this: its release or its `station_topics` differ '
                     'from those of the station'
                 )
@@ -142,13 +142,13 @@ class Gateway(NodePart):
                 self._open_topic(call, endpoint)
             else:
                 self._open_service(call, endpoint)
-        except RefusedError as error:
+        except CallRefusedError as error:
             key = str(call.endpoint) if endpoint is None else endpoint.key
             self._refuse(call.call, call.station, key, str(error))
 
     def _authorize(self, station: str, needs: tuple[Need, ...]) -> None:
         if reason := refusal(self._keyring, station, needs):
-            raise RefusedError(reason)
+            raise CallRefusedError(reason)
 
     def _refuse(self, number: int, station: str, key: str, reason: str) -> None:
         if line := self._counts.count_refusal(station, key, reason):
@@ -187,7 +187,7 @@ class Gateway(NodePart):
         try:
             request = read_request(endpoint.load_type().Request, call.payload)
         except ValueError as error:
-            raise RefusedError(f'the request is no valid {endpoint.type}: {error}') from None
+            raise CallRefusedError(f'the request is no valid {endpoint.type}: {error}') from None
         needs = self._needs(station, endpoint, request)
         self._authorize(station, needs)
         self._services.check_room(station, endpoint)
@@ -216,7 +216,7 @@ class Gateway(NodePart):
             return ()
         needs = needs_of(endpoint.offer.rights, request.goal if endpoint.part else request)
         if not needs:
-            raise RefusedError('the request names no valid operation')
+            raise CallRefusedError('the request names no valid operation')
         return needs
 
     def _answered(
@@ -263,7 +263,9 @@ class Gateway(NodePart):
         self._authorize(station, needs)
         same = [x for x in self._calls.values() if x.station == station and x.endpoint is endpoint]
         if len(same) >= STREAMS_MAX:
-            raise RefusedError(f'"{station}" already has {STREAMS_MAX} subscriptions to this topic')
+            raise CallRefusedError(
+                f'"{station}" already has {STREAMS_MAX} subscriptions to this topic'
+            )
         send = partial(self._send_of_goals if endpoint.part else self._send, call.call)
         stream = TopicStream(self._node, self._group, endpoint, call.payload == WITH_HISTORY, send)
         self._counts.accepted += 1
@@ -289,7 +291,7 @@ class Gateway(NodePart):
             try:
                 self._authorize(call.station, call.needs)
                 stream.tick()
-            except RefusedError as error:
+            except CallRefusedError as error:
                 self._refuse(number, call.station, call.endpoint.key, str(error))
         if not streams and self._tick in self._timers:
             self._node.destroy_timer(self._timers.pop(self._tick))

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 Need = tuple[Right, str]
 
 
-class RefusedError(Exception):
+class CallRefusedError(Exception):
     """A call is not executed; the message tells its user why."""
 
 

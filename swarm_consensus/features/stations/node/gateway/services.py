@@ -11,7 +11,7 @@ from rclpy.node import Node
 
 from swarm_consensus.core.ros.qos import REQUESTS, REQUESTS_DEPTH
 from swarm_consensus.features.stations.endpoints import Endpoint
-from swarm_consensus.features.stations.node.gateway.permission import RefusedError
+from swarm_consensus.features.stations.node.gateway.permission import CallRefusedError
 
 
 class LocalServices:
@@ -28,12 +28,12 @@ class LocalServices:
         """
         Create the client of a service if needed, and return whether it is connected.
 
-        :raises RefusedError: the parameters of the node do not enable the service.
+        :raises CallRefusedError: the parameters of the node do not enable the service.
         """
         if endpoint.key not in self._clients:
             served = (each.srv_name for each in self._node.services)
             if endpoint.part is None and endpoint.name not in served:
-                raise RefusedError(
+                raise CallRefusedError(
                     f'the robot does not offer `{endpoint.key}`: swarm.yaml does not enable it'
                 )
             self._clients[endpoint.key] = self._node.create_client(
@@ -45,9 +45,11 @@ class LocalServices:
         return bool(self._clients[endpoint.key].service_is_ready())
 
     def check_room(self, station: str, endpoint: Endpoint) -> None:
-        """Raise RefusedError if too many requests of a station wait at a service."""
+        """Raise CallRefusedError if too many requests of a station wait at a service."""
         if self._unanswered[station, endpoint.key] >= REQUESTS_DEPTH:
-            raise RefusedError(f'{REQUESTS_DEPTH} such requests of "{station}" are still waiting')
+            raise CallRefusedError(
+                f'{REQUESTS_DEPTH} such requests of "{station}" are still waiting'
+            )
 
     def send(
         self, station: str, endpoint: Endpoint, request: Any, answered: Callable[[Any], object]

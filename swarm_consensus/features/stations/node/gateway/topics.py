@@ -14,7 +14,7 @@ from rclpy.qos import DurabilityPolicy
 from swarm_consensus.core.ros.offered_qos import matching_qos
 from swarm_consensus.core.ros.sensor_subscription import NO_EVENTS
 from swarm_consensus.features.stations.endpoints import Endpoint
-from swarm_consensus.features.stations.node.gateway.permission import RefusedError
+from swarm_consensus.features.stations.node.gateway.permission import CallRefusedError
 from swarm_consensus.features.stations.node.gateway.untrusted import read_request
 
 # A newest-only topic sends at most one message of each key in this time.
@@ -29,7 +29,7 @@ class TopicStream:
 
     :param history: whether the station wants the messages that a latched publisher keeps.
     :param send: takes a message and its `CallItem.slot`.
-    :raises RefusedError: the topic cannot be subscribed to with the type of the endpoint.
+    :raises CallRefusedError: the topic cannot be subscribed to with the type of the endpoint.
     """
 
     def __init__(
@@ -48,7 +48,7 @@ class TopicStream:
         try:
             self._kind = endpoint.load_type()
         except ValueError as error:
-            raise RefusedError(f'{endpoint.name}: {error} on the robot') from None
+            raise CallRefusedError(f'{endpoint.name}: {error} on the robot') from None
         # By slot: None if a message was sent in this period, or the next one that waits.
         self._held: dict[str, bytes | None] = {}
         self._subscription: Any = None
@@ -58,7 +58,7 @@ class TopicStream:
         """
         Send the held messages, and follow the QoS of new publishers; call it every `PERIOD_S`.
 
-        :raises RefusedError: the topic is now published with another type.
+        :raises CallRefusedError: the topic is now published with another type.
         """
         waiting = {slot: data for slot, data in self._held.items() if data is not None}
         self._held = dict.fromkeys(waiting)
@@ -80,7 +80,9 @@ class TopicStream:
         publishers = self._node.get_publishers_info_by_topic(endpoint.name)
         kinds = {each.topic_type for each in publishers}
         if kinds and endpoint.part is None and endpoint.type not in kinds:
-            raise RefusedError(f'{endpoint.name} is published as {min(kinds)}, not {endpoint.type}')
+            raise CallRefusedError(
+                f'{endpoint.name} is published as {min(kinds)}, not {endpoint.type}'
+            )
         qos = matching_qos([each.qos_profile for each in publishers], endpoint.offer.depth)
         if not self._history:
             qos.durability = DurabilityPolicy.VOLATILE
@@ -100,7 +102,7 @@ class TopicStream:
                 raw=True,
             )
         except rclpy_implementation.RCLError:
-            raise RefusedError(
+            raise CallRefusedError(
                 f'{endpoint.name} is in use on the robot with another type than {endpoint.type}'
             ) from None
 
