@@ -192,8 +192,9 @@ def test_make_launch_and_run_find_what_is_named(page: Path) -> None:
         assert f'install_executable({name} ' in cmake
     for module in re.findall(r'python -m (swarm_consensus[\w.]*)', code):
         assert importlib.util.find_spec(module) is not None
-    for name in re.findall(r'\bONLY=(\w+)', code):
-        assert name == 'name' or name in benches(), name
+    for fuzz, name in re.findall(r'(fuzz )?\bONLY=(\w+)', code):
+        is_target = (ROOT / 'tools' / 'fuzz' / 'targets' / f'{name}.py').is_file()
+        assert name == 'name' or (is_target if fuzz else name in benches()), name
 
 
 @pytest.mark.parametrize('page', PAGES, ids=name_of)
