@@ -51,6 +51,13 @@ def _sent(hosts: Hosts) -> tuple[int, float]:
     return sum(sent(hosts, host)[1] for host in range(hosts.count)), time.monotonic()
 
 
+def _idle_per_s(hosts: Hosts) -> float:
+    before = _sent(hosts)
+    time.sleep(IDLE_S)
+    after = _sent(hosts)
+    return (after[0] - before[0]) / (after[1] - before[1])
+
+
 def join_bytes(link: str, robots: int) -> float:
     """Return the bytes that all robots send, above their idle traffic, when the last one joins."""
     with _hosts(robots) as (group, hosts, folder):
@@ -59,15 +66,15 @@ def join_bytes(link: str, robots: int) -> float:
         for process in group.processes:
             process.wait_for_output(QUORUM)
         # This also outlasts the first search for the missing robot.
-        time.sleep(3 * IDLE_S)
+        time.sleep(2 * IDLE_S)
+        idle_before = _idle_per_s(hosts)
         before = _sent(hosts)
         last = start_robot(group, hosts, robots - 1, folder, robots, link=link)
         last.wait_for_output(QUORUM)
         time.sleep(SETTLE_S)
         joined = _sent(hosts)
-        time.sleep(IDLE_S)
-        after = _sent(hosts)
-    idle_per_s = (after[0] - joined[0]) / (after[1] - joined[1])
+        # The lower rate, so that the cost is not understated.
+        idle_per_s = min(idle_before, _idle_per_s(hosts))
     return joined[0] - before[0] - idle_per_s * (joined[1] - before[1])
 
 

@@ -20,7 +20,7 @@ import time
 
 import msgspec
 
-from swarm_consensus.core.link.port import Reaches, arrivals
+from swarm_consensus.core.link.arrivals import Reaches, arrivals
 from swarm_consensus.core.link.relay_protocol import (
     EXIT_NEW_ADDRESS,
     QUEUES,

@@ -7,17 +7,14 @@ and it checks nothing: the receiver's guard does.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any, Protocol
 
+from swarm_consensus.core.link.arrivals import Reaches
 from swarm_consensus.core.link.settings import LinkRole, LinkSettings
-from swarm_consensus.core.ros.serialized import frame_from_serialized
-from swarm_consensus.core.runtime.events import Arrival, FrameArrived, FramesOutOfReach
 from swarm_consensus.core.runtime.ports import Inbox, Transport
 from swarm_consensus.core.settings.consensus import ConsensusSettings
 from swarm_consensus.core.settings.network_parameters import network_from
-
-Reaches = Callable[[str], bool]
 
 
 class FrameLink(Transport, Inbox, Protocol):
@@ -84,12 +81,3 @@ def open_carrier(settings: LinkSettings, reaches: Reaches | None = None) -> Fram
     from swarm_consensus.core.link.dds_link import DdsLink
 
     return DdsLink(settings, reaches)
-
-
-def arrivals(serialized: Iterable[bytes], reaches: Reaches | None) -> list[Arrival]:
-    """Parse what a carrier has received, and apply the simulated radio."""
-    parsed: list[Arrival] = [frame_from_serialized(data) for data in serialized]
-    if reaches is None:
-        return parsed
-    kept = [x for x in parsed if not isinstance(x, FrameArrived) or reaches(x.header.sender)]
-    return kept if len(kept) == len(parsed) else [*kept, FramesOutOfReach(len(parsed) - len(kept))]

@@ -17,7 +17,7 @@ from urllib.parse import quote
 import zenoh
 from zenoh.handlers import Callback
 
-from swarm_consensus.core.link.port import Reaches, arrivals
+from swarm_consensus.core.link.arrivals import Reaches, arrivals
 from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.link.zenoh.config import KEY_ROOT
 from swarm_consensus.core.link.zenoh.session import SessionKeeper
