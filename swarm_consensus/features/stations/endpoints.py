@@ -103,7 +103,9 @@ def endpoints(topics: Iterable[str], renames: Mapping[str, str]) -> dict[int, En
     """
     found = [each for name in NAMES for each in _declared(name, renames.get(name.key) or name.name)]
     taken = {each.name for each in found}
-    found += [each for each in map(_chosen, dict.fromkeys(topics)) if each.name not in taken]
+    # Cameras come first: `look` takes the best image topic that it has discovered so far, and a
+    # station announces its topics in this order.
+    found[:0] = [each for each in map(_chosen, dict.fromkeys(topics)) if each.name not in taken]
     check_unique('endpoint number', ((each.number, each.key) for each in found))
     return {each.number: each for each in found}
 
