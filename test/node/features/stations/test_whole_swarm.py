@@ -37,10 +37,14 @@ FETCH = 'swarm_consensus.examples.fetch_mission'
 ROBOTS = 5
 PORT = 8080
 STOP_S = 3.0
-# The name of a topic or service in a robot's namespace, or of one that every ROS graph has.
-GRAPH_NAME = re.compile(rb'/robot_\d/\w+|rt/(?:rosout|parameter_events|diagnostics)|dear diary')
+# A name in a robot's namespace, with its DDS prefix if it has one, or one that every graph has.
+GRAPH_NAME = re.compile(
+    rb'(?:r[tqr])?/robot_\d/\w+|rt/(?:rosout|parameter_events|diagnostics)|dear diary'
+)
 # One command may stop the fleet at several robots, each with a name of its own.
 STOP_NAME = re.compile(r'(?:robot_\d:\d+#\d+(?:, )?)+')
+# The text of a robot's diagnostics names its nodes and its camera; the dashboard asks for it.
+IN_DIAGNOSTICS = ('image', 'consensus_node', 'inference_node')
 # Fields of the picture that differ between two runs; only their types must be equal.
 MEASURED = {
     *('age_s', 'time_ns', 'latency_s', 'old_s', 'rate_hz', 'round_trip_s', 'loss_in', 'loss_out'),
@@ -172,7 +176,7 @@ class Site:
 def demo_site(
     processes: ProcessGroup, hosts: Hosts, folder: Path, model: TrainedModel, link: str
 ) -> Site:
-    """Start the demo's swarm, with a mission, and a dashboard on the laptop."""
+    """Start the demo's swarm, with a mission, and a station if the link needs one."""
     content = yaml.safe_load(swarm_yaml(DemoOptions(hosts.count - 1, 0, 0.0, 0, folder), model, 0))
     content['network'] |= {'link': link, 'discovery': 'subnet'}
     content['inference'][0]['model'] = str(model.path)
@@ -190,14 +194,15 @@ def demo_site(
         site.start_robot(robot)
     site.start_bodies()
     if link != 'shared':
-        site.start(site.laptop, 'station', str(site.file)).wait_for_output('station of swarm')
-    site.start_dashboard()
-    site.picture(site.together)
+        station = site.start(site.laptop, 'station', str(site.file))
+        station.wait_for_output(f'mirrors {", ".join(site.robots)}')
     return site
 
 
 def work_until_stopped(site: Site, model: TrainedModel) -> Picture:
     """Decide, run a mission, add a task and stop the fleet; return the picture of the result."""
+    site.start_dashboard()
+    site.picture(site.together)
     for number in range(2):
         site.show(model, number)
     site.propose('search', 'robot_3')
@@ -284,7 +289,9 @@ def on_a_shared_graph(
         with watched_hosts(processes, ROBOTS) as (hosts, packets):
             site = demo_site(processes, hosts, tmp_path / 'shared', model, 'shared')
             picture = work_until_stopped(site, model)
-        assert {b'/robot_1/diary', b'/robot_2/proposeRequest', b'rt/rosout'} <= graph_names(packets)
+        assert {b'rt/robot_1/diary', b'rq/robot_2/proposeRequest', b'rt/rosout'} <= graph_names(
+            packets
+        )
         _SHARED.update(fields_of(picture))
     return _SHARED
 
@@ -299,6 +306,7 @@ def test_five_robots_work_through_a_station_as_on_a_shared_graph(
 ) -> None:
     with watched_hosts(processes, ROBOTS) as (hosts, packets):
         site = demo_site(processes, hosts, tmp_path, model, link)
+        assert graph_names(packets) == set()
         work_until_stopped(site, model)
 
         def equal() -> bool:
@@ -326,7 +334,10 @@ def test_five_robots_work_through_a_station_as_on_a_shared_graph(
             }
             until(lambda: all(page.locator(each).count() == n for each, n in counts.items()))
             keep_screenshot(page, f'dashboard_on_a_{link}_station')
-    assert len(packets) > 1000 and graph_names(packets) == set()
+    assert len(packets) > 1000
+    # A piece of a message may end within a name.
+    mentioned = [f'/{r}/{name}'.encode() for r in site.robots for name in IN_DIAGNOSTICS]
+    assert {n for n in graph_names(packets) if not any(m.startswith(n) for m in mentioned)} == set()
 
 
 def test_a_command_with_its_own_station_stops_a_robot_whose_graph_stays_private(
