@@ -43,7 +43,7 @@ GRAPH_NAME = re.compile(
 )
 # One command may stop the fleet at several robots, each with a name of its own.
 STOP_NAME = re.compile(r'(?:robot_\d:\d+#\d+(?:, )?)+')
-# The text of a robot's diagnostics names its nodes and its camera; the dashboard asks for it.
+# The texts of a robot's diagnostics name its nodes and its camera's topic.
 IN_DIAGNOSTICS = ('image', 'consensus_node', 'inference_node')
 # Fields of the picture that differ between two runs; only their types must be equal.
 MEASURED = {
@@ -306,7 +306,8 @@ def test_five_robots_work_through_a_station_as_on_a_shared_graph(
 ) -> None:
     with watched_hosts(processes, ROBOTS) as (hosts, packets):
         site = demo_site(processes, hosts, tmp_path, model, link)
-        assert graph_names(packets) == set()
+        # A robot without images tells the others why it has no evidence.
+        assert graph_names([p for p in packets if b'no frame on' not in p]) == set()
         work_until_stopped(site, model)
 
         def equal() -> bool:
