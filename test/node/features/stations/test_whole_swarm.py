@@ -331,7 +331,7 @@ def test_five_robots_work_through_a_station_as_on_a_shared_graph(
                 '#robots tr[data-state=alive]': ROBOTS,
                 '#graph line.both': ROBOTS * (ROBOTS - 1) // 2,
                 '#detectors tr': ROBOTS,
-                '#decisions tr[data-subject=mode][data-choice="with robot_1"]': 1,
+                f'#decisions tr[data-subject=mode][data-choice="with {site.robots[-1]}"]': 1,
             }
             until(lambda: all(page.locator(each).count() == n for each, n in counts.items()))
             keep_screenshot(page, f'dashboard_on_a_{link}_station')
