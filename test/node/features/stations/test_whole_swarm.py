@@ -49,7 +49,7 @@ IN_DIAGNOSTICS = ('image', 'consensus_node', 'inference_node')
 MEASURED = {
     *('age_s', 'time_ns', 'latency_s', 'old_s', 'rate_hz', 'round_trip_s', 'loss_in', 'loss_out'),
     *('term', 'index', 'commit_index', 'applied_index', 'lag', 'proposer', 'worker', 'health'),
-    *('bytes_per_second', 'one_copy_bytes_per_second', 'waiting_bytes', 'coalesced'),
+    *('bytes_per_second', 'one_copy_bytes_per_second', 'waiting_bytes', 'coalesced', 'probability'),
 }
 
 
@@ -184,6 +184,7 @@ def demo_site(
     content['subjects']['sign'] |= {'quorum': 'all', 'deadline': WAIT_S, 'confidence': 0.3}
     content['subjects']['mode'] = None
     content['consensus'] = {
+        'objects': True,
         'missions': [f'{FETCH}:fetch'],
         'activities': [f'{FETCH}:{name}' for name in ('drive', 'grip', 'release')],
         # The machine may be busy, and a second election would show in the picture.
@@ -219,6 +220,7 @@ def work_until_stopped(site: Site, model: TrainedModel) -> Picture:
             and p['leader'] == p['work']['robot'] == 'robot_1'
             and p['stops']
             and p['work']['tasks']
+            and [each['label'] for each in p['objects']] == ['box']
             and len(p['places']) == len(p['detectors']) == len(site.robots)
             and not any(belief['fresh'] for belief in subject(p, 'sign/sign0')['beliefs'])
         )
@@ -331,6 +333,7 @@ def test_five_robots_work_through_a_station_as_on_a_shared_graph(
                 '#robots tr[data-state=alive]': ROBOTS,
                 '#graph line.both': ROBOTS * (ROBOTS - 1) // 2,
                 '#detectors tr': ROBOTS,
+                '#objects tr': 1,
                 f'#decisions tr[data-subject=mode][data-choice="with {site.robots[-1]}"]': 1,
             }
             until(lambda: all(page.locator(each).count() == n for each, n in counts.items()))
