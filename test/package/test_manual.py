@@ -49,6 +49,7 @@ SPAN = re.compile(r'`([^`\n]+)`')
 
 # ROS options, and names that are external or invented for an example.
 OPTIONS_OF_OTHERS = {'--ros-args', '--disable-rosout-logs', '--clock'}
+NAMES_OF_OTHERS = {'rmw_zenohd', 'ros_discovery_info'}
 MADE_UP = {'foxglove_bridge', 'my_package', 'red_team', 'robot_state_publisher', 'search_team'}
 
 
@@ -236,7 +237,7 @@ def words_of_the_source() -> set[str]:
 
 def test_names_in_the_text_are_those_of_the_source() -> None:
     """Parameter, field and counter names in the manual exist in the source."""
-    known = words_of_the_source() | MADE_UP | benches()
+    known = words_of_the_source() | NAMES_OF_OTHERS | MADE_UP | benches()
     wrong = {
         f'{name_of(page)}: {word}'
         for page in PAGES

@@ -47,9 +47,9 @@ from swarm_consensus.features.objects.messages import PAGE_KIND, ObjectPagesUpda
 from swarm_consensus.features.shared_state.messages import SharedRequest
 from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
 from swarm_consensus.features.stations.messages import (
-    CallEnd,
     CallItem,
     CallOpened,
+    EndCall,
     OpenCall,
     RobotHeard,
 )
@@ -273,7 +273,7 @@ class Robot(Member):
         for each in outputs:
             self._outputs.append((self._now_ns, each))
             if isinstance(each, CallOpened):
-                super().step([CallItem(each.call, each.payload), CallEnd(each.call)])
+                super().step([CallItem(each.call, each.payload), EndCall(each.call)])
         return outputs
 
     def _receive(self, *messages: Any) -> None:

@@ -13,7 +13,12 @@ from rclpy.serialization import serialize_message
 
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.stations.endpoints import endpoints
-from swarm_consensus.features.stations.messages import CancelCall, ItemArrived, OpenCall, RobotHeard
+from swarm_consensus.features.stations.messages import (
+    AbandonCall,
+    ItemArrived,
+    OpenCall,
+    RobotHeard,
+)
 from swarm_consensus.features.stations.node import station_node
 from swarm_consensus.msg import SwarmStatus
 
@@ -37,9 +42,9 @@ class SimulatedDriver:
         self._deliver([RobotHeard(robot, 1) for robot in self._robots])
         threading.Thread(target=self._stream, daemon=True).start()
 
-    def put(self, given: OpenCall | CancelCall) -> None:
+    def put(self, given: OpenCall | AbandonCall) -> None:
         """Begin or end a stream; only the status has items."""
-        if isinstance(given, CancelCall):
+        if isinstance(given, AbandonCall):
             self._streams.discard(given.call)
         elif given.endpoint == STATUS:
             self._streams.add(given.call)

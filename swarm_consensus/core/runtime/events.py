@@ -8,8 +8,12 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.membership.protocol.messages import MemberState
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
-from swarm_consensus.core.transport.allowances import LimitedSender
-from swarm_consensus.core.transport.frame import ClassTraffic, FrameCounters, FrameHeader
+from swarm_consensus.core.transport.frame import (
+    ClassTraffic,
+    FrameCounters,
+    FrameHeader,
+    LimitedSender,
+)
 
 
 @value

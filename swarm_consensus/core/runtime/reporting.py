@@ -21,8 +21,8 @@ from swarm_consensus.core.runtime.events import (
 )
 from swarm_consensus.core.runtime.feature_loader import FeatureSet
 from swarm_consensus.core.runtime.formats import Formats
-from swarm_consensus.core.transport.allowances import Allowances, LimitedSender
-from swarm_consensus.core.transport.frame import FrameCounters, TrafficClass
+from swarm_consensus.core.transport.allowances import Allowances
+from swarm_consensus.core.transport.frame import FrameCounters, LimitedSender, TrafficClass
 
 FORK_ADVICE = (
     'A disk was restored from an older copy while other robots were off. Both sides keep their '

@@ -21,8 +21,7 @@ from dataclasses import dataclass
 from msgspec import Struct
 from msgspec.structs import astuple
 
-from swarm_consensus.core.base.values import value
-from swarm_consensus.core.transport.frame import FrameHeader, TrafficClass
+from swarm_consensus.core.transport.frame import FrameHeader, LimitedSender, TrafficClass
 
 FRAME_WORK = 20
 SIGNATURE_WORK = 150
@@ -55,22 +54,6 @@ def batch_work(size: int, messages: Sequence[object]) -> int:
                 if type(field) is tuple and field and isinstance(field[0], Struct):
                     work += ITEM_WORK * len(field)
     return work
-
-
-@value
-class LimitedSender:
-    """
-    Frames under one name that were dropped unread, since the receiver started.
-
-    :param excess: frames and reassembled batches beyond the sender's allowance.
-    :param unchecked: signed frames dropped during a flood of forgeries under this name.
-    :param problem: description for the operator if frames were dropped recently, else ''.
-    """
-
-    name: str
-    excess: int
-    unchecked: int
-    problem: str
 
 
 @dataclass(slots=True)

@@ -162,3 +162,19 @@ class ClassTraffic:
     plain_bytes: int
     bytes: int
     pressure: float
+
+
+@value
+class LimitedSender:
+    """
+    Frames under one name that were dropped unread, since the receiver started.
+
+    :param excess: frames and reassembled batches beyond the sender's allowance.
+    :param unchecked: signed frames dropped during a flood of forgeries under this name.
+    :param problem: description for the operator if frames were dropped recently, else ''.
+    """
+
+    name: str
+    excess: int
+    unchecked: int
+    problem: str

@@ -29,7 +29,7 @@ MANIFEST = Manifest(
         RuntimePart(
             'runtime.feature:StationsFeature',
             order=900,
-            requests_at_boot=('messages:CallItem', 'messages:CallEnd'),
+            requests_at_boot=('messages:CallItem', 'messages:EndCall'),
             # `RobotRuntime(stations=True)` accepts calls; the gateway must then answer them.
             needed=lambda core: bool(core.arguments.get('stations')),
             on_demand=False,

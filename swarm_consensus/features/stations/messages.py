@@ -17,7 +17,7 @@ from swarm_consensus.features.stations.protocol.calls import CallStatus as CallS
 @value
 class CallOpened(FeatureOutput):
     """
-    A station has opened a call. It stays open until a `CallEnd` or a `CallClosed`.
+    A station has opened a call. It stays open until a `EndCall` or a `CallClosed`.
 
     :param call: number of the call in this robot, over all stations and boots.
     :param station: name of the station; with keys, it has signed the call.
@@ -31,7 +31,7 @@ class CallOpened(FeatureOutput):
 
 @value
 class CallClosed(FeatureOutput):
-    """A call has ended without a `CallEnd`: it was cancelled, or exceeded a lease or a bound."""
+    """A call has ended without a `EndCall`: it was cancelled, or exceeded a lease or a bound."""
 
     call: int
     reason: str
@@ -52,7 +52,7 @@ class CallItem(FeatureInput):
 
 
 @value
-class CallEnd(FeatureInput):
+class EndCall(FeatureInput):
     """Ends a call, after its items."""
 
     call: int
@@ -82,7 +82,7 @@ class OpenCall(FeatureInput):
 
 
 @value
-class CancelCall(FeatureInput):
+class AbandonCall(FeatureInput):
     """Ends a call without further outputs. The robot may already have executed it."""
 
     call: int

@@ -19,9 +19,9 @@ from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.stations.endpoints import LIVE_ONLY, mirrored_endpoints
 from swarm_consensus.features.stations.messages import (
+    AbandonCall,
     CallEnded,
     CallStatus,
-    CancelCall,
     ItemArrived,
     OpenCall,
     RobotHeard,
@@ -79,7 +79,7 @@ class BareStation:
 
     def cancel(self, call: int) -> None:
         """Cancel a call."""
-        self._driver.put(CancelCall(call))
+        self._driver.put(AbandonCall(call))
 
     def items(self, call: int) -> Iterator[bytes]:
         """Yield the items of a call; raise CallFailedError unless it ends with OK."""

@@ -13,10 +13,10 @@ from swarm_consensus.core.runtime.events import FrameArrived, Output
 from swarm_consensus.core.transport.frame import Frame
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.stations.messages import (
-    CallEnd,
     CallEnded,
     CallItem,
     CallOpened,
+    EndCall,
     ItemArrived,
     OpenCall,
     RobotHeard,
@@ -54,7 +54,7 @@ class StationSwarm(Swarm):
     def _listen(self, now_ns: int, place: str, output: Output) -> None:
         self.told.append((now_ns, place, output))
         if isinstance(output, CallOpened) and output.endpoint == ECHO:
-            for answer in (CallItem(output.call, output.payload), CallEnd(output.call)):
+            for answer in (CallItem(output.call, output.payload), EndCall(output.call)):
                 self.world.at(now_ns, partial(self.world.put, place, answer))
 
     def add_station(

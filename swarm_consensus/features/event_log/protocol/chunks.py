@@ -19,7 +19,7 @@ import zlib
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.event_log.protocol import mcap
-from swarm_consensus.features.event_log.protocol.mcap import Definitions, Fields, Opcode
+from swarm_consensus.features.event_log.protocol.mcap import Definitions, FieldReader, Opcode
 from swarm_consensus.features.event_log.protocol.producers import ProducerRun
 from swarm_consensus.features.event_log.protocol.records import OFFSET_MAX, Channel, StreamRecord
 
@@ -186,15 +186,15 @@ def find(data: bytes, at: int, begin: int) -> ChunkIndex | None:
     return None
 
 
-def _parts(data: bytes, at: int) -> tuple[Fields, int, int]:
+def _parts(data: bytes, at: int) -> tuple[FieldReader, int, int]:
     """Return a reader for the runs and keys, and the start and end of the records after them."""
     head = _HEAD.unpack_from(data, at)
     end = at + _CHUNK_HEAD + head[4]
     begin = min(end, at + _MARK_AT + head[9])
-    return Fields(data, at + _HEAD.size, begin), begin, end
+    return FieldReader(data, at + _HEAD.size, begin), begin, end
 
 
-def _runs(fields: Fields, first: int, count: int) -> list[ProducerRun]:
+def _runs(fields: FieldReader, first: int, count: int) -> list[ProducerRun]:
     found = []
     for _ in range(count):
         begin, records, number, size = _RUN.unpack(fields.bytes(_RUN.size))

@@ -82,7 +82,7 @@ def metadata(name: str, pairs: Mapping[str, str]) -> bytes:
 
 def metadata_index(data: bytes) -> bytes:
     """Return the index of the metadata after a file's header, or b'' if there is none."""
-    fields = Fields(data, len(MAGIC) + 1, len(data))
+    fields = FieldReader(data, len(MAGIC) + 1, len(data))
     try:
         fields.bytes(fields.number(8))
         at, opcode, size, name = fields.at, fields.number(1), fields.number(8), fields.text()
@@ -134,7 +134,7 @@ class Definitions:
         while at + PREFIX.size <= end and data[at] in (Opcode.SCHEMA, Opcode.CHANNEL):
             opcode, size = PREFIX.unpack_from(data, at)
             at += PREFIX.size
-            fields = Fields(data, at, min(end, at + size))
+            fields = FieldReader(data, at, min(end, at + size))
             number = fields.number(2)
             if opcode == Opcode.SCHEMA:
                 name, encoding = fields.text(), fields.text()
@@ -148,7 +148,7 @@ class Definitions:
         return at
 
 
-class Fields:
+class FieldReader:
     """
     Reader for the fields of a record; raises ValueError if one is invalid or passes `end`.
 

@@ -18,7 +18,7 @@ import zlib
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.event_log.protocol import chunks, mcap
 from swarm_consensus.features.event_log.protocol.chunks import ChunkIndex
-from swarm_consensus.features.event_log.protocol.mcap import Definitions, Fields, Opcode
+from swarm_consensus.features.event_log.protocol.mcap import Definitions, FieldReader, Opcode
 from swarm_consensus.features.event_log.protocol.producers import ProducerRun
 from swarm_consensus.features.event_log.protocol.records import OFFSET_MAX, Channel
 
@@ -117,7 +117,7 @@ def read_origin(data: bytes) -> tuple[Origin, int] | None:
         raise FormatError(f'it has format {form}, and this release knows {FORMAT}; update it')
     if end > OFFSET_MAX:
         return None
-    runs, fields = [], Fields(content, _ORIGIN.size, size)
+    runs, fields = [], FieldReader(content, _ORIGIN.size, size)
     try:
         for _ in range(count):
             number, offset, records, length = _RUN.unpack(fields.bytes(_RUN.size))

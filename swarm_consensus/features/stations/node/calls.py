@@ -7,7 +7,7 @@ import itertools
 
 from swarm_consensus.core.runtime.events import Input
 from swarm_consensus.features.stations.endpoints import Endpoint
-from swarm_consensus.features.stations.messages import CallEnded, CancelCall, ItemArrived, OpenCall
+from swarm_consensus.features.stations.messages import AbandonCall, CallEnded, ItemArrived, OpenCall
 
 
 class StationCalls:
@@ -42,7 +42,7 @@ class StationCalls:
     def cancel(self, call: int) -> None:
         """End a call; none of its callbacks follows."""
         if self._open.pop(call, None) is not None:
-            self._put(CancelCall(call))
+            self._put(AbandonCall(call))
 
     def deliver(self, output: ItemArrived | CallEnded) -> None:
         """Call the callback for an output of the runtime, unless the call was cancelled."""

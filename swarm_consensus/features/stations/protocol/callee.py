@@ -15,7 +15,7 @@ from itertools import count
 
 from swarm_consensus.core.transport.budget import TokenBucket
 from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.features.stations.messages import CallClosed, CallEnd, CallItem, CallOpened
+from swarm_consensus.features.stations.messages import CallClosed, CallItem, CallOpened, EndCall
 from swarm_consensus.features.stations.protocol.calls import CALL_BOUNDS, CallStatus, oversize
 from swarm_consensus.features.stations.protocol.chunks import (
     OPENING,
@@ -184,7 +184,7 @@ class Callee:
                 self._abort(process, urgent, number, reason)
                 queues[process].put(number, UnitKind.END, end_unit(CallStatus.INTERRUPTED, reason))
 
-    def end(self, end: CallEnd) -> None:
+    def end(self, end: EndCall) -> None:
         """End a call after its items."""
         if end.call in self._calls:
             self._finish(self._calls[end.call], end.status, end.reason)

@@ -11,7 +11,7 @@ from swarm_consensus.core.transport.budget import TokenBucket
 from swarm_consensus.core.transport.frame import DIRECT_BIT, FrameHeader
 from swarm_consensus.core.transport.guard import NAME_CHARACTERS_MAX, FrameVerdict, Receipt
 from swarm_consensus.features.access.history.messages import KeyNews
-from swarm_consensus.features.stations.messages import CallEnd, CallItem
+from swarm_consensus.features.stations.messages import CallItem, EndCall
 from swarm_consensus.features.stations.protocol.callee import Callee, spend
 from swarm_consensus.features.stations.protocol.messages import KeyRejected
 from swarm_consensus.features.stations.protocol.session import SECOND, class_of, traffic_class
@@ -37,7 +37,7 @@ class StationsFeature(Feature):
         self._rejections = TokenBucket(REJECTIONS_PER_SECOND, REJECTIONS_PER_SECOND, core.now_ns)
         self._notice_ns = core.now_ns
 
-    def handle(self, request: CallItem | CallEnd, now_ns: int, outputs: list[Output]) -> None:
+    def handle(self, request: CallItem | EndCall, now_ns: int, outputs: list[Output]) -> None:
         """Queue an item or the end of a call."""
         if isinstance(request, CallItem):
             self._callee.item(request)

@@ -21,7 +21,7 @@ from swarm_consensus.core.transport.guard import FrameVerdict, Guard
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.access.follower import KeyFollower
-from swarm_consensus.features.stations.messages import CancelCall, OpenCall
+from swarm_consensus.features.stations.messages import AbandonCall, OpenCall
 from swarm_consensus.features.stations.protocol.caller import ALL_ROBOTS, Caller, Request
 from swarm_consensus.features.stations.protocol.messages import KeyRejected
 from swarm_consensus.features.stations.protocol.session import SECOND, class_of
@@ -114,7 +114,7 @@ class StationRuntime:
                 self._frame(item, now_ns)
             elif type(item) is OpenCall:
                 caller.open(item)
-            elif type(item) is CancelCall:
+            elif type(item) is AbandonCall:
                 caller.cancel(item.call)
             elif type(item) is FrameUnreadable:
                 self._guard.unreadable(item.size)

@@ -20,7 +20,6 @@ from swarm_testing.bare_station import WAIT_S, BareStation, CallFailedError
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.keyed_swarm import holder, swarm_keys, write_keys_section
 from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
-from unique_identifier_msgs.msg import UUID
 
 from swarm_consensus.action import Decide, RunMission
 from swarm_consensus.core.decisions.types import Status
@@ -108,7 +107,9 @@ def counters(fleet):
 
 
 def new_id():
-    return UUID(uuid=list(uuid.uuid4().bytes))
+    goal_id = GoalInfo().goal_id
+    goal_id.uuid = list(uuid.uuid4().bytes)
+    return goal_id
 
 
 def test_a_change_needs_its_right_and_is_audited_under_the_name_of_the_key(fleet):

@@ -51,6 +51,9 @@ def test_default_file_shows_every_key_with_its_default(tmp_path: Path) -> None:
         '  model: ""', '  model: m.onnx'
     )
     text = text.replace('  labels: []', '  labels: [stop, yield, go]')
+    # Members and roles are valid only with keys.
+    text, sections = re.subn(r'^(members|roles):\n( .*\n)+', '', text, flags=re.MULTILINE)
+    assert sections == 2
     swarm = parse_swarm(text, tmp_path / 'swarm.yaml')
     robot = swarm.robots[0]
     assert dict(robot.consensus) == {p.name: p.default for p in CONSENSUS.writable()}

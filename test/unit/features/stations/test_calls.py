@@ -17,13 +17,13 @@ from swarm_consensus.core.decisions.messages import ProposeResponse
 from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.core.transport.budget import wire_bytes
 from swarm_consensus.features.stations.messages import (
+    AbandonCall,
     CallClosed,
-    CallEnd,
     CallEnded,
     CallItem,
     CallOpened,
     CallStatus,
-    CancelCall,
+    EndCall,
     ItemArrived,
     RobotHeard,
     RobotLost,
@@ -102,7 +102,7 @@ def test_under_faults_a_call_runs_at_most_once_and_streams_have_no_gap(seed: int
         payloads[call] = payload
         if endpoint == ECHO and random.random() < 0.1:
             cancelled.add(call)
-            cancel = partial(world.put, place, CancelCall(call))
+            cancel = partial(world.put, place, AbandonCall(call))
             world.at(world.now_ns + random.randrange(50 * MILLISECOND), cancel)
         for opened in swarm.outputs(robot, CallOpened):
             if opened.endpoint == STREAM:
@@ -114,7 +114,7 @@ def test_under_faults_a_call_runs_at_most_once_and_streams_have_no_gap(seed: int
     swarm.run(15)
     for robot in swarm.robots:
         for opened in swarm.outputs(robot, CallOpened):
-            world.put(robot, CallEnd(opened.call))
+            world.put(robot, EndCall(opened.call))
     swarm.run(1)
 
     all_opened = [o for robot in swarm.robots for o in swarm.outputs(robot, CallOpened)]
@@ -269,7 +269,7 @@ def test_a_cancel_closes_the_call_at_the_robot_and_nothing_follows_at_the_statio
     call, local = swarm.stream(OPERATOR, 'r1')
     swarm.world.put('r1', CallItem(local, bytes(1 << 20)))
     swarm.run(0.05)
-    swarm.world.put(OPERATOR, CancelCall(call))
+    swarm.world.put(OPERATOR, AbandonCall(call))
     swarm.run(2)
     assert swarm.outputs('r1', CallClosed) == [
         CallClosed(local, 'the station has cancelled the call')

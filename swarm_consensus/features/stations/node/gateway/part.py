@@ -32,10 +32,10 @@ from swarm_consensus.features.stations.endpoints import (
 )
 from swarm_consensus.features.stations.messages import (
     CallClosed,
-    CallEnd,
     CallItem,
     CallOpened,
     CallStatus,
+    EndCall,
 )
 from swarm_consensus.features.stations.node.gateway.audit import Audit
 from swarm_consensus.features.stations.node.gateway.diagnostics import GatewayCounts
@@ -155,7 +155,7 @@ class Gateway(NodePart):
             self._node.get_logger().warning(line)
         self._finish(number, CallStatus.REFUSED, reason)
 
-    def _put(self, news: CallItem | CallEnd) -> None:
+    def _put(self, news: CallItem | EndCall) -> None:
         if self._driver is not None:
             self._driver.put(news)
 
@@ -173,7 +173,7 @@ class Gateway(NodePart):
 
     def _finish(self, number: int, status: CallStatus, reason: str = '') -> None:
         self._close(number)
-        self._put(CallEnd(number, status, reason))
+        self._put(EndCall(number, status, reason))
 
     def _close(self, number: int) -> None:
         call = self._calls.pop(number, None)
