@@ -14,6 +14,7 @@ from typing import Any, TypeVar
 
 import numpy as np
 import pytest
+from swarm_testing import robot_body
 from swarm_testing.browser import browser_page, find_browser, keep_screenshot
 from swarm_testing.capture import captured
 from swarm_testing.fleet import on_hosts
@@ -98,7 +99,7 @@ class Site:
         """Start each robot's own nodes, in the environment of its graph."""
         graph = node_commands(compose(load_swarm(self.file)), self._folder)[0].environment
         for host, robot in enumerate(self.robots):
-            command = [sys.executable, '-m', 'swarm_testing.robot_body', robot, str(host)]
+            command = [sys.executable, '-P', robot_body.__file__, robot, str(host)]
             environment = {**(self._processes.environment or {}), **graph}
             with self.hosts.entered(host):
                 self._processes.start([*command, str(self._folder)], f'{robot}/body', environment)
