@@ -30,7 +30,7 @@ from swarm_consensus.core.transport.frame import Frame, FrameHeader, TrafficClas
 from swarm_testing.manual import examples
 
 MANUAL = Path(__file__).resolve().parents[3] / 'docs' / 'zenoh.md'
-COMMAND = [sys.executable, '-P', __file__]
+COMMAND = ['env', f'PYTHONPATH={Path(__file__).parents[1]}', sys.executable, '-m', __name__]
 PERIOD_S = 0.05
 LOST_S = 1.0
 
