@@ -44,8 +44,6 @@ GRAPH_NAME = re.compile(
 )
 # One command may stop the fleet at several robots, each with a name of its own.
 STOP_NAME = re.compile(r'(?:robot_\d:\d+#\d+(?:, )?)+')
-# The texts of a robot's diagnostics name its nodes and its camera's topic.
-IN_DIAGNOSTICS = ('image', 'consensus_node', 'inference_node')
 # Fields of the picture that differ between two runs; only their types must be equal.
 MEASURED = {
     *('age_s', 'time_ns', 'latency_s', 'old_s', 'rate_hz', 'round_trip_s', 'loss_in', 'loss_out'),
@@ -340,9 +338,10 @@ def test_five_robots_work_through_a_station_as_on_a_shared_graph(
             until(lambda: all(page.locator(each).count() == n for each, n in counts.items()))
             keep_screenshot(page, f'dashboard_on_a_{link}_station')
     assert len(packets) > 1000
-    # A piece of a message may end within a name.
-    mentioned = [f'/{r}/{name}'.encode() for r in site.robots for name in IN_DIAGNOSTICS]
-    assert {n for n in graph_names(packets) if not any(m.startswith(n) for m in mentioned)} == set()
+    assert {n for n in graph_names(packets) if n[:1] != b'/' or b'diary' in n} == set()
+    # The diagnostics that the dashboard shows quote the names of nodes and topics.
+    asked = f'>{OPERATOR}'.encode()
+    assert graph_names([p for p in packets if asked not in p and b'no frame on' not in p]) == set()
 
 
 def test_a_command_with_its_own_station_stops_a_robot_whose_graph_stays_private(
