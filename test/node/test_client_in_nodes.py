@@ -107,8 +107,8 @@ def test_what_ends_while_a_node_spins_has_no_handlers_of_events(home: Home) -> N
         watch('any', lambda _: None)
     subscriptions = list(home.node.subscriptions)
     # There is one for each of the four calls, plus one with which on_decision detects a lagging
-    # robot.
-    assert len(subscriptions) == 5
+    # robot, and one for refused topics.
+    assert len(subscriptions) == 6
     assert not [each.topic_name for each in subscriptions if each.event_handlers]
     home.turn(status.done)
     client.close()

@@ -199,9 +199,15 @@ def test_a_person_proposes_and_hands_over_and_reads_the_decision_just_made(
         heights = [page.locator(each).bounding_box()['y'] for each in order]
         assert heights == sorted(heights)
         # A robot whose belief differs from the majority is marked.
-        probe.believe('robot_3', 'dog', probability=0.7)
-        page.wait_for_selector('#robots tr[data-robot=robot_3] td:text-is("not as most: animal")')
-        assert 'apart' in page.locator('#graph g[data-robot=robot_3]').get_attribute('class')
+        row = page.locator('#robots tr[data-robot=robot_3] td:text-is("not as most: animal")')
+
+        def marked() -> bool:
+            # Beliefs are shown for 5 s, which a busy browser can miss.
+            for robot in swarm.names:
+                probe.believe(robot, 'dog' if robot == 'robot_3' else 'fox', probability=0.7)
+            return row.count() == page.locator('#graph g.apart[data-robot=robot_3]').count() == 1
+
+        probe.wait_for(marked)
         assert keep_screenshot(page, 'dashboard').stat().st_size > 10_000
 
         # User-supplied names are rendered as text, even if they look like HTML.

@@ -67,7 +67,7 @@ class KeyMethods(ClientMethods):
             convert=lambda response: KeysAnswer(Status(response.status), response.reason),
             otherwise=lambda why: KeysAnswer(Status.UNKNOWN, why),
             timeout=timeout,
-            # Another robot would refuse a repeated change as overtaken.
+            # The command has checked the change against this robot's keys.
             anywhere=False,
         )
 

@@ -90,6 +90,10 @@ class AccessFeature(Feature):
             outputs.append(KeyReportResponse(request.key, self._report(request, now_ns)))
             return
         change = request.change
+        if self._holds(change):
+            # A client repeats its request until it gets a response.
+            outputs.append(KeyChangeResponse(request.key, Status.DECIDED))
+            return
         if refusal := self._history.refusal(change, self._config.robots):
             outputs.append(KeyChangeResponse(request.key, Status.REFUSED, refusal))
             return
@@ -105,13 +109,18 @@ class AccessFeature(Feature):
         if outcome.status is not ResultStatus.DONE:
             return KeyChangeResponse(key.key, Status.REFUSED, REASONS[outcome.status])
         self._read_log()
-        if self._history.contains(key.change.number, digest(self._config.swarm, key.change)):
+        if self._holds(key.change):
             return KeyChangeResponse(key.key, Status.DECIDED)
         return KeyChangeResponse(key.key, Status.REFUSED, OVERTAKEN)
 
     def refuse(self, key: KeyChangeRequest, status: Status, reason: str, now_ns: int) -> Output:
         """Return the response to a request whose change failed or has an unknown outcome."""
+        if self._holds(key.change):
+            return KeyChangeResponse(key.key, Status.DECIDED)
         return KeyChangeResponse(key.key, status, reason)
+
+    def _holds(self, change: KeyringChange) -> bool:
+        return self._history.contains(change.number, digest(self._config.swarm, change))
 
     def _report(self, request: KeyReportRequest, now_ns: int) -> KeyReport:
         core, history, robot = self._core, self._history, self._config.robot

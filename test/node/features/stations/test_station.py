@@ -122,7 +122,7 @@ def test_an_observer_is_told_the_missing_right(yard):
 
 def test_commands_start_their_own_stations_side_by_side_and_leave_no_process(yard):
     own = ('--swarm-file', yard.file, '--as', OPERATOR)
-    watch = yard.start('kv', 'watch', 'side', '--robot', 'r1', *own)
+    watch = yard.start('kv', 'watch', 'side', '--past', '--robot', 'r1', *own)
     put = yard.start('kv', 'put', 'side', 'by_side', '--robot', 'r2', '--timeout', '60', *own)
     assert put.wait() == 0
     watch.wait_for_output('by_side')

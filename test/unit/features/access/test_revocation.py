@@ -226,8 +226,10 @@ def test_of_two_concurrent_changes_one_holds_everywhere_and_neither_can_be_repla
     reasons = {swarm.answer(robot, key).reason: robot for robot, key in keys.items()}
     assert set(reasons) == {'', OVERTAKEN}
     swarm.revoke('r1', f'for_{reasons[""]}')
-    for change in changes.values():
-        assert swarm.answer('r3', swarm.submit('r3', change)).reason == OVERTAKEN
+    for reason, robot in reasons.items():
+        change = changes[robot]
+        # A repeated request gets the same response as the first.
+        assert swarm.answer('r3', swarm.submit('r3', change)).reason == reason
         write_as_robot(swarm, 'r1', Put(f'{LOG_PREFIX}999', CHANGES.encode(change)))
     assert all(set(swarm.keyring(r).holders) == {*swarm.robots, OPERATOR, OBSERVER} for r in keys)
 
