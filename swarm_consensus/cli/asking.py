@@ -16,6 +16,13 @@ if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient
 
 
+class _StoreSwarmFile(argparse.Action):
+    """Stores a positional argument as the value of --swarm-file."""
+
+    def __call__(self, parser: Any, namespace: Any, values: Any, option_string: Any = None) -> None:
+        namespace.swarm_file = values
+
+
 def add_file_arguments(parser: argparse.ArgumentParser, *, positional: bool = False) -> None:
     """
     Let a verb take the swarm.yaml, which `main` then uses to reach the robots.
@@ -33,7 +40,8 @@ def add_file_arguments(parser: argparse.ArgumentParser, *, positional: bool = Fa
     parser.add_argument('--swarm-file', type=file_name, metavar='FILE', help=text)
     if positional:
         parser.add_argument(
-            'swarm_file',
+            'file',
+            action=_StoreSwarmFile,
             type=file_name,
             nargs='?',
             default=argparse.SUPPRESS,

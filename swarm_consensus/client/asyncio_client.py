@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 import uuid
 
 from swarm_consensus.client.robot_client import RobotClient
@@ -12,6 +11,7 @@ from swarm_consensus.core.client.asyncio_bridge import Bridge
 from swarm_consensus.core.client.attributes import with_feature_attributes
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.decisions import AsyncioDecisionMethods
+from swarm_consensus.features.access.client import AsyncioKeyMethods
 from swarm_consensus.features.event_log.client.methods import AsyncioEventLog
 from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods
 from swarm_consensus.features.missions.client.methods import AsyncioMissionMethods
@@ -21,9 +21,6 @@ from swarm_consensus.features.recall.client import AsyncioMemories
 from swarm_consensus.features.shared_state.client.methods import AsyncioSharedState
 from swarm_consensus.features.stop.client import AsyncioFleet
 from swarm_consensus.features.tasks.client.methods import AsyncioTasks
-
-if TYPE_CHECKING:
-    from swarm_consensus.features.access.client import AsyncioKeyMethods
 
 
 @with_feature_attributes

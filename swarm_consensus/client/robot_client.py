@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Self
+from typing import Self
 
 from rclpy.node import Node
 
@@ -13,6 +13,7 @@ from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.decisions import DecisionMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.features.access.client import KeyMethods
 from swarm_consensus.features.event_log.client.methods import EventLog
 from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
 from swarm_consensus.features.missions.client.methods import MissionMethods
@@ -23,9 +24,6 @@ from swarm_consensus.features.shared_state.client.methods import SharedState
 from swarm_consensus.features.stop.client import Fleet
 from swarm_consensus.features.tasks.client.methods import Tasks
 from swarm_consensus.srv import Propose, Read
-
-if TYPE_CHECKING:
-    from swarm_consensus.features.access.client import KeyMethods
 
 
 @with_feature_attributes

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from swarm_consensus.core.client.answers import Outcome
 from swarm_consensus.core.client.methods import ClientMethods
@@ -10,10 +11,12 @@ from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.features.access.history.changes import CHANGES
 from swarm_consensus.features.access.history.messages import KeyringChange
-from swarm_consensus.features.access.messages import MEMBERS, REPORTS, KeyReport
 from swarm_consensus.srv import KeyValue, Range
+
+# Every client imports this module, so the codecs and the cryptography are imported on first use.
+if TYPE_CHECKING:
+    from swarm_consensus.features.access.messages import KeyReport
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,6 +30,8 @@ class KeysAnswer(Outcome):
 
 def answer_from(response: Range.Response) -> KeysAnswer:
     """Convert a response of `list_keys`."""
+    from swarm_consensus.features.access.messages import REPORTS
+
     if not response.items:
         return KeysAnswer(Status.REFUSED, response.reason)
     try:
@@ -45,6 +50,8 @@ class KeyMethods(ClientMethods):
         :param after: number of changes to skip.
         :param timeout: seconds until the status becomes UNKNOWN.
         """
+        from swarm_consensus.features.access.messages import MEMBERS
+
         return self._connection.ask(
             Range,
             'list_keys',
@@ -60,6 +67,8 @@ class KeyMethods(ClientMethods):
 
         :param timeout: seconds until the status becomes UNKNOWN.
         """
+        from swarm_consensus.features.access.history.changes import CHANGES
+
         return self._connection.ask(
             KeyValue,
             'change_keys',

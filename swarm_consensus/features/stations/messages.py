@@ -17,7 +17,7 @@ from swarm_consensus.features.stations.protocol.calls import CallStatus as CallS
 @value
 class CallOpened(FeatureOutput):
     """
-    A station has opened a call. It stays open until a `EndCall` or a `CallClosed`.
+    A station has opened a call. It stays open until an `EndCall` or a `CallClosed`.
 
     :param call: number of the call in this robot, over all stations and boots.
     :param station: name of the station; with keys, it has signed the call.
@@ -31,7 +31,7 @@ class CallOpened(FeatureOutput):
 
 @value
 class CallClosed(FeatureOutput):
-    """A call has ended without a `EndCall`: it was cancelled, or exceeded a lease or a bound."""
+    """A call has ended without `EndCall`: it was cancelled, or exceeded a lease or a bound."""
 
     call: int
     reason: str

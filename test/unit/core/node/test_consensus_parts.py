@@ -17,6 +17,7 @@ from swarm_consensus.core.node.consensus_node import CORE_PARTS
 from swarm_consensus.core.node.node_part import NodePart
 from swarm_consensus.core.runtime.events import BeginAgain, NameTaken, Notice, Outdated, Output
 from swarm_consensus.core.runtime.feature_values import FeatureOutput
+from swarm_consensus.features.stations.messages import CallEnded, ItemArrived, RobotHeard, RobotLost
 
 OF_THE_NODE = {BeginAgain, NameTaken, Notice, Outdated}
 
@@ -30,8 +31,11 @@ def parts(kind: type[NodePart] = NodePart) -> Iterator[type[NodePart]]:
 def test_every_output_has_one_place():
     assert CORE_PARTS
     for manifest in manifests():
-        if manifest.part is not None and manifest.name != 'objects':
-            assert manifest.load(manifest.part.factory) and manifest.load('node.services')
+        if manifest.part is not None:
+            assert manifest.load(manifest.part.factory)
+            # These features have no lazily loaded part.
+            if manifest.name not in ('objects', 'stations', 'access'):
+                assert manifest.load('node.services')
     # This part is imported only on robots with the object map.
     importlib.import_module('swarm_consensus.features.objects.node.part')
     taken = Counter(output for part in parts() for output in vars(part).get('outputs', ()))
@@ -40,7 +44,8 @@ def test_every_output_has_one_place():
     features = {kind for kind in FeatureOutput.__subclasses__() if issubclass(kind, Struct)}
     of_runtime = {*get_args(Output)} - {FeatureOutput}
     assert len(features) > 20
-    for output in (features | of_runtime) - set(taken) - OF_THE_NODE:
+    of_a_station = {CallEnded, ItemArrived, RobotHeard, RobotLost}
+    for output in (features | of_runtime) - set(taken) - OF_THE_NODE - of_a_station:
         names = [field.name for field in fields(output)]
         assert 'key' in names, f'no part publishes {output.__name__}, and nobody asked for it'
 

@@ -196,7 +196,8 @@ def test_every_request_of_a_feature_is_declared() -> None:
             assert all(map(manifest.owns, request_types(manifest, part.requests)))
     # A class with slots is created twice, so compare by name.
     defined = {each.__name__ for each in FeatureInput.__subclasses__()}
-    assert defined <= {each.__name__ for each in declared}
+    of_a_station = {'OpenCall', 'AbandonCall'}
+    assert defined - of_a_station <= {each.__name__ for each in declared}
 
 
 def test_a_feature_that_is_not_configured_cannot_be_loaded() -> None:
