@@ -115,7 +115,7 @@ def test_the_same_capture_finds_the_names_on_the_shared_link(processes, tmp_path
 
 def test_the_graph_may_use_an_internal_interface_but_not_the_radio(processes, tmp_path, repository):
     with on_hosts(processes, Namespaces(2)) as hosts:
-        # The second computer of robot_1 is on host 1, and its radio is the far end of a wire.
+        # Host 1 is the second computer of robot_1. The interface `wire` stands in for the radio.
         hosts.wire(0, '10.78.0.1')
         network = {'link': 'private', 'graph_interface': hosts.INTERFACE, 'interface': 'wire'}
         start_robot(processes, hosts, 0, tmp_path, 1, **network).wait_for_output(QUORUM)

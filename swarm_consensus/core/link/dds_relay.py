@@ -47,7 +47,7 @@ from swarm_consensus.core.settings.network_parameters import NetworkSettings
 # Interval at which a listener looks for new topics.
 _FOLLOW_S = 0.25
 _END_S = 10
-# These variables describe the robot's own graph.
+# Environment variables that configure the robot's graph; the link must not inherit them.
 _OF_GRAPH = (
     *middleware.FASTDDS_PROFILES,
     *('FASTDDS_BUILTIN_TRANSPORTS', 'CYCLONEDDS_URI', 'ROS_DISCOVERY_SERVER', 'ROS_STATIC_PEERS'),

@@ -155,7 +155,7 @@ class ConsensusNode(ManagedNode):
             from swarm_consensus.core.link.port import link_settings, open_link
             from swarm_consensus.core.link.search import LinkSearch
 
-            # A simulated radio is reason enough for missing robots.
+            # With a simulated radio, missing robots are expected.
             if reaches is None:
                 self._search = LinkSearch(link_settings(values, 'robot'))
             try:

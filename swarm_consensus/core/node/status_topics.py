@@ -34,7 +34,7 @@ class StatusTopics(NodePart):
         super().__init__(context)
         config = context.config
         self._name_conflicts = context.name_conflicts
-        # Any other link follows the addresses by itself.
+        # The private and Zenoh links handle address changes themselves.
         self._watches_addresses = context.values['network.link'] == 'shared' and (
             config.open_membership or len(config.robots) > 1
         )

@@ -325,7 +325,7 @@ class Guard(Generic[MessageT]):
             batch = self._expand(header, batch)
             messages = self._codec.decode_batch(batch, self._robot)
         except MalformedError:
-            # Without keys, garbage under a robot's name must not count against that robot.
+            # Without keys the sender is unverified, so a malformed frame is not charged to it.
             if self._verifier is not None:
                 self._charge(header, station, work + len(batch) // MALFORMED_BYTES_PER_WORK)
             raise

@@ -121,7 +121,7 @@ class Inspector:
         )
 
     def diagnostics(self) -> dict[str, str]:
-        """Return the values of the swarm's and the gateway's status, both newer than this call."""
+        """Wait for new diagnostics of the swarm and the gateway, and return their values."""
         self._probe.turn(0.05)
         self._arrays.clear()
         found: dict[str, str] = {}

@@ -144,7 +144,7 @@ class SessionKeeper:
     def _watch(self, session: zenoh.Session, addresses: Mapping[str, str]) -> None:
         """Wait until the session must be closed."""
         unconnected_max = 1 if self._settings.network.routers else UNCONNECTED_MAX
-        # A member that has never heard another is merely the first; it has nothing to recover.
+        # Restart a silent session only if it has received frames; peers may not have started yet.
         heard = False
         unanswered = unconnected = 0
         while not self._closing.wait(CHECK_PERIOD_S):

@@ -148,7 +148,7 @@ class MirroredTopic:
                 self._robot, self._endpoint, payload, self._on_item, self._on_end
             )
             if self.refusal:
-                # A silent topic shows only by the absence of a refusal that it is granted now.
+                # A topic without messages counts as granted once no refusal has arrived.
                 self._retry_at = time.monotonic() + RETRY_REFUSED_S
         elif self._call is not None and time.monotonic() >= self._retry_at:
             self.refusal = ''

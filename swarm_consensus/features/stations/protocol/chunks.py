@@ -104,7 +104,7 @@ class UnitQueue:
     def __init__(self) -> None:
         self.bytes = 0
         self.backlog: Counter[int] = Counter()
-        # The first call has the next turn.
+        # Round-robin order: the first call is served next.
         self._calls: dict[int, deque[_Unit]] = {}
         self._slots: dict[tuple[int, str], _Unit] = {}
         self._chunks = 0

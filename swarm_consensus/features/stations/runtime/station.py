@@ -102,7 +102,7 @@ class StationRuntime:
             macs=macs,
         )
         self._caller = Caller(config.robots, config.guests_max, random, clock.now_ns())
-        # The guests that have a place in the guard.
+        # Guests for which the guard keeps replay state.
         self._guests: set[str] = set()
         self._follower = keyring and KeyFollower(config.swarm, config.name, keyring, clock.now_ns())
 

@@ -83,7 +83,7 @@ class StationGoals:
         :raises CallRefusedError: it does not name exactly one goal of this station.
         """
         goal = self._goals.get(self.to_robot(station, goal_info.goal_id))
-        # A time selects all earlier goals.
+        # A cancel request with a timestamp selects all earlier goals.
         if goal is None or goal_info.stamp.sec or goal_info.stamp.nanosec:
             raise CallRefusedError('a station can cancel only its own goals, each by its ID')
         return goal.cancel

@@ -49,7 +49,7 @@ class TopicStream:
             self._kind = endpoint.load_type()
         except ValueError as error:
             raise CallRefusedError(f'{endpoint.name}: {error} on the robot') from None
-        # By slot: None if a message was sent in this period, or the next one that waits.
+        # Slots that have sent in this period, each with its next queued message or None.
         self._held: dict[str, bytes | None] = {}
         self._subscription: Any = None
         self._match()
@@ -117,7 +117,7 @@ class TopicStream:
             text = f'an invalid message on {self._endpoint.name} is not sent to stations: {error}'
             self._node.get_logger().warning(text, throttle_duration_sec=WARNING_PERIOD_S)
             return
-        # The empty slot is that of messages which must arrive.
+        # The slot '' is reserved for reliable messages.
         slot = f'/{key}'
         if slot in self._held and not offer.urgent:
             self._held[slot] = data
