@@ -9,7 +9,6 @@ Each robot has a network namespace of its own, so this needs root and iproute2.
 from __future__ import annotations
 
 import argparse
-import asyncio
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 import os
@@ -26,6 +25,7 @@ from swarm_testing.packet_filter import sent
 from swarm_testing.processes import ProcessGroup
 
 from bench.as_tested import process_group
+from bench.radio_fleet import timed_puts
 from bench.radio_hosts import client_on, leader_of
 from bench.rows import percentile, row
 
@@ -86,18 +86,7 @@ def write_ms(link: str) -> float:
         with client_on(hosts, 0, 'robot_1') as call:
             leader = call(leader_of, 3)
         with client_on(hosts, int(leader[-1]) - 1, leader) as call:
-            return 1e3 * percentile(call(_write), 50)
-
-
-async def _write(client: Any) -> list[float]:
-    times = []
-    for number in range(WRITES):
-        began = time.monotonic()
-        if not (change := await client.put(f'key{number}', b'x' * 100, timeout=20)):
-            raise RuntimeError(f'a write failed: {change}')
-        times.append(time.monotonic() - began)
-        await asyncio.sleep(0.005)
-    return times
+            return 1e3 * percentile(call(timed_puts, WRITES, 0.005), 50)
 
 
 def rows(

@@ -57,12 +57,12 @@ def without_subjects(
         if not write:
             return idle, None
         with client_on(hosts, 0, leader) as call:
-            call(_put, 10)
+            call(timed_puts, 10)
             # Wait for the client's discovery, and include its announcements in the baseline.
             time.sleep(SETTLE_S)
             base = _traffic(hosts)
             before, began = counted(hosts, 0), time.monotonic()
-            times = call(_put, WRITES)
+            times = call(timed_puts, WRITES)
             after, seconds = counted(hosts, 0), time.monotonic() - began
     packets, size = ((after[at] - before[at] - base[at] * seconds) / WRITES for at in (0, 1))
     return idle, Put(packets, size, percentile(times, 50) * 1e3)
@@ -101,14 +101,15 @@ def _traffic(hosts: Loopback, spend: Callable[[int], None] = time.sleep) -> Traf
     return Traffic(*rates[2:], *rates[:2])
 
 
-async def _put(client: Any, count: int) -> list[float]:
+async def timed_puts(client: Any, count: int, pause_s: float = 0.03) -> list[float]:
+    """Write keys one after another, and return the latency of each in seconds."""
     times = []
     for number in range(count):
         began = time.monotonic()
         if not (change := await client.put(f'key{number}', b'x' * 100, timeout=20)):
             raise RuntimeError(f'a write failed: {change}')
         times.append(time.monotonic() - began)
-        await asyncio.sleep(0.03)
+        await asyncio.sleep(pause_s)
     return times
 
 
