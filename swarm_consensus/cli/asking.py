@@ -20,7 +20,8 @@ class _StoreSwarmFile(argparse.Action):
     """Stores a positional argument as the value of --swarm-file."""
 
     def __call__(self, parser: Any, namespace: Any, values: Any, option_string: Any = None) -> None:
-        namespace.swarm_file = values
+        if values is not None:
+            namespace.swarm_file = values
 
 
 def add_file_arguments(parser: argparse.ArgumentParser, *, positional: bool = False) -> None:
@@ -44,7 +45,6 @@ def add_file_arguments(parser: argparse.ArgumentParser, *, positional: bool = Fa
             action=_StoreSwarmFile,
             type=file_name,
             nargs='?',
-            default=argparse.SUPPRESS,
             metavar='FILE',
             help='the same as --swarm-file',
         )
