@@ -12,7 +12,7 @@ from launch import LaunchContext, LaunchDescription
 from launch.action import Action
 from launch.actions import DeclareLaunchArgument, OpaqueFunction
 
-from swarm_consensus.cli._launch import actions_of, argument
+from swarm_consensus.cli._launch import actions_of, argument, common_arguments
 from swarm_consensus.core.processes.domains import graph_domain
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.stations.identity import station_identity
@@ -29,24 +29,7 @@ def generate_launch_description() -> LaunchDescription:
                 default_value='',
                 description="Name of the station's key; empty: the only one on this machine.",
             ),
-            DeclareLaunchArgument(
-                'log_level',
-                default_value='info',
-                choices=['debug', 'info', 'warn', 'error', 'fatal'],
-                description='How much the nodes log.',
-            ),
-            DeclareLaunchArgument(
-                'respawn',
-                default_value='true',
-                choices=['true', 'false'],
-                description='Restart a node that died.',
-            ),
-            DeclareLaunchArgument(
-                'view',
-                default_value='false',
-                choices=['true', 'false'],
-                description='Also run view_node, which draws the swarm for RViz and Foxglove.',
-            ),
+            *common_arguments(),
             OpaqueFunction(function=_nodes),
         ]
     )

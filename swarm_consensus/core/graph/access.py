@@ -54,6 +54,7 @@ class Offer:
 
     :param rights: a call needs all of them. A request that needs none is refused.
     :param cancel: for an action: the rights to cancel a goal, whose scopes come from the goal.
+    :param publish: for an input of the robot: the rights to publish a message at a station.
     :param depth: for a topic: the messages that a queue holds.
     :param latched: whether a late subscriber gets earlier messages.
     :param newest_only: whether a message replaces the one before it, so that some may be left out.
@@ -63,6 +64,7 @@ class Offer:
 
     rights: tuple[Right, ...]
     cancel: tuple[Right, ...] = ()
+    publish: tuple[Right, ...] = ()
     depth: int = 1000
     latched: bool = False
     newest_only: bool = False

@@ -7,6 +7,7 @@ from swarm_consensus.core.graph.name import BOTH, IN, OUT, InterfaceKind, action
 from swarm_consensus.core.manifest import all_manifests
 
 _READ_DECISIONS = Right('read_decisions', Use.PUBLIC, 'See beliefs and decisions.', 'subject')
+_BELIEVE = Right('publish_beliefs', Use.CHANGE, 'Publish beliefs as those of a robot.', 'subject')
 
 _CORE = (
     topic(
@@ -15,7 +16,9 @@ _CORE = (
         'What the model of this robot sees, from inference_node or agent_node to consensus_node.',
         IN,
         rank=1,
-        stations=newest(_READ_DECISIONS, depth=100, by=lambda belief: belief.subject),
+        stations=newest(
+            _READ_DECISIONS, publish=(_BELIEVE,), depth=100, by=lambda belief: belief.subject
+        ),
     ),
     topic(
         'decision',
@@ -47,7 +50,7 @@ _CORE = (
         'Why inference_node or agent_node publishes no beliefs.',
         IN,
         rank=7,
-        stations=LOCAL,
+        stations=offer(publish=(_BELIEVE.on(lambda _: ('',)),)),
     ),
     topic(
         'flow',

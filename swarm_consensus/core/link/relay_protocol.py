@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.ros.serialized import TRAFFIC_CLASS_AT
 from swarm_consensus.core.transport.frame import TrafficClass
 
 READY = 'ready'
@@ -10,8 +11,6 @@ EXIT_NEW_ADDRESS = 3
 SEPARATOR = b'\0'
 # Incoming frames wait in one socket for control, one for beliefs and one for bulk data.
 QUEUES = 3
-# The position of the traffic class in a serialized frame, in either byte order.
-_CLASS = slice(5, 6)
 _QUEUE_OF_CLASS = {bytes([each]): max(each - TrafficClass.AGREEMENT, 0) for each in TrafficClass}
 # Room for the header, the signature and the receiver's name.
 _OVERHEAD_BYTES = 2048
@@ -19,7 +18,7 @@ _OVERHEAD_BYTES = 2048
 
 def queue_of(serialized: bytes) -> int:
     """Return the queue of a frame; an invalid one is the least urgent."""
-    return _QUEUE_OF_CLASS.get(serialized[_CLASS], QUEUES - 1)
+    return _QUEUE_OF_CLASS.get(serialized[TRAFFIC_CLASS_AT], QUEUES - 1)
 
 
 def message_bytes_max(frame_bytes_max: int) -> int:

@@ -22,7 +22,7 @@ MANAGE_KEYS = 'manage_keys'
 def _declared() -> Iterator[Right]:
     for name in NAMES:
         if name.stations is not None:
-            yield from (*name.stations.rights, *name.stations.cancel)
+            yield from (*name.stations.rights, *name.stations.cancel, *name.stations.publish)
     for manifest in all_manifests():
         yield from (right for _, right in manifest.rights)
     yield READ_TOPICS

@@ -1,6 +1,14 @@
 """Manifest of the object map."""
 
-from swarm_consensus.core.graph.access import LOCAL, READ_OBJECTS, READ_STATUS, newest
+from swarm_consensus.core.graph.access import (
+    LOCAL,
+    READ_OBJECTS,
+    READ_STATUS,
+    Right,
+    Use,
+    newest,
+    offer,
+)
 from swarm_consensus.core.graph.name import BOTH, IN, OUT, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
@@ -10,6 +18,8 @@ from swarm_consensus.core.manifest import (
     RuntimePart,
     Verb,
 )
+
+_DETECT = Right('publish_detections', Use.CHANGE, 'Publish detections as those of a robot.')
 
 MANIFEST = Manifest(
     name='objects',
@@ -39,7 +49,7 @@ MANIFEST = Manifest(
             'Detections of this robot, with their places.',
             IN,
             rank=27,
-            stations=LOCAL,
+            stations=offer(publish=(_DETECT,)),
         ),
         topic(
             'tracks',

@@ -49,12 +49,14 @@ class Endpoint:
     """
     A service or topic that stations can use.
 
-    :param key: `Name.key`, followed by `/<part>` for an action; or an entry of `station_topics`.
+    :param key: `Name.key`, followed by `/<part>` for an action and by `/publish` for an input; or
+        an entry of `station_topics`.
     :param kind: SERVICE or TOPIC.
     :param type: name of its type; for a part of an action, of the action.
     :param name: name in the ROS graph, absolute or relative to the robot's namespace.
     :param offer: its rights, QoS and urgency.
     :param action: `Name.key` of the action that it is a `part` of, or ''.
+    :param is_input: whether its messages travel from the station to the robot.
     """
 
     key: str
@@ -64,6 +66,7 @@ class Endpoint:
     offer: Offer
     action: str = ''
     part: ActionPart | None = None
+    is_input: bool = False
 
     @cached_property
     def number(self) -> int:
@@ -162,6 +165,11 @@ def _below(namespace: str, name: str) -> str:
 
 
 def _declared(name: Name, graph_name: str) -> Iterator[Endpoint]:
+    if name.stations is not None and name.stations.publish:
+        inward = replace(name.stations, rights=name.stations.publish)
+        yield Endpoint(
+            f'{name.key}/publish', name.kind, name.type, graph_name, inward, is_input=True
+        )
     if name.stations is None or not name.stations.rights:
         return
     added = [right for each in all_manifests() for key, right in each.rights if key == name.key]

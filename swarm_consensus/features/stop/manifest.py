@@ -21,6 +21,9 @@ VELOCITY_GATE = 'velocity_gate'
 _STOP = Right('stop_robots', Use.CHANGE, 'Stop all robots. Every role has this right.')
 _RELEASE = Right('release_stop', Use.CHANGE, 'Release a stop.')
 _ALONE = Right('release_alone', Use.CHANGE, 'Release one robot that hears no majority.')
+# A `false` prevents the timeout of a button and replaces its state, so not every role may send it.
+_UNPRESSED = Right('publish_button', Use.CHANGE, 'Report that a stop button is not pressed.')
+_BUTTON = (_STOP.when(lambda button: button.data), _UNPRESSED.when(lambda button: not button.data))
 
 MANIFEST = Manifest(
     name='stop',
@@ -67,7 +70,7 @@ MANIFEST = Manifest(
             'True stops all robots.',
             IN,
             rank=13,
-            stations=LOCAL,
+            stations=offer(publish=_BUTTON, latched=True, urgent=True),
         ),
         topic(
             'stop_state',

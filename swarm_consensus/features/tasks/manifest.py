@@ -22,6 +22,7 @@ _message = partial(MessageKind, traffic_class=TrafficClass.BELIEF, named_only=Tr
 NAV_WORKER = 'nav_worker'
 
 _READ = Right('read_tasks', Use.PUBLIC, 'See tasks and workers.')
+_WORK = Right('publish_worker', Use.CHANGE, 'Report the state of the worker of a robot.')
 _ADD = Right('add_task', Use.CHANGE, 'Add a task.', 'task', lambda request: (request.task.task,))
 
 MANIFEST = Manifest(
@@ -77,7 +78,7 @@ MANIFEST = Manifest(
             'Says that this robot takes tasks, and where it is.',
             IN,
             rank=19,
-            stations=newest(_READ),
+            stations=newest(_READ, publish=(_WORK,)),
         ),
         topic(
             'task_order',

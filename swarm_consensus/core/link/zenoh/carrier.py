@@ -21,7 +21,7 @@ from swarm_consensus.core.link.arrivals import Reaches, arrivals
 from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.link.zenoh.config import KEY_ROOT
 from swarm_consensus.core.link.zenoh.session import SessionKeeper
-from swarm_consensus.core.ros.serialized import frame_to_serialized
+from swarm_consensus.core.ros.serialized import TRAFFIC_CLASS_AT, frame_to_serialized
 from swarm_consensus.core.runtime.events import Arrival
 from swarm_consensus.core.transport.frame import Frame, TrafficClass, direct_receiver
 
@@ -32,8 +32,6 @@ PRIORITIES: dict[int, zenoh.Priority] = {
     TrafficClass.BELIEF: zenoh.Priority.DATA,
     TrafficClass.BULK: zenoh.Priority.BACKGROUND,
 }
-# Position of the traffic class in a serialized frame, in either byte order.
-_CLASS_AT = slice(5, 6)
 # A leader receives responses from all robots concurrently, so queue depth scales with their number.
 _DEPTH_PER_ROBOT = 2
 
@@ -114,7 +112,7 @@ class ZenohLink:
 
     def _received(self, sample: zenoh.Sample) -> None:
         data = sample.payload.to_bytes()
-        self._queues.get(data[_CLASS_AT], self._last_queue).append(data)
+        self._queues.get(data[TRAFFIC_CLASS_AT], self._last_queue).append(data)
         self._keeper.has_received = True
         if self._alarm.locked():
             self.wake()

@@ -7,7 +7,7 @@ A DDS endpoint costs about 100 kB here, and discovery in every client. So a mirr
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Sequence
 
 from rclpy.node import Node
 from rclpy.parameter import Parameter
@@ -18,6 +18,7 @@ from swarm_consensus.features.stations.endpoints import Endpoint
 from swarm_consensus.features.stations.node.attempts import RequestAttempts
 from swarm_consensus.features.stations.node.calls import StationCalls
 from swarm_consensus.features.stations.node.demand import MIRROR_NODE, GraphDemand
+from swarm_consensus.features.stations.node.mirrored_input import MirroredInput
 from swarm_consensus.features.stations.node.mirrored_service import MirroredService, ServiceContext
 from swarm_consensus.features.stations.node.mirrored_topic import MirroredTopic
 
@@ -30,6 +31,7 @@ class RobotMirror:
     :param endpoints: those whose types are installed.
     :param warn: logs a problem.
     :ivar heard: whether the robot is heard.
+    :ivar inputs: the input topics, by name.
     """
 
     def __init__(
@@ -37,7 +39,7 @@ class RobotMirror:
         station: Node,
         robot: str,
         namespace: str,
-        endpoints: Iterable[Endpoint],
+        endpoints: Sequence[Endpoint],
         *,
         calls: StationCalls,
         attempts: RequestAttempts,
@@ -59,9 +61,13 @@ class RobotMirror:
         context = ServiceContext(node, robot, calls, attempts, self._request_topics, warn, {})
         self._topics: dict[str, MirroredTopic] = {}
         self._services: dict[str, MirroredService] = {}
-        for each in endpoints:
+        self.inputs = {
+            x.name: MirroredInput(node, robot, x, calls) for x in endpoints if x.is_input
+        }
+        for each in (x for x in endpoints if not x.is_input):
             if each.kind is InterfaceKind.TOPIC:
-                self._topics[each.name] = MirroredTopic(node, robot, each, calls)
+                admits = self.inputs[each.name].admits if each.name in self.inputs else None
+                self._topics[each.name] = MirroredTopic(node, robot, each, calls, admits)
             else:
                 # Clients find robots by one of their services.
                 always = listed or each.type == SERVICE_TYPE
@@ -93,8 +99,7 @@ class RobotMirror:
     def suspend(self) -> None:
         """Make the robot look gone, because it is not heard."""
         self.heard = False
-        for service in self._services.values():
-            service.withdraw()
+        self._withdraw_requests()
         for topic in self._topics.values():
             topic.suspend(topic.in_use)
         self._busy = {name for name, topic in self._topics.items() if topic.in_use}
@@ -105,6 +110,8 @@ class RobotMirror:
         if self.heard:
             names |= demand.subscribed.intersection(self._topics)
             names |= demand.called.intersection(self._services)
+            for name, each in self.inputs.items():
+                each.update(name in demand.published)
         # Topics first: a client may send its request as soon as the service appears.
         for name in names & self._topics.keys():
             topic = self._topics[name]
@@ -122,10 +129,15 @@ class RobotMirror:
                 topic.update(wanted=True)
                 self._busy.add(name)
 
-    def destroy(self) -> None:
-        """End the calls of topics and results, and remove the node."""
+    def _withdraw_requests(self) -> None:
         for service in self._services.values():
             service.withdraw()
+        for each in self.inputs.values():
+            each.withdraw()
+
+    def destroy(self) -> None:
+        """End the calls of topics and results, and remove the node."""
+        self._withdraw_requests()
         for topic in self._topics.values():
             topic.withdraw()
         self._executor.remove_node(self._node)

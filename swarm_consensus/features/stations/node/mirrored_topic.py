@@ -8,6 +8,7 @@ subscribing node asks for it.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 import hashlib
 import time
 
@@ -66,12 +67,21 @@ class MirroredTopic:
     The publisher of a topic, and the call that feeds it.
 
     :param node: the node that stands for the robot.
+    :param admits: whether a message of the robot is published; None for all.
     :raises ValueError: the type of the topic is not installed.
     :ivar refusal: why the robot refuses the topic; '' if it does not, or nothing subscribes.
     :ivar problem: why the subscribers get less than they ask for, if the robot does not refuse.
     """
 
-    def __init__(self, node: Node, robot: str, endpoint: Endpoint, calls: StationCalls) -> None:
+    def __init__(
+        self,
+        node: Node,
+        robot: str,
+        endpoint: Endpoint,
+        calls: StationCalls,
+        admits: Callable[[bytes], bool] | None,
+    ) -> None:
+        self._admits = admits
         self._node, self._robot, self._endpoint, self._calls = node, robot, endpoint, calls
         self._type = endpoint.load_type()
         offer = endpoint.offer
@@ -190,6 +200,8 @@ class MirroredTopic:
     def _on_item(self, data: bytes) -> None:
         assert self._publisher is not None
         self.refusal = ''
+        if self._admits is not None and not self._admits(data):
+            return
         if not self._endpoint.offer.latched or self._recent.add(data):
             self._publisher.publish(data)
 

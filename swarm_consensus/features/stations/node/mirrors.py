@@ -7,10 +7,7 @@ import time
 
 from rclpy.node import Node
 
-from swarm_consensus.core.graph.name import IN
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
-from swarm_consensus.core.graph.renaming import resolved
-from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.runtime.events import Input
 from swarm_consensus.core.settings.swarm import Robot, Swarm
 from swarm_consensus.core.settings.swarm_file import guest_of
@@ -23,7 +20,6 @@ from swarm_consensus.features.stations.node.mirror import RobotMirror
 
 # Time that one `update` spends on new mirrors, during which no request is served.
 CREATION_S_MAX = 0.1
-_INPUTS = tuple(name.key for name in NAMES if name.ends == IN and not name.name.startswith('/'))
 
 StationOutput = CallEnded | ItemArrived | RobotHeard | RobotLost
 
@@ -115,7 +111,7 @@ class RobotMirrors:
             self._node,
             robot.name,
             robot.namespace,
-            (each for each in endpoints if self._can_mirror(robot, each)),
+            [each for each in endpoints if self._can_mirror(robot, each)],
             calls=self.calls,
             attempts=self._attempts,
             warn=self._warn,
@@ -165,10 +161,9 @@ class RobotMirrors:
         found = []
         for robot, mirror in self._mirrors.items():
             found += [f'{name} {x.problem}' for name, x in mirror.topics_in_use() if x.problem]
-            prefix = f'{mirror.namespace}/'
-            published = {name for name in self._demand.published if name.startswith(prefix)}
-            for key in _INPUTS if published else ():
-                name = resolved(key, mirror.namespace, self._swarm.topics)
-                if name in published:
-                    found.append(f'messages on {name} do NOT reach {robot}: publish on the robot')
+            found += [
+                f'messages on {name} do NOT reach {robot}: {each.problem}'
+                for name, each in mirror.inputs.items()
+                if each.problem
+            ]
         return found

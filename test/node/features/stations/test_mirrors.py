@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 from rclpy.node import Node
-from rclpy.serialization import serialize_message
+from rclpy.serialization import deserialize_message, serialize_message
 from std_msgs.msg import Bool
 from swarm_testing.patience import WAIT_S
 from swarm_testing.swarm_processes import shared_processes
@@ -21,6 +21,13 @@ from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.stations.endpoints import LIVE_ONLY, WITH_HISTORY, mirrored_endpoints
+from swarm_consensus.features.stations.inputs import (
+    MESSAGES,
+    MESSAGES_MAX,
+    STATE,
+    pack_input,
+    unpack_input,
+)
 from swarm_consensus.features.stations.messages import (
     CallEnded,
     CallStatus,
@@ -277,7 +284,37 @@ def test_a_robot_on_the_same_graph_is_not_mirrored_and_a_guest_is(bench):
     assert [each.node_name for each in publishers] == ['station_node']
 
 
-def test_a_publisher_on_an_input_of_the_robot_is_reported(bench):
-    bench.user.create_publisher(Bool, '/r1/stop_button', 1)
-    (problem,) = bench.until(bench.mirrors.problems)
-    assert '/r1/stop_button do NOT reach r1' in problem
+def test_a_press_is_sent_again_in_order_after_its_call_has_failed(bench):
+    button = bench.user.create_publisher(Bool, '/r1/stop_button', 1000)
+    bench.until(button.get_subscription_count)
+    button.publish(Bool(data=True))
+    (call,) = bench.until(lambda: bench.calls('stop_button/publish'))
+    assert call.urgent
+    for _ in range(2 * MESSAGES_MAX):
+        button.publish(Bool(data=False))
+        bench.executor.spin_once(timeout_sec=0)
+    bench.settle()
+    del bench.open[call.call]
+    bench.mirrors.deliver(CallEnded(call.call, CallStatus.INTERRUPTED, 'no answer'))
+    assert bench.mirrors.problems() == ['messages on /r1/stop_button do NOT reach r1: no answer']
+    (again,) = bench.until(lambda: bench.calls('stop_button/publish'))
+    _, sent = unpack_input(again.payload)
+    assert [deserialize_message(each, Bool).data for each in sent] == [True, False]
+
+
+@pytest.mark.parametrize(
+    'payload',
+    [
+        b'',
+        MESSAGES,
+        pack_input(b'?', [b'a']),
+        pack_input(STATE, [b'a', b'b']),
+        pack_input(MESSAGES, [b'a'] * (MESSAGES_MAX + 1)),
+        pack_input(MESSAGES, [b'abc'])[:-1],
+        pack_input(MESSAGES, [b'abc']) + b'x',
+    ],
+    ids=len,
+)
+def test_a_malformed_list_of_messages_is_rejected(payload):
+    with pytest.raises(ValueError, match='malformed'):
+        unpack_input(payload)

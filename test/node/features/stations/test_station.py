@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+import itertools
 import json
 import os
 from pathlib import Path
@@ -14,6 +15,8 @@ import sys
 import time
 
 import pytest
+from rclpy.node import Node
+from std_msgs.msg import Bool
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, secret_of, write_keys_section
 from swarm_testing.patience import WAIT_S
@@ -22,7 +25,11 @@ from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
 
 from swarm_consensus.client import Status, SwarmClient, TopicRefusedError
 from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.ros.context import make_context, make_executor
+from swarm_consensus.core.ros.participant import destroy_last_node
+from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.transport.key_files import write_own_key
+from swarm_consensus.msg import Belief, Decision, StopState
 
 ROBOTS = ('r1', 'r2', 'r3')
 FILE = """
@@ -30,7 +37,7 @@ swarm: yard
 robots: [r1, r2, r3]
 network: {link: private}
 consensus: {election_ticks: 100}
-subjects: {mode: {labels: [a, b]}}
+subjects: {mode: {labels: [a, b]}, sign: {labels: [a, b]}}
 """
 
 
@@ -187,6 +194,87 @@ def test_the_stop_works_with_and_without_a_station(yard):
     code, _, errors = run_swarm('stop', yard.file, '--as', OBSERVER, '--release', '--robot', 'r1')
     assert code == 1 and 'lacks the right `release_stop`' in errors
     assert run_swarm('stop', '--release', '--timeout', str(WAIT_S))[0] == 0
+
+
+@contextmanager
+def user_node():
+    context = make_context()
+    executor, node = make_executor(context), Node('user', context=context)
+    executor.add_node(node)
+
+    def until(condition):
+        end = time.monotonic() + WAIT_S
+        while not condition():
+            assert time.monotonic() < end
+            executor.spin_once(timeout_sec=0.05)
+
+    try:
+        yield node, until
+    finally:
+        executor.shutdown()
+        destroy_last_node(node)
+        context.shutdown()
+
+
+def test_beliefs_published_at_a_station_decide_and_do_not_come_back(yard):
+    with yard.station(OPERATOR), user_node() as (node, until):
+        decisions, seen = [], []
+        node.create_subscription(Decision, '/r3/decision', decisions.append, 100)
+        node.create_subscription(Belief, '/r1/belief', seen.append, 100)
+        publishers = {each: node.create_publisher(Belief, f'/{each}/belief', 10) for each in ROBOTS}
+        sequences = itertools.count(1)
+
+        def publish():
+            belief = Belief(subject='sign', labels=['a', 'b'], log_likelihood=[-9.0, 0.0])
+            belief.header.stamp, belief.sequence = node.get_clock().now().to_msg(), next(sequences)
+            for belief.robot, publisher in publishers.items():
+                publisher.publish(belief)
+
+        node.create_timer(0.1, publish)
+        until(lambda: any(x.subject == 'sign' and x.choice == 'b' for x in decisions))
+        count = len(seen)
+        until(lambda: len(seen) > count + 10)
+        assert len({each.sequence for each in seen}) == len(seen)
+        audit = run_swarm('log', 'read', 'audit', '--robot', 'r1', '--swarm-file', yard.file)[1]
+        assert audit.count('publish_beliefs:sign') == 1
+
+
+def test_a_latched_button_at_a_station_stops_until_it_is_released(yard):
+    def release():
+        run_swarm('stop', '--release', '--robot', 'r1', '--swarm-file', yard.file)
+
+    with yard.station(OPERATOR), user_node() as (node, until):
+        states = []
+        node.create_subscription(StopState, '/r2/stop_state', states.append, latched_qos(1))
+        button = node.create_publisher(Bool, '/r1/stop_button', latched_qos(1))
+        button.publish(Bool(data=True))
+        until(lambda: states and states[-1].stops)
+
+        def stopped_again():
+            before = set(states[-1].stops)
+            release()
+            until(lambda: not before & set(states[-1].stops))
+            end = time.monotonic() + 1.0
+            until(lambda: time.monotonic() > end)
+            return states[-1].held
+
+        # The robot receives the press twice, which could explain one new stop.
+        assert stopped_again() and stopped_again()
+        button.publish(Bool(data=False))
+        until(lambda: not stopped_again())
+
+
+def test_an_observer_can_press_a_button_but_not_report_it_unpressed(yard):
+    with yard.station(OBSERVER) as station, user_node() as (node, until):
+        states = []
+        node.create_subscription(StopState, '/r2/stop_state', states.append, latched_qos(1))
+        button = node.create_publisher(Bool, '/r1/stop_button', 10)
+        until(button.get_subscription_count)
+        for pressed in (False, False, True, False):
+            button.publish(Bool(data=pressed))
+        until(lambda: states and states[-1].stops)
+        station.wait_for_output('lacks the right `publish_button`')
+    assert run_swarm('stop', '--release', '--as', OPERATOR, yard.file)[0] == 0
 
 
 def test_a_killed_robot_looks_gone_and_returns(yard):

@@ -104,7 +104,7 @@ def test_all_declarations_of_a_right_agree():
 
 def row_of(right):
     names = [
-        f'`{each.action or each.key}`'
+        f'`{each.action or each.key.removesuffix("/publish")}`'
         for each in ENDPOINTS.values()
         if right.name in {x.name for x in (*each.offer.rights, *each.offer.cancel)}
     ]

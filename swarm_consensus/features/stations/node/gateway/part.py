@@ -1,8 +1,9 @@
 """
 The gateway: the only way from a station into the robot's own graph.
 
-It checks each call against the role of its station. A service call then goes to a local client, and
-a topic call gets a subscription. All of this runs in the executor thread, in order.
+It checks each call against the role of its station. A service call then goes to a local client, a
+topic call gets a subscription, and an input is published. All of this runs in the executor thread,
+in order.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from diagnostic_msgs.msg import DiagnosticArray
 from rclpy.clock import Clock, ClockType
 from rclpy.serialization import deserialize_message, serialize_message
 from rclpy.timer import Timer
+from std_msgs.msg import Empty
 
 from swarm_consensus.core.graph.access import Use
 from swarm_consensus.core.graph.name import InterfaceKind
@@ -30,6 +32,7 @@ from swarm_consensus.features.stations.endpoints import (
     Endpoint,
     gateway_endpoints,
 )
+from swarm_consensus.features.stations.inputs import STATE, unpack_input
 from swarm_consensus.features.stations.messages import (
     CallClosed,
     CallItem,
@@ -40,6 +43,7 @@ from swarm_consensus.features.stations.messages import (
 from swarm_consensus.features.stations.node.gateway.audit import Audit
 from swarm_consensus.features.stations.node.gateway.diagnostics import GatewayCounts
 from swarm_consensus.features.stations.node.gateway.goals import StationGoals
+from swarm_consensus.features.stations.node.gateway.inputs import LatchedInput, LocalInputs
 from swarm_consensus.features.stations.node.gateway.permission import (
     CallRefusedError,
     Need,
@@ -60,7 +64,7 @@ class _Call:
     station: str
     endpoint: Endpoint
     needs: tuple[Need, ...]
-    stream: TopicStream | None = None
+    stream: TopicStream | LatchedInput | None = None
 
 
 class Gateway(NodePart):
@@ -80,6 +84,8 @@ class Gateway(NodePart):
         }
         self._services = LocalServices(self._node, self._group)
         self._destroyers.append(self._services.destroy)
+        self._inputs = LocalInputs(self._node)
+        self._destroyers.append(self._inputs.destroy)
         (write,) = context.audit
         self._audit = Audit(write, self._keyring, self._node.get_logger().error)
         self._counts = GatewayCounts()
@@ -138,7 +144,9 @@ class Gateway(NodePart):
                     'the robot does not offer this: its release or its `station_topics` differ '
                     'from those of the station'
                 )
-            if endpoint.kind is InterfaceKind.TOPIC:
+            if endpoint.is_input:
+                self._open_input(call, endpoint)
+            elif endpoint.kind is InterfaceKind.TOPIC:
                 self._open_topic(call, endpoint)
             else:
                 self._open_service(call, endpoint)
@@ -261,15 +269,49 @@ class Gateway(NodePart):
         # The topics of an action show only the station's own goals.
         needs = () if endpoint.part else needs_of(endpoint.offer.rights, None)
         self._authorize(station, needs)
-        same = [x for x in self._calls.values() if x.station == station and x.endpoint is endpoint]
-        if len(same) >= STREAMS_MAX:
-            raise CallRefusedError(
-                f'"{station}" already has {STREAMS_MAX} subscriptions to this topic'
-            )
+        self._check_streams(station, endpoint)
         send = partial(self._send_of_goals if endpoint.part else self._send, call.call)
         stream = TopicStream(self._node, self._group, endpoint, call.payload == WITH_HISTORY, send)
+        self._keep(call.call, _Call(station, endpoint, needs, stream))
+
+    def _open_input(self, call: CallOpened, endpoint: Endpoint) -> None:
+        station = call.station
+        try:
+            kind, parts = unpack_input(call.payload)
+            messages = [read_request(endpoint.load_type(), each) for each in parts]
+        except ValueError as error:
+            raise CallRefusedError(f'the message is no valid {endpoint.type}: {error}') from None
+        refused = ''
+        for message in messages:
+            needs = needs_of(endpoint.offer.rights, message)
+            # A refused message must not hold back the others: one of them may be a stop.
+            if reason := refusal(self._keyring, station, needs):
+                refused = reason
+                continue
+            if kind == STATE:
+                self._check_streams(station, endpoint)
+                latched = LatchedInput(self._node, endpoint, message)
+                self._keep(call.call, _Call(station, endpoint, needs, latched))
+            elif not self._inputs.publish(endpoint, message):
+                self._finish(call.call, CallStatus.UNAVAILABLE, 'no node subscribes to it there')
+                return
+            if self._inputs.begins_series(station, endpoint, needs, message):
+                self._audit.begin(call.call, station, endpoint.key, needs, message)(Empty())
+        if refused:
+            raise CallRefusedError(refused)
+        if kind != STATE:
+            self._counts.accepted += 1
+            self._finish(call.call, CallStatus.OK)
+
+    def _check_streams(self, station: str, endpoint: Endpoint) -> None:
+        same = [x for x in self._calls.values() if x.station == station and x.endpoint is endpoint]
+        if len(same) >= STREAMS_MAX:
+            raise CallRefusedError(f'"{station}" already has {STREAMS_MAX} calls for this topic')
+
+    def _keep(self, number: int, call: _Call) -> None:
+        """Keep the call of a topic open, for as long as its station has the right."""
         self._counts.accepted += 1
-        self._calls[call.call] = _Call(station, endpoint, needs, stream)
+        self._calls[number] = call
         self._every(PERIOD_S, self._tick)
 
     def _send_of_goals(self, number: int, data: bytes, slot: str) -> None:
@@ -290,7 +332,8 @@ class Gateway(NodePart):
         for number, call, stream in streams:
             try:
                 self._authorize(call.station, call.needs)
-                stream.tick()
+                if isinstance(stream, TopicStream):
+                    stream.tick()
             except CallRefusedError as error:
                 self._refuse(number, call.station, call.endpoint.key, str(error))
         if not streams and self._tick in self._timers:
