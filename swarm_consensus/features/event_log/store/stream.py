@@ -17,6 +17,7 @@ from swarm_consensus.features.event_log.protocol.batches import RecordBatch
 from swarm_consensus.features.event_log.protocol.mcap import CHANNELS_MAX, END
 from swarm_consensus.features.event_log.protocol.producers import ProducerRun, Producers
 from swarm_consensus.features.event_log.protocol.records import (
+    OFFSET_MAX,
     Appended,
     RecordAppend,
     StreamRecord,
@@ -261,6 +262,8 @@ class Stream(StreamReader):
         now_ns: int,
         span: tuple[int, int] | None = None,
     ) -> None:
+        if records[-1].offset > OFFSET_MAX:
+            raise StreamError(f'stream {self._name}: its offsets are used up; a file is damaged')
         channels = dict.fromkeys([each.channel for each in records])
         active = self._active(now_ns, len(channels))
         contents = self._contents_of(active)
