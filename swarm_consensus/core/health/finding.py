@@ -1,0 +1,83 @@
+"""
+The one form of a problem for `swarm check`, the diagnostics, the views, the metrics and the doctor.
+
+docs/doctor.md lists every code.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import asdict, dataclass, replace
+from enum import Enum
+import json
+import re
+from typing import Any
+
+
+class Severity(str, Enum):
+    """An ERROR keeps a robot or the swarm from working; a WARNING impairs or endangers it."""
+
+    WARNING = 'warning'
+    ERROR = 'error'
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """
+    One problem.
+
+    :param code: its kind, such as `no-quorum`. It never changes, since scripts and alerts use it.
+    :param text: what is wrong, in one line.
+    :param fix: what to do; '' if the text says it.
+    :param robots: the robots that report it or were examined; () for the swarm or this machine.
+    """
+
+    code: str
+    text: str
+    fix: str = ''
+    severity: Severity = Severity.WARNING
+    robots: tuple[str, ...] = ()
+
+    def __str__(self) -> str:
+        return f'{self.text}: {self.fix}' if self.fix else self.text
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the fields as JSON data."""
+        return {**asdict(self), 'severity': self.severity.value, 'robots': list(self.robots)}
+
+
+def findings_to_text(findings: Iterable[Finding]) -> str:
+    """Return findings as JSON, for a diagnostic value."""
+    return json.dumps([each.to_json() for each in findings], ensure_ascii=False)
+
+
+def findings_from_text(text: str) -> tuple[Finding, ...]:
+    """
+    Parse the result of `findings_to_text`.
+
+    :raises ValueError: the text is invalid.
+    """
+    try:
+        return tuple(
+            Finding(
+                str(each['code']),
+                str(each['text']),
+                str(each['fix']),
+                Severity(each['severity']),
+                tuple(map(str, each['robots'])),
+            )
+            for each in json.loads(text)
+        )
+    except (KeyError, TypeError, RecursionError) as error:
+        raise ValueError(f'invalid findings: {error!r}') from None
+
+
+def merged(findings: Iterable[Finding]) -> tuple[Finding, ...]:
+    """Return the findings with errors first. Those that several robots report appear once."""
+    found: dict[tuple[str, str], Finding] = {}
+    for each in findings:
+        # Measured values differ from robot to robot. Digits within a name do not count as such.
+        key = each.code, re.sub(r'(?<![\w.])[0-9.]+', '', each.text)
+        first = found.get(key, each)
+        found[key] = replace(first, robots=tuple(dict.fromkeys((*first.robots, *each.robots))))
+    return tuple(sorted(found.values(), key=lambda each: each.severity is not Severity.ERROR))
