@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import asdict, dataclass, replace
-from enum import Enum
+from enum import StrEnum
 import json
 import re
 from typing import Any
 
 
-class Severity(str, Enum):
+class Severity(StrEnum):
     """An ERROR keeps a robot or the swarm from working; a WARNING impairs or endangers it."""
 
     WARNING = 'warning'
