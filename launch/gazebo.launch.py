@@ -19,7 +19,7 @@ from launch.action import Action
 from launch.actions import DeclareLaunchArgument, LogInfo, OpaqueFunction
 from launch.launch_description_sources import get_launch_description_from_python_launch_file
 
-from swarm_consensus.cli._launch import actions_of, argument, load
+from swarm_consensus.cli._support.launch import actions_of, argument, load
 from swarm_consensus.examples.demo.gazebo_search.plan import (
     prepare_search,
     prepare_tour,

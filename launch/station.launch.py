@@ -12,7 +12,7 @@ from launch import LaunchContext, LaunchDescription
 from launch.action import Action
 from launch.actions import DeclareLaunchArgument, OpaqueFunction
 
-from swarm_consensus.cli._launch import actions_of, argument, common_arguments
+from swarm_consensus.cli._support.launch import actions_of, argument, common_arguments
 from swarm_consensus.core.processes.domains import graph_domain
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.stations.identity import station_identity

@@ -16,7 +16,7 @@ from launch.actions import DeclareLaunchArgument, OpaqueFunction
 from launch.substitutions import PathJoinSubstitution
 from launch_ros.substitutions import FindPackageShare
 
-from swarm_consensus.cli._launch import actions_of, argument, common_arguments, load
+from swarm_consensus.cli._support.launch import actions_of, argument, common_arguments, load
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.simulation.node.simulated import simulated
 

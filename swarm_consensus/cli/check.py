@@ -6,8 +6,8 @@ import argparse
 from pathlib import Path
 import sys
 
-from swarm_consensus.cli._models import try_models
-from swarm_consensus.cli._validation import validate_nodes
+from swarm_consensus.cli._support.models import try_models
+from swarm_consensus.cli._support.validation import validate_nodes
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.cli.input import PICTURE_FILE, read_file
 from swarm_consensus.core.processes import middleware
@@ -22,6 +22,8 @@ from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.simulation.node.simulated import simulated
+
+GROUP = 'set up'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -17,6 +17,8 @@ from swarm_consensus.cli.asking import add_file_arguments
 if TYPE_CHECKING:
     from swarm_consensus.views.live.access import Access
 
+GROUP = 'watch'
+
 PORT = 8420
 TOKEN_VARIABLE = 'SWARM_DASHBOARD_TOKEN'
 

@@ -10,6 +10,8 @@ import time
 
 from swarm_consensus.core.cli.arguments import seconds
 
+GROUP = 'try'
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""

@@ -32,6 +32,8 @@ from swarm_consensus.core.transport.frame import (
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane
 
+GROUP = 'develop'
+
 _EXPANDER = Expander()
 # Interval for polling the ROS graph for the inbox topics of new robots.
 _GRAPH_PERIOD_S = 0.25
@@ -208,7 +210,7 @@ def run(arguments: argparse.Namespace) -> int:
         _echo_graph(printer)
         return 0
     # Imported late, so that `swarm --help` does not wait for them.
-    from swarm_consensus.cli._link_frames import LinkFrames
+    from swarm_consensus.cli._support.link_frames import LinkFrames
     from swarm_consensus.core.settings.problems import SwarmFileError
     from swarm_consensus.core.settings.swarm_file import load_swarm
 

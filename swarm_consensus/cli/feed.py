@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from swarm_consensus.cli._feed.player import FeedPlayer
     from swarm_consensus.cli._feed.results import Results
 
+GROUP = 'try'
+
 LABELS_SHOWN = 10
 # Maximum time for the --model robot to load its model. A failure is reported immediately.
 MODEL_WAIT_S = 600.0

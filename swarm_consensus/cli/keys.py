@@ -8,7 +8,7 @@ import os
 from pathlib import Path
 import sys
 
-from swarm_consensus.cli._swarm_file import run_with_file
+from swarm_consensus.cli._support.swarm_file import run_with_file
 from swarm_consensus.cli.asking import ask
 from swarm_consensus.core.cli.arguments import file_name, seconds
 from swarm_consensus.core.decisions.tolerance import faults_most
@@ -28,6 +28,8 @@ from swarm_consensus.core.transport.key_files import (
 from swarm_consensus.features.access.cli.own_key import make_own_key, role_of
 from swarm_consensus.features.access.cli.running import KeyOrder, change_keys, list_keys
 from swarm_consensus.features.access.identity import station_keys
+
+GROUP = 'set up'
 
 DEFAULT_FOLDER = 'keys'
 _CHANGES = ('admit', 'revoke', 'replace')

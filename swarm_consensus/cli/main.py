@@ -2,40 +2,21 @@
 
 from __future__ import annotations
 
-import ast
+import argparse
 from collections.abc import Sequence
-import importlib.util
+import importlib
 import os
-from pathlib import Path
 import sys
 
+from swarm_consensus.cli._support.verbs import summaries, verb_list, verb_modules
 from swarm_consensus.core.cli.arguments import Parser
 from swarm_consensus.core.cli.printing import escape_unencodable, escaped_output
-from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
-
-_NO_VERBS = {'asking', 'main'}
-
-
-def verb_modules() -> dict[str, str]:
-    """Return the module of each verb, in alphabetical order: this package's and the features'."""
-    own = {path.stem for path in Path(__file__).parent.glob('[!_]*.py')} - _NO_VERBS
-    found = {name.replace('_', '-'): f'swarm_consensus.cli.{name}' for name in own}
-    for manifest in manifests():
-        found |= {verb.name: manifest.module_name(verb.module) for verb in manifest.verbs}
-    return dict(sorted(found.items()))
 
 
 def verbs() -> dict[str, str]:
     """Return the help of each verb, without importing its module."""
-    found = {}
-    for name, module in verb_modules().items():
-        spec = importlib.util.find_spec(module)
-        if spec is None or spec.origin is None:
-            raise ModuleNotFoundError(f'the verb {name} has no module {module}')
-        source = Path(spec.origin).read_text(encoding='utf-8')
-        found[name] = (ast.get_docstring(ast.parse(source)) or '').partition('\n')[0]
-    return found
+    return {name: verb.text for name, verb in summaries().items()}
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -51,7 +32,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 
 def _run(given: list[str]) -> int:
-    parser = Parser(prog='swarm', description='Run and use a swarm of robots that decide together.')
+    parser = Parser(
+        prog='swarm',
+        description='Run and use a swarm of robots that decide together.',
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
     parser.add_argument(
         '--version', action='store_true', help='show the versions of this package and of ROS'
     )
@@ -59,16 +44,19 @@ def _run(given: list[str]) -> int:
         parser.error('an argument has a NUL, which neither ROS nor a file name can carry')
     if given[:1] == ['--version']:
         # Imported late, like the verbs, so that other commands start quickly.
-        from swarm_consensus.cli._version import version_lines
+        from swarm_consensus.cli._support.version import version_lines
 
         for line in version_lines():
             print(line, flush=True)
         return 0
-    choices = parser.add_subparsers(title='verbs', dest='verb', metavar='<verb>', required=True)
+    choices = parser.add_subparsers(
+        dest='verb', metavar='<verb>', required=True, help='`swarm <verb> --help` shows its options'
+    )
     modules = verb_modules()
     if not given or given[0] not in modules:
-        for verb, text in verbs().items():
-            choices.add_parser(verb, help=text)
+        for verb in modules:
+            choices.add_parser(verb)
+        parser.epilog = verb_list(summaries())
         parser.parse_args(given)
         parser.error('the verb comes first')
     module = importlib.import_module(modules[given[0]])
@@ -80,7 +68,7 @@ def _run(given: list[str]) -> int:
     try:
         if getattr(parsed, 'swarm_file', None) is None:
             return int(module.run(parsed))
-        from swarm_consensus.cli._swarm_file import run_with_file
+        from swarm_consensus.cli._support.swarm_file import run_with_file
 
         return run_with_file(module.run, parsed)
     except KeyboardInterrupt:

@@ -22,6 +22,8 @@ if TYPE_CHECKING:
     from swarm_consensus.views.live.listener import Listener
     from swarm_consensus.views.values import RobotRow
 
+GROUP = 'operate'
+
 # Robots report their perception health once per second.
 LISTEN_S = 3.0
 

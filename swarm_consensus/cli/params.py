@@ -9,6 +9,8 @@ import sys
 from swarm_consensus.core.settings.default_yaml import default_yaml
 from swarm_consensus.core.settings.parameter_tables import parameter_tables, replace_tables
 
+GROUP = 'set up'
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""

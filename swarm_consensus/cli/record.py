@@ -17,6 +17,8 @@ from swarm_consensus.core.cli.arguments import seconds
 if TYPE_CHECKING:
     from swarm_consensus.core.runtime.events import FrameArrived
 
+GROUP = 'watch'
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
@@ -51,7 +53,7 @@ def run(arguments: argparse.Namespace) -> int:
     swarm = arguments.described
     if swarm is None or swarm.network.link == 'shared':
         return _record(arguments, tuple)
-    from swarm_consensus.cli._link_frames import LinkFrames, collecting
+    from swarm_consensus.cli._support.link_frames import LinkFrames, collecting
 
     try:
         frames = LinkFrames(swarm)

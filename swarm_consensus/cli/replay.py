@@ -16,6 +16,8 @@ from swarm_consensus.core.cli.printing import escaped
 if TYPE_CHECKING:
     from swarm_consensus.core.recording.replay import Replayed
 
+GROUP = 'develop'
+
 SHOWN_CHARACTERS_MAX = 1_000
 # Characters shown before the first difference.
 CONTEXT_CHARACTERS = 100

@@ -14,6 +14,8 @@ from swarm_consensus.core.cli.arguments import file_name, seconds
 if TYPE_CHECKING:
     from swarm_consensus.core.settings.swarm import Swarm
 
+GROUP = 'try'
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""

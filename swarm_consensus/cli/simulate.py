@@ -17,6 +17,8 @@ from swarm_consensus.simulation.adversary import report as agreed_report
 from swarm_consensus.simulation.soak import SeedOutcome, agreed_outcome_of, outcome_of, soak
 from swarm_consensus.simulation.storm import run_seed
 
+GROUP = 'develop'
+
 TRACE_LINES_MAX = 10_000_000
 
 

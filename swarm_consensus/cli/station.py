@@ -15,6 +15,8 @@ from swarm_consensus.features.stations.identity import station_identity
 from swarm_consensus.features.stations.station_spec import compose_station, station_graph
 from swarm_consensus.views.view_spec import compose_view
 
+GROUP = 'set up'
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""

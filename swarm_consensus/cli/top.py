@@ -16,6 +16,8 @@ from swarm_consensus.views.values import SwarmView
 if TYPE_CHECKING:
     from swarm_consensus.views.live.listener import Listener
 
+GROUP = 'watch'
+
 # Minimum and maximum time to listen; robots report their status once per second.
 LISTEN_S, LISTEN_MAX_S = 3.0, 10.0
 # Robots in these states are not expected to report.

@@ -12,6 +12,8 @@ from swarm_consensus.core.cli.printing import escaped
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient
 
+GROUP = 'operate'
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""

@@ -17,7 +17,7 @@ import tempfile
 import threading
 from typing import TYPE_CHECKING, TextIO
 
-from swarm_consensus.cli._validation import require_valid
+from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.cli.arguments import file_name, seconds
 from swarm_consensus.core.cli.printing import unescaped, without_controls
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
@@ -53,7 +53,9 @@ _LOG_STYLES = re.compile(r'^(?:\x1b\[[\d;]*m)+|\x1b\[0?m$')
 _LOG_COLOR = re.compile(r'(?:\x1b\[0m)?\x1b\[(?:[01];)?([39][1-6])m')
 
 if TYPE_CHECKING:
-    from swarm_consensus.cli._readiness import ReadinessState
+    from swarm_consensus.cli._support.readiness import ReadinessState
+
+GROUP = 'set up'
 
 LOG_LEVELS = ('debug', 'info', 'warn', 'error', 'fatal')
 READY_TIMEOUT_S = 30.0
@@ -364,7 +366,7 @@ class _Run:
         if self._ready_timeout <= 0:
             return
         # Imported late: it takes half a second, during which the nodes can already start.
-        from swarm_consensus.cli._readiness import wait_until_ready
+        from swarm_consensus.cli._support.readiness import wait_until_ready
 
         topics = {
             spec.robot: resolved('swarm_status', spec.namespace, self._swarm.topics)

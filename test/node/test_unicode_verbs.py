@@ -22,7 +22,8 @@ from swarm_testing.seeds import BASE, TIMES
 from swarm_testing.unicode_robot import ROBOT, STREAM, unicode_robot
 from swarm_testing.unicode_texts import blank_texts, invalid_texts, mixed_text
 
-from swarm_consensus.cli.main import main, verb_modules, verbs
+from swarm_consensus.cli._support.verbs import verb_modules
+from swarm_consensus.cli.main import main, verbs
 from swarm_consensus.core.cli.printing import escaped
 
 NUMBERS = count()

@@ -22,7 +22,8 @@ import pytest
 from swarm_testing.manual import FENCE, examples
 import yaml
 
-from swarm_consensus.cli.main import main, verb_modules, verbs
+from swarm_consensus.cli._support.verbs import verb_modules
+from swarm_consensus.cli.main import main, verbs
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
 from swarm_consensus.core.cli.arguments import Parser
 from swarm_consensus.core.settings.swarm_file import parse_swarm
@@ -142,7 +143,7 @@ def actions_of(parser: argparse.ArgumentParser) -> set[str]:
 @pytest.mark.parametrize('page', PAGES, ids=name_of)
 def test_commands_are_understood(page: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Every `swarm` command in a code block has a valid verb, options and arguments."""
-    monkeypatch.setattr('swarm_consensus.cli._swarm_file.run_with_file', lambda *_: 0)
+    monkeypatch.setattr('swarm_consensus.cli._support.swarm_file.run_with_file', lambda *_: 0)
     for line in '\n'.join(examples(page, 'sh')).splitlines():
         if line.startswith('swarm '):
             arguments = shlex.split(line, comments=True)[1:]
@@ -182,7 +183,7 @@ def test_make_launch_and_run_find_what_is_named(page: Path) -> None:
         name
         for file in (
             *(ROOT / 'launch').glob('*.launch.py'),
-            ROOT / 'swarm_consensus/cli/_launch.py',
+            ROOT / 'swarm_consensus/cli/_support/launch.py',
         )
         for name in re.findall(r"DeclareLaunchArgument\(\s*'(\w+)'", file.read_text())
     }

@@ -17,6 +17,8 @@ from swarm_consensus.core.cli.printing import escaped
 if TYPE_CHECKING:
     from swarm_consensus.client import FleetMotion
 
+GROUP = 'operate'
+
 FIND_S = 5.0
 # A station may have to start first.
 FIND_WITH_FILE_S = 10.0
@@ -89,7 +91,7 @@ def _tell_all(
     :returns: the answers by namespace; none if no robot is found.
     """
     # Imported late, so that `swarm --help` does not wait for ROS.
-    from swarm_consensus.cli._all_robots import ask_all_robots
+    from swarm_consensus.cli._support.all_robots import ask_all_robots
     from swarm_consensus.client import FleetMotion
 
     domain, results = ask_all_robots(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.cli._readiness import standing_of
+from swarm_consensus.cli._support.readiness import standing_of
 from swarm_consensus.msg import SwarmStatus
 
 TOPICS = {name: f'/{name}/swarm_status' for name in ('a', 'b', 'c')}

@@ -9,7 +9,7 @@ from random import Random
 import re
 
 from fuzz.sandbox import FOLDER
-from swarm_consensus.cli._validation import require_valid
+from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.processes.parameter_file import parameter_yaml
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.problems import SwarmFileError

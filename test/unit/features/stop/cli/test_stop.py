@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from swarm_consensus.cli import _all_robots
+from swarm_consensus.cli._support import all_robots
 from swarm_consensus.client import (
     FleetMotion,
     Motion,
@@ -58,7 +58,7 @@ def test_a_release_leaves_a_stop_that_is_called_meanwhile(
     made_up = MadeUp(late)
     monkeypatch.setattr(SwarmClient, 'connect', lambda robot: made_up)
     monkeypatch.setattr(
-        _all_robots,
+        all_robots,
         'ask_all_robots',
         lambda question, _, named, **more: (
             None,

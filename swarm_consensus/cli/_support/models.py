@@ -8,7 +8,7 @@ import functools
 from pathlib import Path
 from typing import Any
 
-from swarm_consensus.cli._validation import named_nodes
+from swarm_consensus.cli._support.validation import named_nodes
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.inference.labels import abridged

@@ -23,7 +23,7 @@ from launch.events.process import ProcessExited, ShutdownProcess
 from launch.substitutions import LaunchConfiguration
 from launch_ros.actions import Node
 
-from swarm_consensus.cli._validation import require_valid
+from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.node_spec import NodeSpec

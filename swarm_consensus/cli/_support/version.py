@@ -34,7 +34,7 @@ def version_lines() -> Iterator[str]:
 
 def _package_version() -> str:
     # An editable installation runs the checkout, which may be newer than the installed manifest.
-    manifest = Path(__file__).resolve().parents[2] / 'package.xml'
+    manifest = Path(__file__).resolve().parents[3] / 'package.xml'
     if not manifest.is_file():
         manifest = package_share('swarm_consensus') / 'package.xml'
     return ElementTree.parse(manifest).findtext('version', 'unknown')

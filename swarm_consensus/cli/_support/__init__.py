@@ -1,0 +1,1 @@
+"""Code that verbs and launch files share, or that a verb imports only when it needs it."""
