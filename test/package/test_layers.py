@@ -44,7 +44,8 @@ PACKAGES = {
     'client': 'features',
     'missions': 'features',
     'examples': 'features inference simulation client missions',
-    'cli': 'features inference simulation views client examples',
+    'operations': 'features inference views client',
+    'cli': 'features inference simulation views client examples operations',
 }
 # These packages only keep released import paths working.
 STUBS = frozenset('agents composition event_log live nodes protocols runtime sim workers'.split())
@@ -60,7 +61,7 @@ PURE = re.compile(
 )
 # Modules that may import ROS or each other.
 WITH_ROS = re.compile(
-    r'(cli|client|examples|views\.live|inference\.node|simulation\.(node|gazebo))\b'
+    r'(cli|client|examples|operations|views\.live|inference\.node|simulation\.(node|gazebo))\b'
     r'|core\.(ros|node|link|client|cli)\b'
     r'|features\.(\w+\.(node|client|cli)|tasks\.worker|agents\.(assistant|cameras))\b'
 )
@@ -180,6 +181,7 @@ def test_every_module_imports_only_what_its_role_allows() -> None:
         ('core/client', 'from swarm_consensus.client import SwarmClient'),
         ('client', 'import swarm_consensus.cli.main'),
         ('views', 'from swarm_consensus.simulation import world'),
+        ('features/stop', 'from swarm_consensus.operations import doctor'),
         ('views', 'from swarm_consensus.composition import topics'),
     ],
 )

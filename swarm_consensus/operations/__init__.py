@@ -1,0 +1,1 @@
+"""The logic of the commands that operate a fleet. No node imports it."""
