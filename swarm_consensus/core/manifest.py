@@ -71,13 +71,11 @@ class Diagnostic:
     A field of `RobotStatus` that consensus_node publishes on /diagnostics under `key`.
 
     :param separator: joins the items of a tuple.
-    :param warns: whether the items are problems, which raise the level to WARN.
     """
 
     key: str
     field: str
     separator: str = ' '
-    warns: bool = False
 
 
 @dataclass(frozen=True)

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-import re
 
-from swarm_consensus.core.decisions.belief_health import is_blind, listed
+from swarm_consensus.core.decisions.belief_health import is_blind
 from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.events import RadioStatus, RobotStatus
 from swarm_consensus.views.decision_log import DecisionLog
+from swarm_consensus.views.findings import alarm_lines, swarm_findings
 from swarm_consensus.views.links import (
     heard_peers,
     link_rows,
@@ -20,19 +21,9 @@ from swarm_consensus.views.links import (
 )
 from swarm_consensus.views.subjects import SubjectViews
 from swarm_consensus.views.traffic import Rates
-from swarm_consensus.views.values import (
-    DetectorRow,
-    DetectorState,
-    ObjectLine,
-    RobotRow,
-    SwarmView,
-    WorkView,
-)
+from swarm_consensus.views.values import DetectorRow, ObjectLine, RobotRow, SwarmView, WorkView
 
 SECOND = 1_000_000_000
-BLIND_SHOWN = 5
-FILES_SHOWN = 5
-PROBLEMS_SHOWN = 5
 
 
 @dataclass(slots=True)
@@ -40,6 +31,8 @@ class _Robot:
     status: RobotStatus
     told_ns: int
     rates: Rates = field(default_factory=Rates)
+    findings: tuple[Finding, ...] | None = None
+    findings_ns: int = 0
 
 
 class Picture:
@@ -103,6 +96,11 @@ class Picture:
         robot.rates.tell_radio(radio, stamp_ns)
         return True
 
+    def tell_findings(self, name: str, findings: tuple[Finding, ...], now_ns: int) -> None:
+        """Add the findings from the diagnostics of a robot whose status is known."""
+        if (robot := self._robots.get(name)) is not None:
+            robot.findings, robot.findings_ns = findings, now_ns
+
     def tell_decision(self, robot: str, decision: Decision, time_ns: int) -> None:
         """
         Add a decision.
@@ -157,11 +155,17 @@ class Picture:
                 if belief.apart:
                     apart.setdefault(belief.robot, []).append(subject.subject)
         problems = progress_problems(heard)
+        reported = {
+            name: robot.findings
+            for name, robot in self._robots.items()
+            if robot.findings is not None and now_ns - robot.findings_ns <= self._stale_ns
+        }
         rows = tuple(
             replace(
                 self._row(name, heard, now_ns),
                 apart=tuple(apart.get(name, ())),
                 problem=problems.get(name, ''),
+                diagnosed=name in reported,
             )
             for name in sorted({*self._robots, *peers})
         )
@@ -171,11 +175,8 @@ class Picture:
         quiet = {name: quiet_peers(status) for name, status in heard.items()}
         together, out_of_reach = parts(there, hears, quiet)
         legacy = {name for each in heard.values() if each.radio for name in each.radio.legacy}
-        failed = _grouped(
-            (row.robot, f'detector: {row.problem}')
-            for row in detectors
-            if row.state is DetectorState.FAILED and row.robot in heard
-        )
+        findings = swarm_findings(heard, reported, detectors)
+        odd = [f'{self._odd_beliefs} beliefs were none'] if self._odd_beliefs else []
         newest = max(
             (heard or self._statuses()).values(),
             key=lambda status: (status.term, bool(status.leader), status.has_quorum),
@@ -194,7 +195,8 @@ class Picture:
             subjects=subjects,
             decisions=self._log.look(),
             work=self._work,
-            alarms=(*self._alarms(heard), *failed, *_progress_alarms(problems)),
+            alarms=(*alarm_lines(findings), *odd),
+            findings=findings,
             other_swarms=tuple(other_swarms),
             objects=self._objects,
             link_rows=link_rows(heard, hears),
@@ -265,58 +267,3 @@ class Picture:
             admission=status.admission,
             sends=robot.rates.sends(status),
         )
-
-    def _alarms(self, heard: Mapping[str, RobotStatus]) -> list[str]:
-        """Return the alarms for the robots with a fresh status."""
-        found = []
-        leaders: dict[int, set[str]] = {}
-        digests: dict[int, dict[str, list[str]]] = {}
-        accused: set[str] = set()
-        for name, status in sorted(heard.items()):
-            if status.leader:
-                leaders.setdefault(status.term, set()).add(status.leader)
-            # Skip robots that have applied nothing or lost their log: they have nothing to compare.
-            if status.applied_index and not status.lost:
-                logs = digests.setdefault(status.applied_index, {})
-                logs.setdefault(status.applied_digest, []).append(name)
-            accused.update(status.accused)
-        for term, names in sorted(leaders.items()):
-            if len(names) > 1:
-                found.append(f'term {term} has several leaders: {", ".join(sorted(names))}')
-        for index, logs in sorted(digests.items()):
-            if len(logs) > 1:
-                groups = ' against '.join(', '.join(names) for names in logs.values())
-                found.append(f'the logs differ at index {index}: {groups}')
-        if accused:
-            found.append(f'proved to have lied: {", ".join(sorted(accused))}')
-        lost = [name for name, status in sorted(heard.items()) if status.lost]
-        if lost:
-            found.append(f'lost their log: {", ".join(lost)}')
-        if self._odd_beliefs:
-            found.append(f'{self._odd_beliefs} beliefs were none')
-        files = [f'{name}: {each.admission}' for name, each in heard.items() if each.admission]
-        blind = _grouped(
-            (name, problem)
-            for name, status in sorted(heard.items())
-            for problem in status.sight_problems
-        )
-        return sorted(files)[:FILES_SHOWN] + found + blind
-
-
-def _progress_alarms(problems: Mapping[str, str]) -> list[str]:
-    lines = [f'{robot}: {problem}' for robot, problem in sorted(problems.items())]
-    more = len(lines) - PROBLEMS_SHOWN
-    return lines[:PROBLEMS_SHOWN] + ([f'and {more} more without progress'] if more > 0 else [])
-
-
-def _grouped(problems: Iterable[tuple[str, str]]) -> list[str]:
-    """Return pairs of robot and problem as lines; robots with the same problem share a line."""
-    found: dict[str, tuple[str, list[str]]] = {}
-    for name, problem in problems:
-        # Times and ages differ from robot to robot.
-        _, robots = found.setdefault(re.sub(r'[0-9.]+', '', problem), (problem, []))
-        if name not in robots:
-            robots.append(name)
-    lines = [f'{listed(robots)}: {problem}' for problem, robots in found.values()]
-    more = len(lines) - BLIND_SHOWN
-    return lines[:BLIND_SHOWN] + ([f'and {more} more of this kind'] if more > 0 else [])

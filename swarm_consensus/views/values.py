@@ -7,6 +7,7 @@ from dataclasses import field
 from enum import Enum
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.health.finding import Finding
 
 
 class LinkDirection(Enum):
@@ -107,6 +108,7 @@ class RobotRow:
     :param blind: whether `sees` reports a problem that needs fixing.
     :param apart: subjects on which its belief differs from the majority's.
     :param admission: action required because swarm.yaml differs from the log or between robots.
+    :param diagnosed: whether its findings have arrived; otherwise only some are known.
     :param sends: send rates; None if not known yet.
     :param problem: why it makes no progress, as reported by itself or by a peer.
     """
@@ -133,6 +135,7 @@ class RobotRow:
     admission: str = ''
     sends: SendRate | None = None
     problem: str = ''
+    diagnosed: bool = False
 
 
 @value
@@ -322,7 +325,7 @@ class SwarmView:
         only robots with a fresh status and the peers that those hear.
     :param out_of_reach: robots heard neither here nor by any robot with a fresh status: partitioned
         or down.
-    :param alarms: descriptions of abnormal conditions.
+    :param alarms: lines about abnormal conditions, mostly from `findings`.
     :param other_swarms: names of other swarms on the same domain.
     :param objects: the object map of the queried robot.
     :param places: positions of the robots that report one, in m.
@@ -351,6 +354,7 @@ class SwarmView:
     link_rows: tuple[LinkRow, ...] = ()
     legacy: tuple[str, ...] = ()
     detectors: tuple[DetectorRow, ...] = ()
+    findings: tuple[Finding, ...] = ()
 
     @property
     def to_ask(self) -> str:

@@ -41,6 +41,11 @@ class Finding:
     def __str__(self) -> str:
         return f'{self.text}: {self.fix}' if self.fix else self.text
 
+    @property
+    def identity(self) -> tuple[str, str]:
+        """The code, and the text without its measured values. Digits within a name stay."""
+        return self.code, re.sub(r'(?<![\w.])[0-9.]+', '', self.text)
+
     def to_json(self) -> dict[str, Any]:
         """Return the fields as JSON data."""
         return {**asdict(self), 'severity': self.severity.value, 'robots': list(self.robots)}
@@ -76,8 +81,7 @@ def merged(findings: Iterable[Finding]) -> tuple[Finding, ...]:
     """Return the findings with errors first. Those that several robots report appear once."""
     found: dict[tuple[str, str], Finding] = {}
     for each in findings:
-        # Measured values differ from robot to robot. Digits within a name do not count as such.
-        key = each.code, re.sub(r'(?<![\w.])[0-9.]+', '', each.text)
+        key = each.identity
         first = found.get(key, each)
         found[key] = replace(first, robots=tuple(dict.fromkeys((*first.robots, *each.robots))))
     return tuple(sorted(found.values(), key=lambda each: each.severity is not Severity.ERROR))

@@ -5,6 +5,8 @@ from __future__ import annotations
 from diagnostic_msgs.msg import DiagnosticStatus, KeyValue
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.health.finding import Finding, findings_from_text, findings_to_text
+from swarm_consensus.core.health.robot import quorum_finding, robot_findings
 from swarm_consensus.core.manifest import Diagnostic, manifests
 from swarm_consensus.core.membership.protocol.messages import MemberState
 from swarm_consensus.core.runtime.events import PeerLink, RadioStatus, RobotStatus
@@ -14,6 +16,8 @@ SEES = 'sees'
 EVIDENCE = 'evidence'
 # Key for advice when the robots' swarm files differ or the log lists other robots.
 ADMISSION = 'swarm.yaml'
+FINDINGS = 'findings'
+_WHOLE_MESSAGES = ('name-conflict', 'members-differ')
 _OF_SWARM = ': swarm '
 _OF_FEATURES = tuple(each for manifest in manifests() for each in manifest.diagnostics)
 
@@ -53,22 +57,6 @@ def _radio(radio: RadioStatus) -> dict[str, object]:
     }
 
 
-def _radio_problem(radio: RadioStatus) -> str:
-    """Return this robot's radio problem, or else a peer's, or '' if none is known."""
-    problems = [radio.problem] if radio.problem else []
-    problems += [f'{link.robot}: {link.problem}' for link in radio.links if link.problem]
-    if len(problems) > 1:
-        return f'{problems[0]} (and {len(problems) - 1} more)'
-    return problems[0] if problems else ''
-
-
-def _short_budget(status: RobotStatus) -> str:
-    """Return the parameters that may be throttling traffic."""
-    if status.radio is None or not status.radio.bytes_per_second:
-        return 'bytes_per_second'
-    return f'{"bytes_per_second or " if status.bytes_per_second else ""}radio_bytes_per_second'
-
-
 def _in_state(status: RobotStatus, state: MemberState) -> str:
     return ' '.join(peer.robot for peer in status.peers if peer.state is state)
 
@@ -78,60 +66,33 @@ def _feature_value(status: RobotStatus, diagnostic: Diagnostic) -> object:
     return diagnostic.separator.join(found) if isinstance(found, tuple) else found
 
 
+def _message(status: RobotStatus, findings: tuple[Finding, ...]) -> str:
+    """Return the first finding, followed by the state of the log."""
+    state = f'{status.leader} leads in term {status.term}'
+    if status.guest:
+        state = f'a guest among {len(status.alive)} robots'
+    elif (quorum := quorum_finding(status)) is not None:
+        state = quorum.text
+    if findings and findings[0].code in _WHOLE_MESSAGES:
+        return findings[0].text
+    first = next((each.text for each in findings if each.text != state), '')
+    if findings and findings[0].text == state:
+        return f'{state}; {first}' if first else state
+    return f'{first}; {state}' if first else state
+
+
 def diagnosis(
     status: RobotStatus, node: str, conflict: str = '', link_problems: tuple[str, ...] = ()
 ) -> DiagnosticStatus:
     """
-    Return the swarm's state as one diagnostic status, with level WARN without quorum.
+    Return the swarm's state as one diagnostic status, with level WARN if it has findings.
 
     :param conflict: ERROR message if another swarm uses this robot's names.
     :param link_problems: what impairs the link. The first leads the message, as the likely cause.
     """
     frames = status.frames
-    has_leader = bool(status.leader)
-    level, text = DiagnosticStatus.OK, f'{status.leader} leads in term {status.term}'
-    if status.guest:
-        text = f'a guest among {len(status.alive)} robots'
-    elif not status.has_quorum:
-        level = DiagnosticStatus.WARN
-        text = (
-            f'no quorum: {len(status.alive)} of {len(status.peers) + 1} robots heard, '
-            f'{status.quorum_size} voters needed'
-        )
-    elif not has_leader:
-        level, text = DiagnosticStatus.WARN, 'no leader known'
-    elif status.lost:
-        level = DiagnosticStatus.WARN
-        text = 'the log of this robot was lost; it does not count until it is let in again'
-    elif status.accused:
-        level = DiagnosticStatus.WARN
-        text = f'proved to have lied: {", ".join(status.accused)}'
-    elif status.lagging:
-        level = DiagnosticStatus.WARN
-        text = (
-            f'{", ".join(status.lagging)} runs an older release, which does not know format '
-            f'{status.format} that this swarm uses: update it'
-        )
-    pressed = [
-        count.traffic_class.name.lower() for count in status.traffic if count.pressure == 1.0
-    ]
-    if level == DiagnosticStatus.OK and pressed:
-        level = DiagnosticStatus.WARN
-        text = f'{_short_budget(status)} is too little: {", ".join(pressed)} thinned out; {text}'
-    if status.admission:
-        level, text = DiagnosticStatus.WARN, status.admission
-    if status.radio is not None and (problem := _radio_problem(status.radio)):
-        text = f'{problem}; {text}' if level == DiagnosticStatus.OK else f'{text}; {problem}'
-        level = DiagnosticStatus.WARN
-    problems = [x for each in _OF_FEATURES if each.warns for x in getattr(status, each.field)]
-    problems += status.sight_problems
-    problems += [each.problem for each in status.limited if each.problem]
-    if level == DiagnosticStatus.OK and problems:
-        level, text = DiagnosticStatus.WARN, f'{problems[0]}; {text}'
-    if link_problems:
-        level, text = DiagnosticStatus.WARN, f'{link_problems[0]}; {text}'
-    if conflict:
-        level, text = DiagnosticStatus.ERROR, conflict
+    findings = robot_findings(status, conflict, link_problems)
+    level = DiagnosticStatus.WARN if findings else DiagnosticStatus.OK
     values = {
         'role': status.role.name.lower(),
         'leader': status.leader,
@@ -155,6 +116,7 @@ def diagnosis(
         SEES: status.sees,
         EVIDENCE: '\n'.join(status.sight_problems),
         ADMISSION: status.admission,
+        FINDINGS: findings_to_text(findings),
         **{each.key: _feature_value(status, each) for each in _OF_FEATURES},
         'frames received': frames.received,
         'frames accepted': frames.accepted,
@@ -181,9 +143,9 @@ def diagnosis(
         },
     }
     return DiagnosticStatus(
-        level=level,
+        level=DiagnosticStatus.ERROR if conflict else level,
         name=f'{node}{_OF_SWARM}{status.swarm}',
-        message=text,
+        message=_message(status, findings),
         hardware_id=status.robot,
         values=[KeyValue(key=key, value=str(value)) for key, value in values.items()],
     )
@@ -195,6 +157,7 @@ class Sighted:
     Data that a robot reports on /diagnostics but not in its status.
 
     :param sees: see `RobotStatus`, as for `admission`; `problems` corresponds to `sight_problems`.
+    :param findings: None if the robot reports none, as earlier releases do, or invalid ones.
     """
 
     swarm: str
@@ -202,6 +165,7 @@ class Sighted:
     sees: str
     problems: tuple[str, ...]
     admission: str = ''
+    findings: tuple[Finding, ...] | None = None
 
 
 def sighted(diagnostic: DiagnosticStatus) -> Sighted | None:
@@ -209,11 +173,15 @@ def sighted(diagnostic: DiagnosticStatus) -> Sighted | None:
     _, of_swarm, swarm = diagnostic.name.partition(_OF_SWARM)
     if not of_swarm:
         return None
-    wanted = (SEES, EVIDENCE, ADMISSION)
+    wanted = (SEES, EVIDENCE, ADMISSION, FINDINGS)
     values = {pair.key: pair.value for pair in diagnostic.values if pair.key in wanted}
     if SEES not in values or EVIDENCE not in values:
         return None
     problems = tuple(values[EVIDENCE].splitlines())
     # Earlier releases do not report this key.
     admission = values.get(ADMISSION, '')
-    return Sighted(swarm, diagnostic.hardware_id, values[SEES], problems, admission)
+    try:
+        findings = findings_from_text(values.get(FINDINGS, ''))
+    except ValueError:
+        findings = None
+    return Sighted(swarm, diagnostic.hardware_id, values[SEES], problems, admission, findings)

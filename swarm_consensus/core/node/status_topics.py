@@ -12,6 +12,7 @@ from typing import ClassVar
 
 from diagnostic_msgs.msg import DiagnosticArray
 
+from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.node.consensus_diagnostics import diagnosis
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros import convert
@@ -77,13 +78,20 @@ class StatusTopics(NodePart):
         if not problems:
             self._node.get_logger().info('the problems of the link are resolved')
 
+    def _log_finding(self, finding: Finding) -> None:
+        # rclpy allows only one severity for each calling line.
+        if finding.severity is Severity.ERROR:
+            self._node.get_logger().error(str(finding))
+        else:
+            self._node.get_logger().warning(str(finding))
+
     def deliver(self, output: StatusReport | Misbehaved) -> None:
         """Publish the swarm status or a misbehaviour report."""
         stamp = self._node.get_clock().now().to_msg()
         if isinstance(output, Misbehaved):
             self._misbehaviour.publish(to_message(Misbehaviour(), output, stamp=stamp))
             return
-        self._status = output.status
+        before, self._status = self._status, output.status
         message = convert.status_to_message(output.status, stamp)
         if output.status.radio is not None:
             # Published first: views need it to interpret the silence of peers.
@@ -92,6 +100,10 @@ class StatusTopics(NodePart):
         name_conflicts, executor = self._name_conflicts, self._node.executor
         if name_conflicts.changed and executor is not None:
             executor.create_task(name_conflicts.check)
+        known = {each.identity for each in before.findings} if before else set()
+        for each in output.status.findings:
+            if each.identity not in known and executor is not None:
+                executor.create_task(self._log_finding, each)
         problems = self._link_problems(output.status.alive)
         if problems != self._logged and executor is not None:
             executor.create_task(self._log_link, self._logged, problems)

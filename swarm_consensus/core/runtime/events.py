@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.membership.protocol.messages import MemberState
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
@@ -149,6 +150,7 @@ class RobotStatus:
     :param radio: traffic and link statistics; None if unknown.
     :param limited: senders whose frames were dropped because of a limit.
     :param key_problems: why changes of keys may not hold on this robot.
+    :param findings: problems that no other field shows; the node logs each once.
     """
 
     swarm: str
@@ -190,6 +192,7 @@ class RobotStatus:
     radio: RadioStatus | None = field(default=None, repr=False)
     limited: tuple[LimitedSender, ...] = field(default=(), repr=False)
     key_problems: tuple[str, ...] = field(default=(), repr=False)
+    findings: tuple[Finding, ...] = field(default=(), repr=False)
 
 
 @value

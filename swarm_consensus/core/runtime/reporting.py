@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.coordinator import SUBJECT_CHARACTERS_MAX
+from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.membership.link_health import LinkHealth
 from swarm_consensus.core.membership.protocol.swim import MemberView
@@ -177,9 +178,11 @@ class Reporter:
         )
         of_features: dict[str, int] = {}
         fields = dict(self._features.idle_status)
+        findings: list[Finding] = []
         for feature in self._features.all:
             of_features.update(feature.dropped())
             fields.update(feature.status())
+            findings += fields.pop('findings', ())
         limited = self._limited_senders(outputs)
         outputs.append(
             StatusReport(
@@ -218,6 +221,7 @@ class Reporter:
                     admission=admission,
                     radio=radio,
                     limited=limited,
+                    findings=tuple(findings),
                     **fields,
                 )
             )

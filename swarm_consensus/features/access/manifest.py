@@ -39,7 +39,7 @@ MANIFEST = Manifest(
     ),
     records=(RecordKind(RECORD_PREFIX, 1, 'history.messages:KeyringChange'),),
     part=Part('node:KeyServices', enabled_by=('keys_folder',)),
-    diagnostics=(Diagnostic('keys', 'key_problems', separator='; ', warns=True),),
+    diagnostics=(Diagnostic('keys', 'key_problems', separator='; '),),
     client=ClientAttribute('keys', 'client:KeyMethods', 'client:AsyncioKeyMethods'),
     schema='checks:SCHEMA',
     names=(

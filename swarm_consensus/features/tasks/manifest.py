@@ -57,7 +57,7 @@ MANIFEST = Manifest(
     client=ClientAttribute('tasks', 'client.methods:Tasks', 'client.methods:AsyncioTasks'),
     part=Part('node.interface:TaskInterface'),
     diagnostics=(
-        Diagnostic('tasks', 'task_problems', separator='; ', warns=True),
+        Diagnostic('tasks', 'task_problems', separator='; '),
         Diagnostic('bids bent back', 'bids_bent'),
     ),
     schema='checks:SCHEMA',

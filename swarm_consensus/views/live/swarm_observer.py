@@ -325,6 +325,9 @@ class SwarmObserver:
                 if len(self._sights) >= SIGHTS_MAX:
                     self._sights.clear()
                 self._sights[seen.swarm, seen.robot] = seen
+                if seen.swarm == self._swarm and seen.findings is not None:
+                    with self._lock:
+                        self._picture.tell_findings(seen.robot, seen.findings, time.monotonic_ns())
             elif (stage := stage_status(each)) is not None:
                 with self._lock:
                     self._detectors.add(stage, time.monotonic())

@@ -287,7 +287,7 @@ def test_what_must_not_be_is_said(swarm: Swarm) -> None:
     assert f'term {first.term} has several leaders: r1, r2' in alarms
     assert f'the logs differ at index {first.applied_index}: r1 against r2' in alarms
     assert 'proved to have lied: r5' in alarms
-    assert 'lost their log: r3' in alarms
+    assert any(each.startswith('r3: the log of this robot was lost') for each in alarms)
     assert picture.look(60 * SECOND).alarms == ()
 
 

@@ -1,0 +1,81 @@
+"""The findings of a whole swarm: those of its robots, and those that show only in comparison."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+
+from swarm_consensus.core.decisions.belief_health import listed
+from swarm_consensus.core.health.finding import Finding, Severity, merged
+from swarm_consensus.core.health.robot import no_progress, robot_findings
+from swarm_consensus.core.runtime.events import RobotStatus
+from swarm_consensus.views.links import progress_problems
+from swarm_consensus.views.values import DetectorRow, DetectorState
+
+ALARMS_PER_CODE = 5
+# The headline and the rows of the robots show these.
+_NO_ALARMS = ('no-quorum', 'no-leader')
+# These are about the swarm, whichever robots report them.
+_COMMON = ('robot-lied', 'release-too-old', 'no-spare-voter')
+
+
+def swarm_findings(
+    statuses: Mapping[str, RobotStatus],
+    reported: Mapping[str, tuple[Finding, ...]],
+    detectors: Iterable[DetectorRow],
+) -> tuple[Finding, ...]:
+    """
+    Return the findings of the robots with a fresh status, errors first.
+
+    :param reported: findings from the diagnostics. Those of other robots follow from their status.
+    """
+    found = list(_contradictions(statuses))
+    for name, status in sorted(statuses.items()):
+        found += [
+            replace(each, robots=() if each.code in _COMMON else each.robots or (name,))
+            for each in (reported[name] if name in reported else robot_findings(status))
+            # Several robots report a lagging one, each in its own words; see below.
+            if each.code != 'no-progress'
+        ]
+    found += [
+        Finding('detector-failed', f'detector: {row.problem}', robots=(row.robot,))
+        for row in detectors
+        if row.state is DetectorState.FAILED and row.robot in statuses
+    ]
+    problems = sorted(progress_problems(statuses).items())
+    found += [replace(no_progress(problem), robots=(name,)) for name, problem in problems]
+    return merged(found)
+
+
+def _contradictions(statuses: Mapping[str, RobotStatus]) -> Iterator[Finding]:
+    leaders: dict[int, set[str]] = {}
+    digests: dict[int, dict[str, list[str]]] = {}
+    for name, status in sorted(statuses.items()):
+        if status.leader:
+            leaders.setdefault(status.term, set()).add(status.leader)
+        # Skip robots that have applied nothing or lost their log: they have nothing to compare.
+        if status.applied_index and not status.lost:
+            logs = digests.setdefault(status.applied_index, {})
+            logs.setdefault(status.applied_digest, []).append(name)
+    fix = 'look for a second swarm of this name, or a disk that was restored from a copy'
+    for term, names in sorted(leaders.items()):
+        if len(names) > 1:
+            text = f'term {term} has several leaders: {", ".join(sorted(names))}'
+            yield Finding('several-leaders', text, fix, Severity.ERROR)
+    for index, logs in sorted(digests.items()):
+        if len(logs) > 1:
+            groups = ' against '.join(', '.join(names) for names in logs.values())
+            text = f'the logs differ at index {index}: {groups}'
+            yield Finding('logs-differ', text, fix, Severity.ERROR)
+
+
+def alarm_lines(findings: Iterable[Finding]) -> tuple[str, ...]:
+    """Return one line for each finding; a line with a count replaces too many of one code."""
+    lines, counts = [], Counter[str]()
+    for each in findings:
+        counts[each.code] += each.code not in _NO_ALARMS
+        if 0 < counts[each.code] <= ALARMS_PER_CODE:
+            lines.append(f'{listed(each.robots)}: {each.text}' if each.robots else each.text)
+    more = {code: count - ALARMS_PER_CODE for code, count in counts.items()}
+    return (*lines, *(f'and {n} more of the kind {code}' for code, n in more.items() if n > 0))
