@@ -14,6 +14,8 @@ from swarm_consensus.core.base.values import value
 # survives reboots until it is removed, ideally in the same batch that writes its replacement. It
 # may also be set for a robot that restarts with an empty disk.
 RECORDS_LOST_KEY = 'records_lost'
+# Key of the generation of a recovered or restored swarm (core/recovery/generation.py).
+GENERATION_KEY = 'generation'
 
 
 @value

@@ -54,7 +54,7 @@ from swarm_consensus.core.state.replicated_type import (
     ReplicatedType,
 )
 from swarm_consensus.core.state.sessions import SessionAdmission, Sessions, parse_request_id
-from swarm_consensus.features.keyvalue.protocol.operations import Result, ResultStatus
+from swarm_consensus.features.keyvalue.protocol.operations import Put, Result, ResultStatus
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.keyvalue.protocol.watch import Event as Event
 from swarm_consensus.features.missions.protocol.operations import MissionResult, MissionResultStatus
@@ -213,6 +213,14 @@ class ReplicatedState:
         if applied.outcome is not None:
             self._sessions.finish(session, sequence, applied.outcome)
         return applied
+
+    def skip(self, entries: int, terms: int, format_min: int) -> None:
+        """Advance the index and the term without entries, and raise the format if it is lower."""
+        self.index += entries
+        self.term += terms
+        if self.format < format_min:
+            self.keyvalue.apply(self.index, Put(FORMAT_KEY, str(format_min).encode()))
+            self._take_format()
 
     def _take_format(self) -> None:
         """Read the active format from its key."""

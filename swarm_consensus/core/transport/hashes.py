@@ -14,6 +14,11 @@ import hashlib
 _MASK = 2**63 - 1
 _SWARM = b'swarm_consensus/swarm/1'
 _LABELS = b'swarm_consensus/labels/1'
+_RECOVERY = b'swarm_consensus/recovery/1'
+# The `swarm` of a frame between robots is the hash of the name XOR the sender's generation
+# (core/recovery), or XOR FENCED_MARK if the sender belongs to none.
+FENCED_MARK = 2**43 - 1
+GENERATION_MAX = FENCED_MARK - 1
 
 
 def swarm_hash(name: str) -> int:
@@ -23,6 +28,16 @@ def swarm_hash(name: str) -> int:
     :raises ValueError: the name cannot be encoded as UTF-8.
     """
     return _hash(_SWARM + _sized(name))
+
+
+def same_swarm(of_frame: int, of_name: int) -> bool:
+    """Return whether the `swarm` of a frame belongs to any generation of a `swarm_hash`."""
+    return of_frame ^ of_name <= FENCED_MARK
+
+
+def recovery_hash(name: str) -> int:
+    """Return the `swarm` of the frames that announce a generation to the other generations."""
+    return _hash(_RECOVERY + _sized(name))
 
 
 def labels_hash(labels: Iterable[str]) -> int:
