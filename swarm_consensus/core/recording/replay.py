@@ -188,6 +188,10 @@ class _World:
     def load(self) -> Recovered:
         raise AssertionError('a replay begins after the storage was read')
 
+    def read_records(self) -> tuple[Record, ...]:
+        # Only backups read them, and a recording leaves out their data.
+        return ()
+
     def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:
         self._writes += 1
         for _ in range(self._slow.count(self._writes - 1)):

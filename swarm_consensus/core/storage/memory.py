@@ -426,6 +426,10 @@ class MemoryStorage:
             image.committed,
         )
 
+    def read_records(self) -> tuple[Record, ...]:
+        """Return the durable records; see `Storage`."""
+        return self.load().records
+
     def write_records(self, records: Sequence[Record]) -> None:
         """Write and remove records only; see `Storage`."""
         self.write(_NOTHING, records)

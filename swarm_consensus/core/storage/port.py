@@ -119,6 +119,13 @@ class Storage(Protocol):
         :raises StorageDamaged: the stored data is corrupt.
         """
 
+    def read_records(self) -> tuple[Record, ...]:
+        """
+        Return the durable records, as `load` does, without reading the log.
+
+        :raises StorageDamaged: the stored data is corrupt.
+        """
+
     def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:
         """
         Write a batch atomically with one sync; it is durable when this returns.

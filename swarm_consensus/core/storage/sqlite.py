@@ -148,6 +148,12 @@ class SqliteStorage:
                 self._read_committed(),
             )
 
+    def read_records(self) -> tuple[Record, ...]:
+        """Return the durable records; see `Storage`."""
+        with self._typed_errors():
+            _, records = self._read_records()
+        return tuple(record for record in records if record.key != RECORDS_LOST_KEY)
+
     def note_committed(self, index: int) -> None:
         """Record the commit index; see `Storage`."""
         self._committed = index

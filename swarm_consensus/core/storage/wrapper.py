@@ -36,6 +36,10 @@ class StorageWrapper(ABC):
         """See the port."""
         return self._storage.load()
 
+    def read_records(self) -> tuple[Record, ...]:
+        """See the port."""
+        return self._storage.read_records()
+
     def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:
         """See the port."""
         self._around(self._storage.write, persist, records)
