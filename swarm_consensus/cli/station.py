@@ -6,7 +6,7 @@ import argparse
 from dataclasses import replace
 import sys
 
-from swarm_consensus.cli.up import LOG_LEVELS, run_nodes
+from swarm_consensus.cli.up import add_log_arguments, run_nodes
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.processes.domains import DOMAIN_ID_MAX, graph_domain, link_domain
 from swarm_consensus.core.settings.problems import SwarmFileError
@@ -35,9 +35,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--view', action='store_true', help='also run view_node, for RViz and Foxglove'
     )
-    parser.add_argument(
-        '--log-level', choices=LOG_LEVELS, default='', help='log level of the nodes'
-    )
+    add_log_arguments(parser)
 
 
 def run(arguments: argparse.Namespace) -> int:
@@ -60,4 +58,10 @@ def run(arguments: argparse.Namespace) -> int:
     here = replace(swarm, network=station_graph(swarm.network, domain))
     if arguments.view:
         specs.append(compose_view(here))
-    return run_nodes(here, specs, log_level=arguments.log_level, ready_timeout=0.0)
+    return run_nodes(
+        here,
+        specs,
+        log_level=arguments.log_level,
+        log_format=arguments.log_format,
+        ready_timeout=0.0,
+    )

@@ -3,30 +3,39 @@
 from __future__ import annotations
 
 import argparse
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 import math
 import os
 from pathlib import Path
 import queue
-import re
 import signal
 import sys
 import tempfile
 import threading
-from typing import TYPE_CHECKING, TextIO
+from typing import TYPE_CHECKING
 
+from swarm_consensus.cli._support.console import (
+    LOG_FORMATS,
+    Console,
+    JsonConsole,
+    Level,
+    log_variables,
+)
+from swarm_consensus.cli._support.running import already_running
 from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.cli.arguments import file_name, seconds
-from swarm_consensus.core.cli.printing import unescaped, without_controls
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.graph.renaming import resolved
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.child_process import ProcessCommand
+from swarm_consensus.core.processes.log_file import LogFile
 from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.processes.node_spec import NodeSpec
+from swarm_consensus.core.processes.notify import ServiceManager
 from swarm_consensus.core.processes.supervision import (
+    EXIT_CONFIGURATION,
     Patience,
     Phase,
     ProcessEvent,
@@ -39,18 +48,8 @@ from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.core.storage.errors import StorageError
-from swarm_consensus.core.storage.folder import default_folder, holder_of, robot_folder
 from swarm_consensus.inference.manifest import INFERENCE_NODE
 from swarm_consensus.views.view_spec import compose_view
-
-# Distinguishable on dark and light backgrounds; red is reserved for errors.
-_COLORS = (36, 33, 35, 32, 34, 96, 93, 95, 92, 94)
-_RED = 31
-_BOLD = 1
-# Loggers put a colour before a line and a reset after it. Codes in between come from data.
-_LOG_STYLES = re.compile(r'^(?:\x1b\[[\d;]*m)+|\x1b\[0?m$')
-_LOG_COLOR = re.compile(r'(?:\x1b\[0m)?\x1b\[(?:[01];)?([39][1-6])m')
 
 if TYPE_CHECKING:
     from swarm_consensus.cli._support.readiness import ReadinessState
@@ -62,95 +61,12 @@ READY_TIMEOUT_S = 30.0
 STOP_TIMEOUT_S = Patience().before_kill
 _LOOK = 1.0  # s
 _OVER = (Phase.DOWN, Phase.ENDED, Phase.FAILED)
-
-
-def already_running(swarm: Swarm, specs: Iterable[NodeSpec]) -> str:
-    """Describe the robots that are already running and their processes; '' if there are none."""
-    running = {}
-    for spec in specs:
-        if spec.executable == CONSENSUS_NODE:
-            base = str(spec.parameters.get('storage_folder', ''))
-            try:
-                folder = (
-                    robot_folder(Path(base).expanduser(), swarm.name, spec.robot)
-                    if base
-                    else default_folder(swarm.name, spec.robot)
-                )
-            except StorageError:
-                # The node itself will report the error and the setting at fault.
-                continue
-            if process := holder_of(folder):
-                running[spec.robot] = process
-    if not running:
-        return ''
-    robots = ', '.join(running)
-    starters = sorted({_parent(process) for process in running.values()} - {0, 1})
-    verb = 'runs' if len(running) == 1 else 'run'
-    by = f', started by process {", ".join(map(str, starters))}' if starters else ''
-    nodes = ', '.join(map(str, running.values()))
-    return (
-        f'{robots} of swarm {swarm.name} {verb} here already{by} (consensus_node: {nodes}); end '
-        'that first, or start others with --robots'
-    )
-
-
-def _parent(process: int) -> int:
-    """Return the ID of the parent process, or 0 if it is unavailable."""
-    try:
-        status = Path(f'/proc/{process}/stat').read_text()
-    except OSError:
-        return 0
-    # The preceding process name may contain spaces and parentheses.
-    return int(status.rpartition(')')[2].split()[1])
-
-
-def wants_color(stream: TextIO) -> bool:
-    """Return whether a stream is a terminal and NO_COLOR is unset (no-color.org)."""
-    return stream.isatty() and not os.environ.get('NO_COLOR')
-
-
-class Console:
-    """
-    Thread-safe printer of whole lines.
-
-    :param labels: node names, `<robot>/<node>`; the nodes of one robot share a colour.
-    """
-
-    def __init__(self, labels: Iterable[str], stream: TextIO | None = None) -> None:
-        self._stream = unescaped(sys.stdout if stream is None else stream)
-        self.color = wants_color(self._stream)
-        names = list(labels)
-        self._width = max((len(name) for name in [*names, 'swarm']), default=0)
-        robots = list(dict.fromkeys(name.partition('/')[0] for name in names))
-        self._colors = {
-            robot: _COLORS[number % len(_COLORS)] for number, robot in enumerate(robots)
-        }
-        self._lock = threading.Lock()
-
-    def line(self, label: str, text: str) -> None:
-        """Print a line of a node's output."""
-        color = self._colors.get(label.partition('/')[0], _BOLD)
-        shown = without_controls(_LOG_STYLES.sub('', text))
-        if log_color := _LOG_COLOR.match(text):
-            shown = self._painted(shown, int(log_color[1]))
-        self._print(f'{self._painted(label.ljust(self._width), color)} | {shown}')
-
-    def say(self, text: str, *, error: bool = False) -> None:
-        """Print a message from the `swarm` command itself."""
-        text = without_controls(text)
-        name = self._painted('swarm'.ljust(self._width), _RED if error else _BOLD)
-        self._print(f'{name} | {self._painted(text, _RED) if error else text}')
-
-    def _painted(self, text: str, color: int) -> str:
-        return f'\x1b[{color}m{text}\x1b[0m' if self.color else text
-
-    def _print(self, text: str) -> None:
-        with self._lock:
-            try:
-                print(text, file=self._stream, flush=True)
-            except BrokenPipeError:
-                # The reader closed the pipe; the swarm keeps running until a signal stops it.
-                self._stream = open(os.devnull, 'w', encoding='utf-8')  # noqa: SIM115
+_EVENT_LEVELS: dict[ProcessEventKind, Level] = {
+    ProcessEventKind.RESTARTING: 'warn',
+    ProcessEventKind.FAILED: 'error',
+    ProcessEventKind.DIED: 'error',
+    ProcessEventKind.STUCK: 'error',
+}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -165,14 +81,18 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--view', action='store_true', help='also run view_node, for RViz and Foxglove'
     )
-    parser.add_argument(
-        '--log-level', choices=LOG_LEVELS, default='', help='log level of the nodes'
-    )
+    add_log_arguments(parser)
     parser.add_argument(
         '--respawn',
         action=argparse.BooleanOptionalAction,
         default=True,
         help='restart nodes that die, after at most 10 s (default: yes)',
+    )
+    parser.add_argument(
+        '--fail-fast',
+        action='store_true',
+        help='end all nodes when no consensus_node is left; the exit code is 2 if a restart would '
+        'not help',
     )
     parser.add_argument(
         '--use-sim-time', action='store_true', help='use simulated time from /clock'
@@ -191,6 +111,20 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         default=STOP_TIMEOUT_S,
         help='on shutdown, kill nodes that still run after this time; raise it for slow disks '
         f'(default: {STOP_TIMEOUT_S:g})',
+    )
+
+
+def add_log_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the options for the output of `run_nodes`."""
+    parser.add_argument(
+        '--log-level', choices=LOG_LEVELS, default='', help='log level of the nodes'
+    )
+    parser.add_argument(
+        '--log-format',
+        choices=LOG_FORMATS,
+        default='text',
+        help='lines with the time, one JSON object per line, or plain lines without the time '
+        '(default: text)',
     )
 
 
@@ -219,7 +153,9 @@ def run(arguments: argparse.Namespace) -> int:
         swarm,
         specs,
         log_level=arguments.log_level,
+        log_format=arguments.log_format,
         respawn=arguments.respawn,
+        fail_fast=arguments.fail_fast,
         ready_timeout=arguments.ready_timeout,
         stop_timeout=arguments.stop_timeout,
     )
@@ -230,7 +166,9 @@ def run_nodes(
     specs: Sequence[NodeSpec],
     *,
     log_level: str = '',
+    log_format: str = 'text',
     respawn: bool = True,
+    fail_fast: bool = False,
     ready_timeout: float = READY_TIMEOUT_S,
     stop_timeout: float = STOP_TIMEOUT_S,
     programs: Sequence[ProcessCommand] = (),
@@ -239,7 +177,9 @@ def run_nodes(
     Run nodes until a signal arrives or all have exited; return the exit code.
 
     :param log_level: log level of the nodes; '' uses the ROS default.
+    :param log_format: one of `LOG_FORMATS`.
     :param respawn: whether to restart nodes that die.
+    :param fail_fast: whether to end when no consensus_node is left.
     :param ready_timeout: seconds to wait for all robots to follow a leader and load their models
         before reporting those that are not ready; 0 skips the wait.
     :param stop_timeout: seconds that a node may take to exit before it is killed.
@@ -251,10 +191,7 @@ def run_nodes(
         return 1
     with tempfile.TemporaryDirectory(prefix='swarm_') as folder:
         commands = node_commands(
-            specs,
-            Path(folder),
-            log_level=log_level,
-            environment=_log_variables(wants_color(sys.stdout)),
+            specs, Path(folder), log_level=log_level, environment=log_variables(log_format)
         )
         commands += [
             replace(each, environment={**commands[0].environment, **each.environment})
@@ -268,27 +205,24 @@ def run_nodes(
         except SwarmFileError as error:
             print(error, file=sys.stderr)
             return 2
+        file = LogFile(swarm.name, specs[0].robot or specs[0].name)
+        labels = [command.label for command in commands]
         return _Run(
             swarm,
             specs,
             commands,
-            Respawn() if respawn else None,
-            ready_timeout,
-            Patience.lasting(stop_timeout),
+            JsonConsole(file=file)
+            if log_format == 'json'
+            else Console(labels, times=log_format == 'text', file=file),
+            respawn=Respawn() if respawn else None,
+            fail_fast=fail_fast,
+            ready_timeout=ready_timeout,
+            patience=Patience.lasting(stop_timeout),
         ).run()
 
 
 def _names(joined: str | None) -> list[str] | None:
     return None if joined is None else [name.strip() for name in joined.split(',')]
-
-
-def _log_variables(color: bool) -> dict[str, str]:
-    """Return the nodes' logging variables; the format omits the name, which we prefix."""
-    wanted = {
-        'RCUTILS_COLORIZED_OUTPUT': '1' if color else '0',
-        'RCUTILS_CONSOLE_OUTPUT_FORMAT': '[{severity}] {message}',
-    }
-    return {name: value for name, value in wanted.items() if name not in os.environ}
 
 
 class _Run:
@@ -299,14 +233,25 @@ class _Run:
         swarm: Swarm,
         specs: Sequence[NodeSpec],
         commands: Sequence[ProcessCommand],
+        console: Console,
+        *,
         respawn: Respawn | None,
+        fail_fast: bool,
         ready_timeout: float,
         patience: Patience,
     ) -> None:
         self._swarm = swarm
         self._specs = specs
         self._essential = [command.label for command in commands if command.essential]
-        self._console = Console(command.label for command in commands)
+        self._consensus = {
+            spec.robot: spec.label for spec in specs if spec.executable == CONSENSUS_NODE
+        }
+        self._console = console
+        self._fail_fast = fail_fast
+        self._manager = ServiceManager()
+        self._notified_ready = False
+        # Why each node is not running; '' if it is.
+        self._down = {command.label: 'is starting' for command in commands}
         self._ready_timeout = ready_timeout
         self._signals = 0
         # Not an Event: a signal handler that sets one deadlocks if it interrupts a wait on it.
@@ -329,41 +274,75 @@ class _Run:
                 network, robots = self._swarm.network, len(self._swarm.robots)
                 warnings = middleware.warnings(network, len(self._specs), robots)
                 for warning in (*warnings, *rule_warnings(self._swarm)):
-                    self._console.say(warning, error=True)
+                    self._console.say(warning, 'warn')
                 self._supervisor.start()
                 self._say_ready()
                 while not self._signals and not self._over():
                     with suppress(queue.Empty):
                         self._wake.get(timeout=_LOOK)
+                misconfigured = self._gave_up() and all(
+                    self._supervisor.states()[label].exit_code == EXIT_CONFIGURATION
+                    for label in self._consensus.values()
+                )
                 self._end()
         finally:
+            self._console.flush()
             for number, handler in before.items():
                 signal.signal(number, handler)
-        return 1 if self._failed else 0
+        return EXIT_CONFIGURATION if misconfigured else int(self._failed)
 
     def _on_signal(self, number: int, frame: object) -> None:
         self._signals += 1
         self._wake.put(None)
 
     def _on_event(self, event: ProcessEvent) -> None:
-        wrong = event.kind in (
-            ProcessEventKind.FAILED,
-            ProcessEventKind.DIED,
-            ProcessEventKind.STUCK,
-        )
-        self._failed |= wrong
-        self._console.say(f'{event.label} {event.text}', error=wrong)
+        level = _EVENT_LEVELS.get(event.kind, 'info')
+        self._failed |= level == 'error'
+        self._console.say(f'{event.label} {event.text}', level, event.label)
+        self._down[event.label] = '' if event.kind is ProcessEventKind.STARTED else event.text
+        # The status names no leader or quorum, because nothing here keeps watching them.
+        down = [f'{label} {why}' for label, why in self._down.items() if why]
+        running = f'{len(self._down) - len(down)} of {len(self._down)} nodes run'
+        self._notify('STATUS', '; '.join([running, *down]))
         self._wake.put(None)
+
+    def _notify(self, name: str, text: str = '1') -> None:
+        try:
+            self._manager.notify(name, text)
+        except OSError as error:
+            self._console.say(f'{name} cannot be sent to NOTIFY_SOCKET: {error}', 'warn')
+
+    def _notify_ready(self, standing: ReadinessState) -> None:
+        """
+        Report readiness once each consensus_node that can run has published its status.
+
+        This waits for neither a quorum nor a model. systemd kills a service that is not ready in
+        time, and a robot that boots alone must stay up until the others come.
+        """
+        if self._notified_ready or not standing.heard:
+            return
+        states = self._supervisor.states()
+        if all(states[self._consensus[robot]].phase in _OVER for robot in standing.silent):
+            self._notified_ready = True
+            self._notify('READY')
+
+    def _gave_up(self) -> bool:
+        states = self._supervisor.states()
+        return self._fail_fast and all(
+            states[label].phase in _OVER for label in self._consensus.values()
+        )
 
     def _over(self) -> bool:
         states = self._supervisor.states()
-        return self._all_ended() or any(states[label].phase in _OVER for label in self._essential)
+        essential_ended = any(states[label].phase in _OVER for label in self._essential)
+        return essential_ended or self._all_ended() or self._gave_up()
 
     def _all_ended(self) -> bool:
         return all(state.phase in _OVER for state in self._supervisor.states().values())
 
     def _say_ready(self) -> None:
         if self._ready_timeout <= 0:
+            self._notify('READY')
             return
         # Imported late: it takes half a second, during which the nodes can already start.
         from swarm_consensus.cli._support.readiness import wait_until_ready
@@ -388,11 +367,12 @@ class _Run:
 
         def ended(standing: ReadinessState) -> list[str]:
             """Return the awaited nodes that have exited permanently."""
-            silent = [f'{robot}/{CONSENSUS_NODE}' for robot in standing.silent]
+            silent = [self._consensus[robot] for robot in standing.silent]
             states = self._supervisor.states()
             return [label for label in (*silent, *standing.loading) if states[label].phase in _OVER]
 
         def give_up(standing: ReadinessState) -> bool:
+            self._notify_ready(standing)
             waited_for = len(standing.loading) + len(standing.silent)
             in_vain = bool(standing.leader) and len(ended(standing)) == waited_for
             return bool(self._signals) or self._over() or in_vain
@@ -405,11 +385,12 @@ class _Run:
             why = self._why_late(standing, ended(standing))
             if why != said:
                 said = why
-                self._console.say(why, error=not why.startswith('no leader yet'))
+                self._console.say(why, 'warn' if why.startswith('no leader yet') else 'error')
 
         standing = wait_until_ready(topics, answers, self._ready_timeout, late, give_up)
-        if self._signals:
+        if self._signals or self._gave_up():
             return
+        self._notify_ready(standing)
         if not standing.complete:
             if ended(standing):
                 late(standing)
@@ -444,6 +425,7 @@ class _Run:
 
     def _end(self) -> None:
         """Stop all processes; a second signal kills them."""
+        self._notify('STOPPING')
         if self._all_ended():
             self._console.say('nothing is left to run')
             return

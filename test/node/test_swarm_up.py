@@ -121,7 +121,9 @@ def test_prefix_names_the_node_and_the_log_needs_no_name_of_its_own(
     swarm = up(processes, swarm_file)
     line = swarm.wait_for_output('in contact with a quorum')
     assert re.fullmatch(
-        r'(alpha|beta|gamma)/consensus_node +\| \[INFO\] in contact with a quorum', line
+        r'\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} '
+        r'(alpha|beta|gamma)/consensus_node +\| \[INFO\] in contact with a quorum',
+        line,
     )
 
 

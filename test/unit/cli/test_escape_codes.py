@@ -9,8 +9,8 @@ import sys
 import pytest
 import rich.console
 
+from swarm_consensus.cli._support.console import Console
 from swarm_consensus.cli.main import main
-from swarm_consensus.cli.up import Console
 from swarm_consensus.core.cli.printing import escaped_output, print_bytes
 
 

@@ -14,8 +14,8 @@ from PIL import Image
 import pytest
 from swarm_testing.onnx_models import answering_model, linear_model
 
+from swarm_consensus.cli._support.console import Console
 from swarm_consensus.cli.main import main, verbs
-from swarm_consensus.cli.up import Console
 from swarm_consensus.core.settings.default_yaml import default_yaml
 from swarm_consensus.core.settings.parameter_tables import BEGIN, END, parameter_tables
 from swarm_consensus.core.transport.key_files import load_keys, load_public
