@@ -34,8 +34,8 @@ def robot_findings(
 
 
 def quorum_finding(status: RobotStatus) -> Finding | None:
-    """Return why the robot cannot commit, or None if it can or has no part in the log."""
-    if status.guest:
+    """Return why the robot cannot commit, or None if it can, is a guest or awaits a handover."""
+    if status.guest or status.handover:
         return None
     if not status.has_quorum:
         return Finding(

@@ -150,6 +150,7 @@ class RobotStatus:
     :param radio: traffic and link statistics; None if unknown.
     :param limited: senders whose frames were dropped because of a limit.
     :param key_problems: why changes of keys may not hold on this robot.
+    :param handover: whether `has_quorum` is false only because the leader changes in good order.
     :param findings: problems that no other field shows; the node logs each once.
     """
 
@@ -192,6 +193,7 @@ class RobotStatus:
     radio: RadioStatus | None = field(default=None, repr=False)
     limited: tuple[LimitedSender, ...] = field(default=(), repr=False)
     key_problems: tuple[str, ...] = field(default=(), repr=False)
+    handover: bool = field(default=False, repr=False)
     findings: tuple[Finding, ...] = field(default=(), repr=False)
 
 

@@ -213,6 +213,20 @@ class RaftDriver:
             for feature in self._caught_up:
                 feature.caught_up(changed, outputs)
 
+    def hand_over(self) -> None:
+        """
+        As a leader that shuts down, ask a voter to campaign now; nothing else may follow.
+
+        The leader does not wait. If no voter has its whole log, an election timeout passes first.
+        """
+        if self._raft.role is not _LEADER or self._held is not None:
+            return
+        self._raft.transfer()
+        effects = self._raft.take_effects()
+        for send in effects.send_now if effects else ():
+            self._sender.offer_raft(send)
+        self._sender.send()
+
     def _read_ended(self, read: ReadResult, outputs: list[Output]) -> None:
         """Notify all features of the result of a log read."""
         if read.reason is Refusal.NONE:

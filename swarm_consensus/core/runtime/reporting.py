@@ -6,6 +6,7 @@ from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.coordinator import SUBJECT_CHARACTERS_MAX
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.membership.admission import Admission
+from swarm_consensus.core.membership.handover import HandoverWatch
 from swarm_consensus.core.membership.link_health import LinkHealth
 from swarm_consensus.core.membership.protocol.swim import MemberView
 from swarm_consensus.core.membership.service import MembershipService
@@ -72,6 +73,7 @@ class Reporter:
     Decides when to report the status of the swarm.
 
     :param flow: belief rate controller, whose limit is published to the producers.
+    :param handovers: whether to tell a handover from a loss of the quorum.
     """
 
     def __init__(
@@ -85,6 +87,7 @@ class Reporter:
         features: FeatureSet,
         formats: Formats,
         admission: Admission,
+        handovers: bool,
     ) -> None:
         self._config = config = core.config
         self._incarnation = core.incarnation
@@ -110,7 +113,9 @@ class Reporter:
         self._last: tuple[object, ...] = ()
         self._alive: tuple[str, ...] = (config.robot,)
         self._leader = ''
-        self._had_quorum = False
+        self._had_quorum = self._handover = self._in_contact = False
+        election_ns = config.election_ticks * config.tick_ns
+        self._watch = HandoverWatch(core.raft, election_ns) if handovers else None
         self._membership: Membership | None = None
         self._lost = ''
         self._forks = ForkNotices()
@@ -151,6 +156,9 @@ class Reporter:
         changed |= raft.membership != self._membership or raft.lost != self._lost
         changed |= swim.changes != self._changes or self._forks.news(raft.contradictions)
         changed |= raft.outside != self._outside
+        handover = self._watch is not None and self._watch.under_way(alive, members.left, now_ns)
+        changed |= handover != self._handover
+        self._handover = handover
         if not changed and now_ns < self._due_ns:
             return
         status = raft.status()
@@ -221,6 +229,7 @@ class Reporter:
                     admission=admission,
                     radio=radio,
                     limited=limited,
+                    handover=handover,
                     findings=tuple(findings),
                     **fields,
                 )
@@ -305,15 +314,16 @@ class Reporter:
         if status.leader and status.leader != self._leader:
             outputs.append(Notice(f'{status.leader} leads in term {status.term}'))
             self._leader = status.leader
-        if self._had_quorum and not status.has_quorum:
+        in_contact = status.has_quorum or self._handover
+        if self._in_contact and not in_contact:
             text = (
                 f'no quorum: {status.quorum_size} of {len(status.membership.voters)} voters '
                 'are needed to commit'
             )
             outputs.append(Notice(text, warning=True))
-        elif status.has_quorum and not self._had_quorum:
+        elif in_contact and not self._in_contact:
             outputs.append(Notice('in contact with a quorum'))
-        self._had_quorum = status.has_quorum
+        self._had_quorum, self._in_contact = status.has_quorum, in_contact
         self._notices_of_members(status, outputs)
 
     def _notices_of_members(self, status: RaftStatus, outputs: list[Output]) -> None:

@@ -21,6 +21,7 @@ from swarm_consensus.core.fusion.carried_items import CarriedItems
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.membership.admission import Admission
+from swarm_consensus.core.membership.handover import HANDOVER_FORMAT
 from swarm_consensus.core.membership.leadership_transfers import LeadershipTransfers
 from swarm_consensus.core.membership.log_members import LogMembers
 from swarm_consensus.core.membership.past import LossNotices, Past
@@ -273,6 +274,7 @@ class RobotRuntime:
             voter_changes=voter_changes,
             features=features,
         )
+        self._handovers = release_format >= HANDOVER_FORMAT
         self._reporter = Reporter(
             core,
             flow=flow,
@@ -282,6 +284,7 @@ class RobotRuntime:
             features=features,
             formats=self._formats,
             admission=self._admission,
+            handovers=self._handovers,
         )
         self._message_dispatcher = MessageDispatcher(
             core,
@@ -448,6 +451,8 @@ class RobotRuntime:
     def farewell(self) -> None:
         """Notify the peers that this robot is leaving; only `close` may follow."""
         if not self._stopped and not self._members.probing:
+            if self._handovers:
+                self._work.hand_over()
             self._swim.leave(self._sender)
         self._stopped = True
 

@@ -1,0 +1,52 @@
+"""
+Distinguishes an orderly change of the leader from a loss of the quorum.
+
+In both cases a robot has no leader for a moment. A handover is recognized in two ways:
+
+- The term rises while the robot is in contact with a quorum. Only a transfer skips the pre-vote,
+  which a robot answers only after it has lost its leader (core/raft/election.py).
+- The leader has announced that it leaves.
+
+It becomes a loss if the live voters are no quorum, or if no leader follows in time.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from swarm_consensus.core.raft.quorum import has_quorum
+from swarm_consensus.core.raft.raft import Raft
+
+# Earlier releases did not know handovers, and their recordings must replay.
+HANDOVER_FORMAT = 17
+# Time for two elections, in election timeouts, since the first may end in a split vote.
+ELECTION_TIMEOUTS = 4
+
+
+class HandoverWatch:
+    """
+    Observes whether a robot is between two leaders of a handover.
+
+    :param election_ns: the election timeout.
+    """
+
+    def __init__(self, raft: Raft, election_ns: int) -> None:
+        self._raft = raft
+        self._patience_ns = ELECTION_TIMEOUTS * election_ns
+        # The term and its leader, if the robot had a quorum at the previous call.
+        self._contact: tuple[int, str] | None = None
+        self._until_ns = 0
+
+    def under_way(self, alive: Collection[str], left: Collection[str], now_ns: int) -> bool:
+        """Return whether a handover is under way; call it at every tick and change of the term."""
+        raft = self._raft
+        if raft.has_quorum:
+            self._contact, self._until_ns = (raft.term, raft.leader), 0
+            return False
+        if self._contact is not None:
+            (term, leader), self._contact = self._contact, None
+            if raft.term > term or leader in left:
+                self._until_ns = now_ns + self._patience_ns
+        if self._until_ns and not has_quorum(raft.membership, set(alive)):
+            self._until_ns = 0
+        return bool(self._until_ns) and now_ns < self._until_ns
