@@ -52,6 +52,8 @@ class Part:
     :param enabled_if: a further condition on the parameter values.
     :param validator: takes the parameter values, the `RuntimeConfig` and a function that resolves
         topic names; raises ValueError. `swarm check` calls it too, so it must not import ROS.
+    :param machine_check: takes the parameter values and returns what this machine lacks for the
+        part, or ''. `swarm check` warns about it, and the node starts nevertheless.
     :param taps: whether the part taps the topics of other parts, and so is created before them.
     :param replay: takes a recording's settings and returns the `RobotRuntime` arguments that the
         part supplied when it was recorded.
@@ -60,6 +62,7 @@ class Part:
     factory: str
     enabled_by: tuple[str, ...] = ()
     validator: str = ''
+    machine_check: str = ''
     taps: bool = False
     replay: str = ''
     enabled_if: Callable[[Mapping[str, Any]], bool] = lambda values: True

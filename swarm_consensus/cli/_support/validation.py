@@ -12,7 +12,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.graph.topic_names import resolve_topic
 from swarm_consensus.core.manifest import executables
-from swarm_consensus.core.node.consensus_validation import validate_consensus
+from swarm_consensus.core.node.consensus_validation import enabled_parts, validate_consensus
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.draft import Settings, SwarmDraft, text
@@ -89,7 +89,7 @@ def _problems(spec: NodeSpec) -> Iterator[tuple[bool, str]]:
     while True:
         try:
             _validate(spec, given)
-            return
+            break
         except ValueError as error:
             unusable = _unusable_here(error, given)
             yield bool(unusable), str(error)
@@ -97,6 +97,11 @@ def _problems(spec: NodeSpec) -> Iterator[tuple[bool, str]]:
                 return
         # Validation stops at the first problem, so repeat it without these parameters.
         given = {name: each for name, each in given.items() if name not in unusable}
+    if spec.executable == CONSENSUS_NODE:
+        values = with_defaults(given)
+        for manifest, part in enabled_parts(values):
+            if part.machine_check and (problem := manifest.load(part.machine_check)(values)):
+                yield True, problem
 
 
 def _validate(spec: NodeSpec, given: Values) -> None:

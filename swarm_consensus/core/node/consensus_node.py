@@ -274,6 +274,7 @@ class ConsensusNode(ManagedNode):
             arguments: dict[str, Any] = {}
             for part in self._parts:
                 arguments |= part.runtime_arguments(folder, opened.incarnation)
+                storage = part.wrap_storage(storage)
             self._runtime = RobotRuntime(
                 config,
                 clock=clock,

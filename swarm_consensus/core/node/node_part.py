@@ -7,7 +7,7 @@ converts ROS input, passes it to the runtime and publishes the runtime's outputs
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 import threading
@@ -17,6 +17,7 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.qos import QoSProfile
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
+from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.node.name_conflicts import NameConflicts
 from swarm_consensus.core.node.runtime_requests import RuntimeRequests
@@ -24,6 +25,8 @@ from swarm_consensus.core.node.topic_taps import TopicTaps
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.driver import Driver
+from swarm_consensus.core.runtime.events import RobotStatus
+from swarm_consensus.core.storage.port import Storage
 
 if TYPE_CHECKING:
     from swarm_consensus.core.transport.keyring import Keyring
@@ -48,6 +51,8 @@ class PartContext:
     :param link_problems: returns what impairs the link, given the robots that are reachable; for
         the runtime thread.
     :param keyring: the valid keys and their roles; None if the swarm has no keys.
+    :param findings: callbacks that return the findings of parts; called in the runtime thread.
+    :param status_observers: called in that thread with each status and all findings of the robot.
     """
 
     node: ManagedNode
@@ -63,6 +68,10 @@ class PartContext:
     format_in_force: Callable[[], int] = lambda: 1
     link_problems: Callable[[Sequence[str]], tuple[str, ...]] = lambda _heard: ()
     keyring: Keyring | None = None
+    findings: list[Callable[[], Iterable[Finding]]] = field(default_factory=list)
+    status_observers: list[Callable[[RobotStatus, tuple[Finding, ...]], None]] = field(
+        default_factory=list
+    )
 
 
 class NodePart:
@@ -99,6 +108,10 @@ class NodePart:
         :raises OSError: the directory cannot be used.
         """
         return {}
+
+    def wrap_storage(self, storage: Storage) -> Storage:
+        """Return the storage that the runtime uses; called in the runtime thread."""
+        return storage
 
     def recorded_settings(self) -> dict[str, Any]:
         """Return, as plain data, the settings a replay needs besides the parameters."""

@@ -8,11 +8,13 @@ after the host gets a new address.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import ClassVar
 
 from diagnostic_msgs.msg import DiagnosticArray
 
 from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.health.robot import robot_findings
 from swarm_consensus.core.node.consensus_diagnostics import diagnosis
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros import convert
@@ -40,6 +42,8 @@ class StatusTopics(NodePart):
             config.open_membership or len(config.robots) > 1
         )
         self._link_problems = context.link_problems
+        self._findings_of_parts = context.findings
+        self._observers = context.status_observers
         self._logged: tuple[str, ...] = ()
         self._status: RobotStatus | None = None
         self._watch: AddressWatch | None = None
@@ -91,6 +95,9 @@ class StatusTopics(NodePart):
         if isinstance(output, Misbehaved):
             self._misbehaviour.publish(to_message(Misbehaviour(), output, stamp=stamp))
             return
+        if of_parts := [each for found in self._findings_of_parts for each in found()]:
+            findings = (*output.status.findings, *of_parts)
+            output = StatusReport(replace(output.status, findings=findings))
         before, self._status = self._status, output.status
         message = convert.status_to_message(output.status, stamp)
         if output.status.radio is not None:
@@ -108,6 +115,8 @@ class StatusTopics(NodePart):
         if problems != self._logged and executor is not None:
             executor.create_task(self._log_link, self._logged, problems)
             self._logged = problems
+        for observe in self._observers:
+            observe(output.status, robot_findings(output.status, name_conflicts.conflict, problems))
         if self._diagnostics.get_subscription_count():
             name = self._node.get_fully_qualified_name()
             status = diagnosis(output.status, name, name_conflicts.conflict, problems)
