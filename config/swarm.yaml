@@ -12,6 +12,7 @@ swarm: my_swarm
 #   robots:
 #     - name: scout
 #       namespace: fleet/scout           # default: its name
+#       host: scout.local                # or an IPv4 address; only `swarm doctor` uses it
 #       consensus: {weight: 0.5}
 #       inference: {rate_max: 5 Hz}      # for all nodes below; a list replaces them
 robots: 3

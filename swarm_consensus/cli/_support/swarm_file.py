@@ -24,8 +24,9 @@ def run_with_file(run: Callable[[argparse.Namespace], int], arguments: argparse.
         print(error, file=sys.stderr)
         return 1
     network, domains = swarm.network, [graph_domain(swarm.network)]
-    # The default of the link's domain depends on the environment, which changes below.
-    swarm = replace(swarm, network=replace(network, link_domain_id=link_domain(network)))
+    # The defaults of the domains depend on the environment, which changes below.
+    fixed = replace(network, domain_id=domains[0], link_domain_id=link_domain(network))
+    swarm = replace(swarm, network=fixed)
     started: Callable[[], bool] | None = None
     with ExitStack() as stack:
         if network.link != 'shared':

@@ -63,7 +63,8 @@ def _has_participant(domain_id: int) -> bool:
     for offset in (0, *range(10, 26, 2)):
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
             try:
-                probe.bind(('', 7400 + 250 * domain_id + offset))
+                # `swarm doctor` binds the first port of all domains, to the multicast group only.
+                probe.bind(('' if offset else '127.0.0.1', 7400 + 250 * domain_id + offset))
             except OSError:
                 return True
     return False

@@ -41,6 +41,7 @@ _ROBOTS = """\
 #   robots:
 #     - name: scout
 #       namespace: fleet/scout           # default: its name
+#       host: scout.local                # or an IPv4 address; only `swarm doctor` uses it
 #       consensus: {weight: 0.5}
 """
 

@@ -56,6 +56,7 @@ class RobotDraft:
     namespace: Setting
     sections: Mapping[str, Settings]
     nodes: Mapping[str, tuple[EntryDraft, ...]]
+    host: str = ''
 
     @property
     def consensus(self) -> Settings:
@@ -64,7 +65,7 @@ class RobotDraft:
 
     def named(self, name: Setting) -> RobotDraft:
         """Return a robot with the same settings, this name and the default namespace."""
-        return replace(self, name=name, namespace=replace(name, value=f'/{name.value}'))
+        return replace(self, name=name, namespace=replace(name, value=f'/{name.value}'), host='')
 
 
 @value

@@ -54,11 +54,13 @@ class Robot(_WithSections):
 
     :param namespace: absolute namespace, such as '/robot_1'.
     :param consensus: the parameters of consensus_node that the file sets.
+    :param host: name or address of its machine, which `swarm doctor` probes; '' if not given.
     """
 
     name: str
     namespace: str
     consensus: Values
+    host: str = ''
 
 
 @dataclass(frozen=True)

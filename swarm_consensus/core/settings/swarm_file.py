@@ -136,7 +136,8 @@ def _robot(robot: RobotDraft, folder: Path) -> Robot:
             ListedNode(text(node.name), _with_paths(_values(node.settings), nodes, folder))
             for node in robot.nodes[nodes.key]
         )
-    return Robot(text(robot.name), text(robot.namespace), found.pop('consensus'), sections=found)
+    consensus = found.pop('consensus')
+    return Robot(text(robot.name), text(robot.namespace), consensus, robot.host, sections=found)
 
 
 def _finished(draft: SwarmDraft, file: Path, guests: tuple[RobotDraft, ...]) -> Swarm:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+import re
 
 from swarm_consensus.core.decisions.policy import labels_max
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
@@ -34,6 +35,7 @@ from swarm_consensus.core.settings.schema import (
 )
 from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlField, YamlList
 
+_HOST = re.compile(r'([\w-]{1,63}\.)*[\w-]{1,63}\.?', re.ASCII)
 _TEXT = Parameter('name', '', 'A name.')
 
 
@@ -165,7 +167,7 @@ class SwarmReader(ReadingState):
             return None if name is None else common.named(name)
         fields = self._fields(tree, path)
         keys = [key for key in sections() if key in common.sections or key in common.nodes]
-        self._only(fields, path, ('name', 'namespace', *keys))
+        self._only(fields, path, ('name', 'namespace', 'host', *keys))
         merged = {
             s.key: {**common.sections[s.key], **self._section(fields, s, f'{path}.')}
             for s in sections_of(RobotSection)
@@ -177,7 +179,19 @@ class SwarmReader(ReadingState):
         if name is None:
             return None
         space = self._name(fields.get('namespace'), NameKind.PATH, f'{path}.namespace') or name
-        return RobotDraft(name, replace(space, value='/' + text(space).lstrip('/')), merged, nodes)
+        space = replace(space, value='/' + text(space).lstrip('/'))
+        return RobotDraft(name, space, merged, nodes, self._host(fields.get('host'), path))
+
+    def _host(self, field: YamlField | None, robot: str) -> str:
+        """Return a robot's host; '' if it is absent, or invalid and recorded as a problem."""
+        setting = field and self._value(_TEXT, field.value, f'{robot}.host', field.line)
+        if not setting:
+            return ''
+        if not _HOST.fullmatch(text(setting)):
+            problem = 'but must be a host name or an IPv4 address'
+            self.note(setting.line, f'{setting.path} is "{text(setting)}", {problem}')
+            return ''
+        return text(setting)
 
     def _nodes(
         self, field: YamlField | None, path: str, section: NodeList
