@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.garbage import paused_garbage_collector
 from swarm_consensus.core.cli.arguments import file_name, seconds
+from swarm_consensus.core.cli.silence import silence_hint
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient
@@ -107,7 +108,7 @@ def ask(
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
     # Imported late, so that `swarm --help` does not wait for ROS.
     with paused_garbage_collector():
-        from swarm_consensus.client import SwarmClient, SwarmClientError
+        from swarm_consensus.client import RobotNotFoundError, SwarmClient, SwarmClientError
         from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 
     where: dict[str, Any] = {'namespace': arguments.namespace} if arguments.namespace else {}
@@ -123,4 +124,6 @@ def ask(
         return asyncio.run(asking())
     except (SwarmClientError, ValueError) as error:
         print(error, file=sys.stderr)
+        if isinstance(error, RobotNotFoundError):
+            print(silence_hint(arguments.described), file=sys.stderr)
         return 1

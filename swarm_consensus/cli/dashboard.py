@@ -13,6 +13,7 @@ import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.cli.asking import add_file_arguments
+from swarm_consensus.core.cli.silence import warn_of_silence
 
 if TYPE_CHECKING:
     from swarm_consensus.views.live.access import Access
@@ -114,6 +115,9 @@ async def _serve(arguments: argparse.Namespace, access: Access, tls: ssl.SSLCont
         dashboard = Dashboard(listener, access, Settings(hosts=hosts))
         runner = web.AppRunner(dashboard.app(), access_log=None)
         await runner.setup()
+        silence = warn_of_silence(
+            lambda: listener.look().swarm, 'a swarm_status topic', arguments.described
+        )
         try:
             site = web.TCPSite(runner, arguments.host, arguments.port, ssl_context=tls)
             await site.start()
@@ -125,5 +129,6 @@ async def _serve(arguments: argparse.Namespace, access: Access, tls: ssl.SSLCont
                 print('read only: there is no token', file=sys.stderr, flush=True)
             await stop.wait()
         finally:
+            silence.cancel()
             await runner.cleanup()
     return 0

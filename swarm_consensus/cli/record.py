@@ -93,7 +93,7 @@ def _record(
     if arguments.seconds > 0:
         timer.start()
     print(f'recording into {path}', file=sys.stderr, flush=True)
-    silence = warn_of_silence(lambda: bag.topics, 'a swarm_status topic')
+    silence = warn_of_silence(lambda: bag.topics, 'a swarm_status topic', arguments.described)
     problem = None
     lanes: Lanes = {}
     try:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from swarm_consensus.cli.asking import add_file_arguments
 from swarm_consensus.core.cli.arguments import seconds
+from swarm_consensus.core.cli.silence import silence_hint
 from swarm_consensus.views.text import NO_ROBOT, render
 from swarm_consensus.views.values import SwarmView
 
@@ -54,19 +55,20 @@ def run(arguments: argparse.Namespace) -> int:
     # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
     # Imported late, so that `swarm --help` does not wait for ROS.
-    from rich.console import Console
+    from rich.console import Console, Group
     from rich.live import Live
+    from rich.text import Text
 
     from swarm_consensus.views.live.listener import Listener
 
-    console = Console()
+    console, hint = Console(), silence_hint(arguments.described)
     with Listener(arguments.swarm) as listener:
         if arguments.once or not console.is_terminal:
             snapshot = _listen(listener)
             if not snapshot.swarm:
                 there = ', '.join(snapshot.other_swarms)
-                others = f'; there are: {there}' if there else ''
-                print(f'{NO_ROBOT}{others}', file=sys.stderr)
+                others = f'there are: {there}' if there else hint
+                print(f'{NO_ROBOT}; {others}', file=sys.stderr)
                 return 1
             if not console.is_terminal:
                 console = Console(width=WIDTH)
@@ -74,7 +76,9 @@ def run(arguments: argparse.Namespace) -> int:
             return 0
         with Live(console=console, screen=True, auto_refresh=False) as live:
             while True:
-                live.update(render(listener.look()), refresh=True)
+                snapshot = listener.look()
+                below = () if snapshot.swarm else (Text(hint),)
+                live.update(Group(render(snapshot), *below), refresh=True)
                 time.sleep(arguments.period)
 
 

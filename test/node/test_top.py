@@ -141,13 +141,15 @@ def test_the_command_prints_what_there_is(swarm, probe):
     assert all('alive' in rows[robot] for robot in swarm.names)
     assert any('goal' in line and 'dock' in line and 'DECIDED' in line for line in out.splitlines())
     nobody = 'no robot is heard on a swarm_status topic'
-    while (found := top('--swarm', 'other')) == (1, '', f'{nobody}\n'):
+    while 'swarm doctor' in (found := top('--swarm', 'other'))[2]:
         assert time.monotonic() < deadline
     assert found == (1, '', f'{nobody}; there are: test_swarm\n')
 
 
 def test_where_nobody_is_it_says_so_and_a_senseless_period_is_refused(ros_environment):
-    assert top() == (1, '', 'no robot is heard on a swarm_status topic\n')
+    code, out, error = top()
+    assert (code, out) == (1, '') and error.startswith('no robot is heard on a swarm_status topic')
+    assert 'ROS_AUTOMATIC_DISCOVERY_RANGE is' in error and '`swarm doctor`' in error
     assert top('--period', '0') == (2, '', '--period is 0 s, give 0.05 to 60\n')
 
 

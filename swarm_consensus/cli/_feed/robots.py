@@ -85,7 +85,10 @@ def publisher_of(node: Node, topic: str) -> str:
 def _not_found(missing: Sequence[str], running: Sequence[str]) -> str:
     who = f'no inference_node of {", ".join(missing)}' if missing else 'no robot'
     domain = os.environ.get('ROS_DOMAIN_ID') or '0'
-    advice = 'start the robots with `swarm up`, or run a detector here with --model'
+    advice = (
+        'start the robots with `swarm up`, or run a detector here with --model; robots on other '
+        'machines need ROS_AUTOMATIC_DISCOVERY_RANGE=SUBNET, and `swarm doctor` looks for the cause'
+    )
     if running:
         advice = f'these robots do: {", ".join(running)}'
     return f'{who} listens to images or scans on ROS_DOMAIN_ID {domain}; {advice}'

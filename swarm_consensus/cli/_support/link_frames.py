@@ -12,7 +12,7 @@ import threading
 import time
 
 from swarm_consensus.core.cli.printing import escaped
-from swarm_consensus.core.cli.silence import SILENCE_S
+from swarm_consensus.core.cli.silence import SILENCE_S, silence_hint
 from swarm_consensus.core.link.port import link_settings, open_carrier
 from swarm_consensus.core.link.search import described
 from swarm_consensus.core.runtime.events import FrameArrived
@@ -33,10 +33,10 @@ class LinkFrames:
         names = [robot.name for robot in swarm.robots]
         values = {**swarm.robots[0].consensus, 'swarm': swarm.name, 'robots': names}
         self._link = open_carrier(replace(link_settings(values, 'listener'), network=swarm.network))
-        self._name = described(swarm.network)
+        self._hint = silence_hint(swarm)
         self._silent_since_s: float | None = time.monotonic()
         self._reported: tuple[str, ...] = ()
-        _report(f'listening on {self._name}')
+        _report(f'listening on {described(swarm.network)}')
 
     def close(self) -> None:
         """Leave the link."""
@@ -50,7 +50,7 @@ class LinkFrames:
         if frames:
             self._silent_since_s = None
         elif self._silent_since_s and time.monotonic() - self._silent_since_s > SILENCE_S:
-            problems += (f'no robot is heard on {self._name}',)
+            problems += (f'no robot is heard; {self._hint}',)
         for problem in problems:
             if problem not in self._reported:
                 _report(problem)

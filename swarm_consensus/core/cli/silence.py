@@ -1,4 +1,4 @@
-"""Warning for listening verbs that receive nothing, so that empty output is no surprise."""
+"""Tells the user of a verb that hears no robot where it has looked, and what to try."""
 
 from __future__ import annotations
 
@@ -6,29 +6,55 @@ from collections.abc import Callable
 import os
 import sys
 import threading
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.settings.swarm import Swarm
 
 SILENCE_S = 5.0
 
 
-def warn_of_silence(heard: Callable[[], object], topics: str) -> threading.Timer:
+def silence_hint(swarm: Swarm | None = None) -> str:
+    """
+    Return the settings that may keep this process from hearing robots.
+
+    :param swarm: the swarm.yaml that the verb was given; None if it uses the environment.
+    """
+    if swarm is not None:
+        # Imported late, so that `swarm --help` does not wait for it.
+        from swarm_consensus.core.link.search import described, described_reach
+
+        network = swarm.network
+        return (
+            f'the robots must use {described(network)} with {described_reach(network)} too; '
+            f'`swarm doctor {swarm.file}` looks for the cause'
+        )
+    reach = os.environ.get('ROS_AUTOMATIC_DISCOVERY_RANGE') or 'SUBNET'
+    fix = 'give the swarm.yaml of the robots'
+    if reach.upper() == 'LOCALHOST' and not os.environ.get('ROS_STATIC_PEERS'):
+        reach += ' (only this machine)'
+        fix += ', or set SUBNET'
+    return (
+        f'ROS_DOMAIN_ID is {os.environ.get("ROS_DOMAIN_ID") or 0} and '
+        f'ROS_AUTOMATIC_DISCOVERY_RANGE is {reach}: {fix}; `swarm doctor` looks for the cause'
+    )
+
+
+def warn_of_silence(
+    heard: Callable[[], object], topics: str, swarm: Swarm | None = None
+) -> threading.Timer:
     """
     Start a timer that warns if nothing is received; the caller must cancel it.
 
     :param heard: returns whether anything was received.
     :param topics: topics that the verb subscribes to.
+    :param swarm: as for `silence_hint`.
     """
 
     def look() -> None:
         if not heard():
-            domain = os.environ.get('ROS_DOMAIN_ID') or '0'
-            reach = os.environ.get('ROS_AUTOMATIC_DISCOVERY_RANGE')
-            print(
-                f'no robot is heard on {topics}, on ROS_DOMAIN_ID {domain} with '
-                f'ROS_AUTOMATIC_DISCOVERY_RANGE {reach}; both must be those of the robots '
-                '(LOCALHOST: on this machine alone)',
-                file=sys.stderr,
-                flush=True,
-            )
+            text = f'no robot is heard on {topics}; {silence_hint(swarm)}'
+            print(text, file=sys.stderr, flush=True)
 
     timer = threading.Timer(SILENCE_S, look)
     timer.daemon = True

@@ -35,7 +35,7 @@ def described(network: NetworkSettings) -> str:
     return f'`link: {network.link}` in domain {link_domain(network)}'
 
 
-def _reach(network: NetworkSettings) -> str:
+def described_reach(network: NetworkSettings) -> str:
     """Return the setting that determines where a link looks for robots."""
     if network.zenoh_config:
         return network.zenoh_config
@@ -121,8 +121,8 @@ class LinkSearch:
             )
         if overdue and len(heard) == 1:
             return (
-                f'no robot is heard on {own} with {_reach(settings.network)}: they are off or out '
-                'of range, or `network` differs in their swarm.yaml',
+                f'no robot is heard on {own} with {described_reach(settings.network)}: they are '
+                'off or out of range, or `network` differs in their swarm.yaml',
             )
         return ()
 

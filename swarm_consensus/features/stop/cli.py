@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from swarm_consensus.cli.asking import add_file_arguments
 from swarm_consensus.core.cli.arguments import seconds
 from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.cli.silence import silence_hint
 
 if TYPE_CHECKING:
     from swarm_consensus.client import FleetMotion
@@ -105,8 +106,7 @@ def _tell_all(
     if domain != domains[0]:
         print('the station reaches no robot; a robot on this host has answered', file=sys.stderr)
     if not results:
-        hint = '; is ROS_DOMAIN_ID that of the robots?' if arguments.described is None else ''
-        print(f'no robot is found{hint}', file=sys.stderr)
+        print(f'no robot is found; {silence_hint(arguments.described)}', file=sys.stderr)
     return {
         namespace: each if isinstance(each, FleetMotion) else FleetMotion(False, str(each))
         for namespace, each in results.items()

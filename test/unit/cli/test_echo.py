@@ -116,7 +116,7 @@ def test_who_hears_nobody_is_told_where_it_listens(
     for heard in (1, 0):
         _silence.warn_of_silence(lambda heard=heard: heard, '/frames').join()
         said = capsys.readouterr().err
-        assert ('no robot is heard on /frames, on ROS_DOMAIN_ID 77' in said) == (not heard)
+        assert ('no robot is heard on /frames; ROS_DOMAIN_ID is 77' in said) == (not heard)
 
 
 def test_what_is_not_a_frame_of_ours_is_said_to_be_so() -> None:

@@ -10,6 +10,7 @@ import zenoh
 
 from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.link.zenoh import config
+from swarm_consensus.core.link.zenoh.addresses import router_endpoints
 from swarm_consensus.core.link.zenoh.certificates import certificate_files, date_problem
 
 SCOUT_S = 0.2
@@ -25,7 +26,7 @@ def connection_problems(
     if network.interface and not addresses:
         yield f'network.interface is {network.interface}, which is down or has no IPv4 address'
         return
-    kind, endpoints = 'router', config.router_endpoints(network)
+    kind, endpoints = 'router', router_endpoints(network)
     if network.zenoh_config:
         kind, endpoints = 'endpoint', config.file_endpoints(network)
     elif not endpoints:

@@ -16,6 +16,14 @@ from typing import Any
 import zenoh
 
 from swarm_consensus.core.link.settings import LinkSettings
+from swarm_consensus.core.link.zenoh.addresses import (
+    LISTENING_PORT,
+    LOOPBACK_GROUP,
+    SCOUTING_PORT,
+    SUBNET_GROUP,
+    TLS_PROTOCOLS,
+    router_endpoints,
+)
 from swarm_consensus.core.link.zenoh.certificates import certificate_files
 from swarm_consensus.core.processes.domains import link_domain
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
@@ -24,18 +32,11 @@ from swarm_consensus.core.settings.network_parameters import NetworkSettings
 Options = dict[str, Any]
 
 KEY_ROOT = 'swarm'
-TLS_PROTOCOLS = ('tls', 'quic')
 LOOPBACK = '127.0.0.1'
-# UDP ports of link domain 0. Those of all domains are below the ports of DDS.
-SCOUTING_PORT, LISTENING_PORT = 6800, 7100
-# Loopback has its own group: a socket also receives what others have joined on other interfaces.
-SUBNET_GROUP, LOOPBACK_GROUP = '224.0.0.224', '239.255.74.46'
-ROUTER_PORT = 7447
 CONNECT_TIMEOUT_MS = 4000
 # The maximum is below the idle timeout of QUIC, 30 s.
 LEASE_S_MIN, LEASE_S_MAX = 4, 25
 
-_ROUTER = re.compile(r'(?:(\w+)/)?([\w.-]+|\[[\da-fA-F:.]+\])(?::(\d{1,5}))?([?#].*)?')
 _QUEUES = ('real_time', 'interactive_high', 'interactive_low', 'data', 'background')
 _COMMON: Options = {
     'open/return_conditions': {'connect_scouted': False, 'declares': False},
@@ -110,33 +111,6 @@ def _peer_endpoint(network: NetworkSettings, host: str, port: int) -> str:
     # `udp` with `rel=1` is QUIC without encryption.
     start = f'quic/{address}?' if network.certificates else f'udp/{address}?rel=1;'
     return f'{start}mixed_rel=1;multistream=0'
-
-
-def router_endpoints(network: NetworkSettings) -> list[str]:
-    """
-    Return the endpoints of `routers`, whose protocol and port are optional.
-
-    :raises ValueError: a router is invalid, or its protocol contradicts `certificates`.
-    """
-    endpoints = []
-    for router in network.routers:
-        found = _ROUTER.fullmatch(router)
-        protocol, host, port, rest = found.groups('') if found else ('',) * 4
-        if not host or protocol not in ('', 'tcp', 'udp', *TLS_PROTOCOLS) or int(port or 0) >> 16:
-            raise ValueError(
-                f'network.routers: "{router}" is invalid; write `host`, `host:port`, or an '
-                'endpoint of Zenoh such as `quic/host:7447?mixed_rel=1`'
-            )
-        protocol = protocol or ('tls' if network.certificates else 'tcp')
-        if protocol in TLS_PROTOCOLS and not network.certificates:
-            raise ValueError(f'network.routers: "{router}" uses TLS; set network.certificates')
-        if protocol not in TLS_PROTOCOLS and network.certificates:
-            raise ValueError(
-                f'network.routers: "{router}" is not encrypted, but network.certificates is set; '
-                'use `tls/` or `quic/`'
-            )
-        endpoints.append(f'{protocol}/{host}:{port or ROUTER_PORT}{rest}')
-    return endpoints
 
 
 def uses_tls(endpoint: str) -> bool:

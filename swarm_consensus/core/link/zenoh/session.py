@@ -16,6 +16,7 @@ import zenoh
 
 from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.link.zenoh import config
+from swarm_consensus.core.link.zenoh.addresses import router_endpoints
 from swarm_consensus.core.link.zenoh.causes import connection_problems
 from swarm_consensus.core.ros.host_addresses import interface_addresses
 
@@ -128,7 +129,7 @@ class SessionKeeper:
 
     def _open_client(self) -> zenoh.Session | None:
         """Connect to the first router that accepts this member."""
-        for router in config.router_endpoints(self._settings.network):
+        for router in router_endpoints(self._settings.network):
             options = config.client_options(router)
             try:
                 session = zenoh.open(config.session_config(self._settings, options))

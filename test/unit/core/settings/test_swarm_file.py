@@ -89,6 +89,7 @@ def test_robot_has_the_settings_for_all_and_its_own_above_them(tmp_path: Path) -
         '  - scout\n'
         '  - name: carrier\n'
         '    namespace: fleet/carrier\n'
+        '    host: carrier.local\n'
         '    consensus: {weight: 0.5}\n'
         '    inference: {rate_max: 5 Hz}\n'
         '  - {name: base, inference: []}\n'
@@ -107,6 +108,7 @@ def test_robot_has_the_settings_for_all_and_its_own_above_them(tmp_path: Path) -
     assert scout.consensus == {'weight': 2.0, 'tick': 0.01}
     assert carrier.consensus == {'weight': 0.5, 'tick': 0.01}
     assert carrier.namespace == '/fleet/carrier'
+    assert (scout.host, carrier.host) == ('', 'carrier.local')
     model = str(tmp_path / 'a.onnx')
     assert [node.name for node in scout.inference] == ['inference_node']
     assert scout.inference[0].parameters == {'subject': 'sign', 'model': model}

@@ -354,6 +354,10 @@ CASES = {
         'swarm.yaml:3: robots[0].namespace is "/fleet/1st", but must be words of letters, digits '
         'and `_`, none beginning with a digit, joined by `/`; "/fleet/_1st" would do',
     ),
+    'host': (
+        'swarm: team\nrobots:\n  - {name: a, host: 10.0.0.0/24}\nsubjects: {sign: {}}\n',
+        'swarm.yaml:3: robots[0].host is "10.0.0.0/24", but must be a host name or an IPv4 address',
+    ),
     'name of a subject': (
         'swarm: team\nrobots: 1\nsubjects:\n  road.sign: {}\n',
         'swarm.yaml:4: subjects.road.sign is "road.sign", but must be words of letters, digits, '
