@@ -10,7 +10,6 @@ from swarm_consensus.cli._support.models import try_models
 from swarm_consensus.cli._support.validation import validate_nodes
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.cli.input import PICTURE_FILE, read_file
-from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.domains import domain_for, link_domain
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.processes.parameter_file import parameter_yaml
@@ -18,9 +17,9 @@ from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.problems import Problem, SwarmFileError
 from swarm_consensus.core.settings.schema import schemas
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.labels import abridged
+from swarm_consensus.operations.file_findings import check_findings, start_warnings, warning_line
 from swarm_consensus.simulation.node.simulated import simulated
 
 GROUP = 'set up'
@@ -70,20 +69,11 @@ def run(arguments: argparse.Namespace) -> int:
         return 2
     for line in (*_summary(swarm, specs), *(f'  {told}' for told in models.told)):
         print(line)
-    warnings = middleware.warnings(swarm.network, len(specs), len(swarm.robots))
-    warnings += filter(None, [middleware.unasked(swarm.network)])
-    warnings += rule_warnings(swarm)
-    if swarm.network.certificates:
-        from swarm_consensus.core.link.zenoh.checks import date_warnings
-
-        warnings += date_warnings(swarm.network.certificates, {spec.robot for spec in specs})
-    if swarm.keys_folder and swarm.network.link == 'shared':
-        warnings.append(
-            f'{swarm.file.name}: warning: the keys protect frames, but services are open: on a '
-            'shared graph, any program that reaches a robot can release a stop, change the members '
-            'and read private data; set `network: {link: private}`'
-        )
-    for warning in warnings:
+    findings = check_findings(swarm, {spec.robot for spec in specs})
+    for warning in (
+        *start_warnings(swarm, len(specs)),
+        *(warning_line(swarm, x) for x in findings),
+    ):
         print(warning, file=sys.stderr)
     if arguments.nodes:
         for spec in specs:

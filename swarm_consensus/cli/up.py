@@ -28,7 +28,6 @@ from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.cli.arguments import file_name, seconds
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.graph.renaming import resolved
-from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.log_file import LogFile
 from swarm_consensus.core.processes.node_commands import node_commands
@@ -46,9 +45,9 @@ from swarm_consensus.core.processes.supervisor import Supervisor
 from swarm_consensus.core.settings.compose import compose, members_command
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.manifest import INFERENCE_NODE
+from swarm_consensus.operations.file_findings import start_warnings
 from swarm_consensus.views.view_spec import compose_view
 
 if TYPE_CHECKING:
@@ -271,9 +270,7 @@ class _Run:
         before = {number: signal.signal(number, self._on_signal) for number in numbers}
         try:
             with self._supervisor:
-                network, robots = self._swarm.network, len(self._swarm.robots)
-                warnings = middleware.warnings(network, len(self._specs), robots)
-                for warning in (*warnings, *rule_warnings(self._swarm)):
+                for warning in start_warnings(self._swarm, len(self._specs)):
                     self._console.say(warning, 'warn')
                 self._supervisor.start()
                 self._say_ready()

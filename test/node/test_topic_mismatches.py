@@ -65,7 +65,7 @@ def test_mismatches_are_reported_in_both_directions_until_they_end(
         status = reports[-1].status[0]
         assert (status.level, status.name) == (DiagnosticStatus.WARN, '/own: topics')
         node.destroy_subscription(own[0])
-        probe.wait_for(lambda: len(reports[-1].status[0].values) == 3)
+        probe.wait_for(lambda: len(reports[-1].status[0].values) == 4)
     probe.wait_for(lambda: reports[-1].status[0].level == DiagnosticStatus.OK)
     node.trigger_deactivate()
     assert not list(node.timers)

@@ -24,7 +24,6 @@ from launch.substitutions import LaunchConfiguration
 from launch_ros.actions import Node
 
 from swarm_consensus.cli._support.validation import require_valid
-from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.processes.parameter_file import (
@@ -35,8 +34,8 @@ from swarm_consensus.core.processes.parameter_file import (
 )
 from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.operations.file_findings import start_warnings
 from swarm_consensus.views.settings import ViewSettings
 from swarm_consensus.views.view_spec import compose_view
 
@@ -107,9 +106,7 @@ def actions_of(
     if argument(context, 'view') == 'true':
         specs.append(compose_view(swarm, use_sim_time=use_sim_time))
         actions.append(_frame_of_markers(environment))
-    warnings = middleware.warnings(swarm.network, len(specs), len(swarm.robots))
-    warnings += rule_warnings(swarm)
-    actions += [LogInfo(msg=warning) for warning in warnings]
+    actions += [LogInfo(msg=warning) for warning in start_warnings(swarm, len(specs))]
     for spec in specs:
         node = _node(prepare(spec, directory), argument(context, 'log_level'), respawn)
         actions += [node, _on_exit(node, spec.full_name, respawn, spec.essential)]

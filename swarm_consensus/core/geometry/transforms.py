@@ -9,6 +9,8 @@ detects when time restarts.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+import difflib
+from functools import lru_cache
 import math
 
 from swarm_consensus.core.base.problems import PerceptionError
@@ -153,6 +155,11 @@ class TransformBuffer:
             found.append(parent)
         return found
 
+    def nearest_frames(self, frame: str) -> str:
+        """Return a hint to append to a message: the known frames most like an unknown one."""
+        known = {*self._links, *(link.newest.parent for link in self._links.values())}
+        return f'; the nearest frames are {_nearest(frame, frozenset(known))}' if known else ''
+
     def _check_parent(self, parent: str, child: str) -> None:
         """Check that a frame can be added to the tree or moved to another parent."""
         if not parent or not child:
@@ -218,7 +225,8 @@ class TransformBuffer:
         parents = {link.newest.parent for link in self._links.values()}
         unknown = [chain[0] for chain in (up, down) if len(chain) == 1 and chain[0] not in parents]
         if unknown:
-            return f'nothing was heard of {" and ".join(unknown)} on {self.topics}'
+            hint = self.nearest_frames(unknown[0])
+            return f'nothing was heard of {" and ".join(unknown)} on {self.topics}{hint}'
         return (
             f'they are in two trees, below {up[-1]} and {down[-1]}, and no transform on '
             f'{self.topics} connects them'
@@ -228,6 +236,12 @@ class TransformBuffer:
 def is_named(frame: str, name: str) -> bool:
     """Return whether a frame has a given REP 105 name, with or without a robot prefix."""
     return frame == name or frame.endswith((f'/{name}', f'_{name}'))
+
+
+# Cached, since a missing frame is looked up for each detection.
+@lru_cache(maxsize=16)
+def _nearest(frame: str, known: frozenset[str]) -> str:
+    return ', '.join(difflib.get_close_matches(frame, sorted(known), 3, 0.0))
 
 
 def _bad(text: str) -> PerceptionError:

@@ -11,11 +11,13 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import ClassVar
 
-from diagnostic_msgs.msg import DiagnosticArray
+from diagnostic_msgs.msg import DiagnosticArray, KeyValue
 
 from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.health.machine import MACHINE, MachineWatch
 from swarm_consensus.core.health.robot import robot_findings
 from swarm_consensus.core.node.consensus_diagnostics import diagnosis
+from swarm_consensus.core.node.consensus_settings import folder_from
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros import convert
 from swarm_consensus.core.ros.host_addresses import AddressWatch
@@ -23,6 +25,7 @@ from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.core.runtime.events import Misbehaved, RobotStatus, StatusReport
+from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.msg import Misbehaviour, RadioStatus, SwarmStatus
 
 DIAGNOSTICS_DEPTH = 10
@@ -44,6 +47,8 @@ class StatusTopics(NodePart):
         self._link_problems = context.link_problems
         self._findings_of_parts = context.findings
         self._observers = context.status_observers
+        self._values = context.values
+        context.findings.append(lambda: self._machine.findings())
         self._logged: tuple[str, ...] = ()
         self._status: RobotStatus | None = None
         self._watch: AddressWatch | None = None
@@ -58,10 +63,15 @@ class StatusTopics(NodePart):
         )
 
     def begin(self, driver: Driver) -> None:
-        """Watch the addresses of this host."""
+        """Watch the disk and the addresses of this host."""
         super().begin(driver)
+        self._machine: MachineWatch = MachineWatch(folder_from(self._values))
         if self._watches_addresses:
             self._watch = self._node.watch_addresses(self._is_alone, 'no other robot is heard')
+
+    def wrap_storage(self, storage: Storage) -> Storage:
+        """Measure the writes."""
+        return self._machine.timed(storage)
 
     def end(self) -> None:
         """Stop watching the host addresses."""
@@ -120,6 +130,7 @@ class StatusTopics(NodePart):
         if self._diagnostics.get_subscription_count():
             name = self._node.get_fully_qualified_name()
             status = diagnosis(output.status, name, name_conflicts.conflict, problems)
+            status.values.append(KeyValue(key=MACHINE, value=self._machine.report().to_text()))
             array = DiagnosticArray(status=[status])
             array.header.stamp = stamp
             self._diagnostics.publish(array)

@@ -74,14 +74,12 @@ RECEIVE_BUFFER_BYTES = 4 << 20
 PEER_PARTICIPANTS = 32
 # A node whose graph stays on the robot asks all ports of its domain, since it has no multicast.
 _DOMAIN_PARTICIPANTS = 120
-_LIMITS = ('core/wmem_max', 'ipv4/neigh/default/unres_qlen_bytes')
-_SYSCTL = Path('/proc/sys/net')
 
 # With LOCALHOST, Fast DDS discovers at most this many participants per host, because it probes only
 # their ports. Any further ones never discover each other.
 LOCALHOST_PARTICIPANTS_MAX = 32
 # The default middleware of ROS.
-_ROS_DEFAULT = 'rmw_fastrtps_cpp'
+ROS_DEFAULT = 'rmw_fastrtps_cpp'
 _WITH_FASTDDS = ('default', 'rmw_fastrtps_cpp')
 _WITH_CYCLONE = ('default', 'rmw_cyclonedds_cpp')
 
@@ -112,7 +110,7 @@ def in_use(network: NetworkSettings) -> str:
     """Return the middleware of the nodes."""
     if network.middleware != 'default':
         return network.middleware
-    return os.environ.get('RMW_IMPLEMENTATION') or _ROS_DEFAULT
+    return os.environ.get('RMW_IMPLEMENTATION') or ROS_DEFAULT
 
 
 def of_graph(network: NetworkSettings) -> NetworkSettings:
@@ -241,7 +239,7 @@ def _reaches_out(network: NetworkSettings) -> bool:
     return network.discovery in ('subnet', 'system_default')
 
 
-def _stays_here(network: NetworkSettings) -> bool:
+def stays_here(network: NetworkSettings) -> bool:
     """Return whether all traffic stays on this host."""
     return network.discovery in ('localhost', 'off') and not network.static_peers
 
@@ -250,7 +248,7 @@ def _announcement_s(network: NetworkSettings, robots: int) -> float:
     """Return the period of a participant's discovery announcements, s."""
     if network.static_peers:
         return ANNOUNCEMENT_S_MAX
-    least = ANNOUNCEMENT_S_MIN_LOCALHOST if _stays_here(network) else ANNOUNCEMENT_S_MIN
+    least = ANNOUNCEMENT_S_MIN_LOCALHOST if stays_here(network) else ANNOUNCEMENT_S_MIN
     return min(max(ANNOUNCEMENT_S_EACH * robots, least), ANNOUNCEMENT_S_MAX)
 
 
@@ -270,77 +268,10 @@ def _profile_variables() -> tuple[str, ...]:
     return FASTDDS_PROFILES[:1] if major >= _KILTED_RCLPY else FASTDDS_PROFILES[1:]
 
 
-def warnings(
-    network: NetworkSettings, nodes: int, robots: int, sysctl: Path = _SYSCTL
-) -> list[str]:
-    """
-    Return warnings about this machine's limits and middleware for a swarm, each with its fix.
-
-    :param nodes: number of nodes on this machine.
-    :param robots: number of robots in the whole swarm.
-    :param sysctl: directory that exposes the kernel's network limits.
-    """
-    found = _crowded(network, nodes), _cramped(network, robots, sysctl), _routed(network)
-    return [text for text in found if text]
-
-
-def unasked(network: NetworkSettings, environ: Mapping[str, str] = os.environ) -> str:
-    """Return a hint if this shell's middleware cannot call the robots' services, or ''."""
-    theirs, ours = network.middleware, environ.get('RMW_IMPLEMENTATION') or _ROS_DEFAULT
-    if theirs == 'default' or theirs.removesuffix('_cpp') in ours:
-        return ''
-    return (
-        f'robots use {theirs}, and take no requests of {ours}, as programs of this shell have it: '
-        f'`export RMW_IMPLEMENTATION={theirs}`'
-    )
-
-
-def _cramped(network: NetworkSettings, robots: int, sysctl: Path) -> str:
-    """Return a hint if unreachable robots could block traffic to reachable ones, or ''."""
-    if _stays_here(network) or network.link == 'zenoh':
-        return ''
-    try:
-        granted, kept = (int((sysctl / name).read_text()) for name in _LIMITS)
-    except OSError:
-        # The limits are unknown outside Linux and in containers that hide them.
-        return ''
-    room, needed = 2 * min(granted, SEND_BUFFER_BYTES), (robots - 1) * kept
-    if needed <= room or granted >= SEND_BUFFER_BYTES:
-        return ''
-    return (
-        f'with {room // kept} robots or more out of reach this machine would lose, for seconds, '
-        f'what it sends to those in reach: `sysctl -w net.core.wmem_max={-(-needed // 2)}` makes '
-        f'room for a swarm of {robots} (now {granted})'
-    )
-
-
-def _routed(network: NetworkSettings) -> str:
-    """Return a hint if a Zenoh router, and not swarm.yaml, decides who reaches the graph, or ''."""
-    if in_use(network) != 'rmw_zenoh_cpp':
-        return ''
-    if network.link == 'shared' and not _stays_here(network):
-        return (
-            'rmw_zenoh_cpp ignores `discovery`, `static_peers` and `interface`: connect the '
-            'routers of the robots, or set `network: {link: private}`'
-        )
-    return (
-        'with rmw_zenoh_cpp the graph does not stay on this machine: its router accepts every host '
-        'on port 7447, unless it starts with '
-        '`ZENOH_CONFIG_OVERRIDE=\'listen/endpoints=["tcp/localhost:7447"]\'`'
-    )
-
-
-def _crowded(network: NetworkSettings, nodes: int) -> str:
-    """Return a hint if this machine has too many nodes for discovery to work, or ''."""
+def limits_participants(network: NetworkSettings) -> bool:
+    """Return whether `LOCALHOST_PARTICIPANTS_MAX` applies."""
     at_risk = network.discovery == 'localhost' and not _loopback_profile(network)
-    if not at_risk or network.link != 'shared' or network.middleware not in _WITH_FASTDDS:
-        return ''
-    if nodes < LOCALHOST_PARTICIPANTS_MAX:
-        return ''
-    return (
-        f'{nodes} nodes on this machine: with `discovery: localhost` Fast DDS connects '
-        f'{LOCALHOST_PARTICIPANTS_MAX} at most; set `network: {{transport: udp}}`'
-    )
+    return at_risk and network.link == 'shared' and network.middleware in _WITH_FASTDDS
 
 
 def _loopback_profile(network: NetworkSettings) -> bool:
@@ -394,7 +325,7 @@ def _discovery(network: NetworkSettings, robots: int) -> str:
         peers = network.static_peers or os.environ.get('ROS_STATIC_PEERS')
         if robots > UNICAST_ROBOTS_MAX and network.discovery == 'subnet' and not peers:
             text += '        <avoid_builtin_multicast>false</avoid_builtin_multicast>\n'
-        elif not _stays_here(network):
+        elif not stays_here(network):
             stretched_s = min(robots**2 / ANNOUNCEMENTS_PER_S, UNICAST_ANNOUNCEMENT_S_MAX)
             period_s = max(period_s, stretched_s)
         whole, part = divmod(round(period_s * 1e9), 1_000_000_000)

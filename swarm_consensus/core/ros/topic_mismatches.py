@@ -23,12 +23,16 @@ from rclpy.publisher import Publisher
 from rclpy.qos import QoSCompatibility, qos_check_compatible
 from rclpy.subscription import Subscription
 
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.ros.silent_topics import findings_value
+
 PERIOD_S = 2.0
 # Average CPU time for graph queries in one period.
 BUDGET_S = 0.002
 # Grace period for endpoints that adapt to their peers.
 GRACE_S = 3.0
 DIAGNOSTICS_DEPTH = 10
+_QOS = 'incompatible QoS:'
 
 # The name of a topic before remapping, and whether the node subscribes to it.
 _Key = tuple[str, bool]
@@ -106,6 +110,8 @@ class TopicMismatches:
             hardware_id=node.get_namespace().strip('/'),
             values=[KeyValue(key=f'mismatch {n}', value=text) for n, text in enumerate(texts, 1)],
         )
+        if texts:
+            status.values.append(findings_value(map(_finding, texts)))
         array = DiagnosticArray(status=[status])
         array.header.stamp = node.get_clock().now().to_msg()
         self._publisher.publish(array)
@@ -146,6 +152,13 @@ def mismatches(node: Node, endpoint: Publisher | Subscription) -> list[str]:
     return found
 
 
+def _finding(mismatch: str) -> Finding:
+    if _QOS in mismatch:
+        fix = 'let the publisher offer at least what the subscription requests'
+        return Finding('topic-qos', mismatch, fix)
+    return Finding('topic-type', mismatch, 'change the type at one end, or choose another topic')
+
+
 def _node_name(info: Any) -> str:
     return f'{info.node_namespace.rstrip("/")}/{info.node_name}'
 
@@ -157,4 +170,4 @@ def _incompatibility(publisher: Any, subscription: Any) -> str:
     verdict, reason = qos_check_compatible(publisher.qos_profile, subscription.qos_profile)
     if verdict != QoSCompatibility.ERROR:
         return ''
-    return f'incompatible QoS:{reason.replace("ERROR:", "").rstrip(";")}'
+    return f'{_QOS}{reason.replace("ERROR:", "").rstrip(";")}'

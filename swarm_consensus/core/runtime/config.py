@@ -135,9 +135,8 @@ class RuntimeConfig(ConsensusSettings):
     @property
     def _least_rate(self) -> int:
         """Return the minimum byte budget that a leader needs."""
-        name_bytes = self.name_bytes
-        heartbeat = wire_bytes(name_bytes, 0, HEARTBEAT_BYTES + name_bytes, 0)
-        return max(RATE_MIN, 2 * heartbeat * SECOND // (self.tick_ns * self.heartbeat_ticks))
+        period_ns = self.tick_ns * self.heartbeat_ticks
+        return max(RATE_MIN, heartbeat_rate(self.name_bytes, period_ns, 2))
 
     def _check_budget(self) -> None:
         if min(self.linger_ns, self.compress_min_bytes) < 0:
@@ -168,3 +167,8 @@ class RuntimeConfig(ConsensusSettings):
                 f'with frame_bytes_max {self.frame_bytes_max} and bytes_per_second '
                 f'{self.bytes_per_second}, or the largest frame could never leave'
             )
+
+
+def heartbeat_rate(name_bytes: int, period_ns: int, robots: int) -> int:
+    """Return the bytes per second that the heartbeats of a leader to so many robots take."""
+    return robots * wire_bytes(name_bytes, 0, HEARTBEAT_BYTES + name_bytes, 0) * SECOND // period_ns

@@ -47,10 +47,19 @@ def check_draft(draft: SwarmDraft) -> list[Problem]:
     return [problem for check in checks for problem in check(draft)]
 
 
+def doubtful_settings(swarm: Swarm) -> list[str]:
+    """Describe each setting that is valid but probably mistaken."""
+    return [each for schema in schemas() for each in schema.warnings(swarm)]
+
+
+def file_warning(swarm: Swarm, text: str) -> str:
+    """Return a warning about the file as a line to print."""
+    return f'{swarm.file.name}: warning: {text}'
+
+
 def rule_warnings(swarm: Swarm) -> list[str]:
-    """Return a warning for each setting that is valid but probably mistaken."""
-    found = (each for schema in schemas() for each in schema.warnings(swarm))
-    return [f'{swarm.file.name}: warning: {each}' for each in found]
+    """Return the `doubtful_settings` as lines to print."""
+    return [file_warning(swarm, each) for each in doubtful_settings(swarm)]
 
 
 def check_files(

@@ -34,6 +34,7 @@ from swarm_consensus.core.ros.inference_status import inference_status
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
+from swarm_consensus.core.ros.silent_topics import SilentTopics, findings_value
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.features.agents.judge.endpoint import ChatEndpoint
 from swarm_consensus.features.agents.judge.judge import EndpointError, Judge
@@ -117,6 +118,7 @@ class AgentNode(ManagedNode):
         group = MutuallyExclusiveCallbackGroup()
         self._beliefs = self._advertise(Belief, 'belief')
         self._states = self._advertise(DiagnosticStatus, 'inference_status')
+        self._silent_topics = SilentTopics(self)
         self._diagnostics = self._advertise(DiagnosticArray, '/diagnostics', overridable=False)
         if values['input'] != 'none':
             self._camera = SensorSubscription(
@@ -238,7 +240,7 @@ class AgentNode(ManagedNode):
     def _report(self) -> None:
         if self._camera is not None:
             self._camera.follow_publishers()
-        learner = self._learner
+        learner, values = self._learner, []
         level, message = DiagnosticStatus.OK, self._last or 'asks the model'
         if self._trouble:
             level, message = DiagnosticStatus.ERROR, f'no evidence: {self._trouble}'
@@ -247,6 +249,7 @@ class AgentNode(ManagedNode):
             message = f'learns from examples: {learner.learned} of {self._examples}'
         elif self._camera is not None and not (self._last or self._busy):
             level, message = DiagnosticStatus.STALE, f'no picture on {self._camera.topic_name}'
+            values = [findings_value([self._silent_topics.finding(self._camera.topic_name)])]
         status = DiagnosticStatus(
             level=level,
             name=f'{self.get_fully_qualified_name().lstrip("/")}: judge of {self._subject}',
@@ -256,6 +259,7 @@ class AgentNode(ManagedNode):
                 KeyValue(key='examples', value=str(self._examples)),
                 KeyValue(key='examples_right', value=str(learner.right)),
                 KeyValue(key='unsupported_parameters', value=', '.join(self._model.unsupported)),
+                *values,
             ],
         )
         array_message = DiagnosticArray(status=[status])

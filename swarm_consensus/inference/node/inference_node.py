@@ -27,6 +27,7 @@ from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
+from swarm_consensus.core.ros.silent_topics import SilentTopics, findings_value
 from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.inference.adoption import AdoptionAttempt
 from swarm_consensus.inference.errors import (
@@ -213,6 +214,7 @@ class InferenceNode(ManagedNode):
             DIAGNOSTICS_DEPTH,
             qos_overriding_options=QoSOverridingOptions.with_default_policies(),
         )
+        self._silent_topics = SilentTopics(self)
         self._diagnostics = Diagnostics(
             self.get_fully_qualified_name().lstrip('/'),
             self._robot,
@@ -331,6 +333,8 @@ class InferenceNode(ManagedNode):
         status = self._diagnostics.status(report)
         if self._diagnostics_publisher.get_subscription_count():
             status.values = numbers(report)
+            if status.level == DiagnosticStatus.STALE:
+                status.values.append(findings_value([self._silent_topics.finding(report.topic)]))
             message = DiagnosticArray(status=[status])
             message.header.stamp = self.get_clock().now().to_msg()
             self._diagnostics_publisher.publish(message)

@@ -9,8 +9,12 @@ from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 from rclpy.node import Node
 
 from swarm_consensus.core.base.problems import Problems
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.ros.silent_topics import SilentTopics, findings_value, missing_transform
 
 REMINDER_S = 300.0
+# Detections that fail for these reasons lack the message of another topic.
+_LACKING = frozenset({'no_camera_info', 'no_depth_picture', 'no_scan', 'no_cloud'})
 
 
 class PerceptionDiagnostics:
@@ -39,6 +43,7 @@ class PerceptionDiagnostics:
         self._unseen = Problems() if unseen is None else unseen
         self._before: dict[int, dict[str, int]] = {}
         self._used = 0
+        self._silent_topics = SilentTopics(node)
         # When a reason of each counter was last logged.
         self._said: dict[str, float] = {}
 
@@ -89,9 +94,19 @@ class PerceptionDiagnostics:
                 KeyValue(key=key, value=str(value)) for key, value in {**values, **counts}.items()
             ],
         )
+        if findings := self._findings(reasons, silent):
+            status.values.append(findings_value(findings))
         array = DiagnosticArray(status=[status])
         array.header.stamp = self._node.get_clock().now().to_msg()
         return array
+
+    def _findings(self, reasons: Mapping[str, str], silent: Sequence[str]) -> list[Finding]:
+        """Return the findings for those reasons that a topic or a transform explains."""
+        lacking = silent if _LACKING & reasons.keys() else ()
+        findings = [self._silent_topics.finding(topic) for topic in lacking]
+        if 'no_transform' in reasons:
+            findings.append(missing_transform(reasons['no_transform']))
+        return findings
 
     def _new(self, problems: Problems) -> tuple[int, dict[str, str]]:
         """Return the number of new problems since the last report, and reasons by counter."""

@@ -2,18 +2,36 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 from swarm_consensus.core.health.finding import Finding, Severity, merged
 from swarm_consensus.operations.doctor.examination import Examination
+from swarm_consensus.views.values import SwarmView
 
-# These follow from a robot that is absent.
-SYMPTOMS_OF_ABSENCE = frozenset({'no-quorum', 'no-leader', 'thin-quorum'})
+SYMPTOMS_OF_ABSENCE = frozenset({'no-quorum', 'no-leader', 'no-spare-voter'})
+_WITHOUT_EVIDENCE = ('detector-failed', 'beliefs-unused')
+# The symptoms that a cause has on the same robot.
+_SYMPTOMS = {
+    'robot-absent': ('no-progress',),
+    'disk-full': ('no-progress',),
+    'disk-slow': ('no-progress',),
+    'fleet-too-large': ('budget-exceeded',),
+    'node-silent': _WITHOUT_EVIDENCE,
+}
+# These are symptoms if their text names the topic of the cause.
+_SYMPTOMS_OF_TOPIC = {
+    'topic-no-publisher': _WITHOUT_EVIDENCE,
+    'topic-silent': _WITHOUT_EVIDENCE,
+    'topic-type': (*_WITHOUT_EVIDENCE, 'topic-silent'),
+    'topic-qos': (*_WITHOUT_EVIDENCE, 'topic-silent'),
+}
+# These quote the message of a node after so many prefixes. The first is preferred.
+_QUOTING = {'detector-failed': 1, 'beliefs-unused': 0, 'node-problem': 2}
 
 
 def causes(
-    findings: Sequence[Finding], network: Examination, absent: Collection[str], anyone_heard: bool
+    findings: Sequence[Finding], network: Examination, absent: Collection[str], view: SwarmView
 ) -> tuple[Finding, ...]:
     """
     Return the findings without those that only follow from another one.
@@ -21,10 +39,9 @@ def causes(
     :param findings: the findings of all examinations except the network's.
     :param absent: the robots that are expected and not heard.
     """
-    found = [*network.findings, *_unexplained(network.findings, absent, anyone_heard)]
+    found = [*network.findings, *_unexplained(network.findings, absent, view)]
     codes = network.symptoms | (SYMPTOMS_OF_ABSENCE if absent else frozenset())
-    symptoms = merged(each for each in findings if found and each.code in codes)
-    if symptoms:
+    if found and (symptoms := merged(each for each in findings if each.code in codes)):
         # The worst symptom says enough.
         worst = symptoms[0]
         cause = next((each for each in found if set(each.robots) & set(absent)), found[0])
@@ -33,25 +50,54 @@ def causes(
             text=f'{cause.text}; as a result, {worst.text}',
             severity=Severity.ERROR if worst.severity is Severity.ERROR else cause.severity,
         )
-    return merged([*found, *(each for each in findings if not symptoms or each.code not in codes)])
+        findings = [each for each in findings if each.code not in codes]
+    return merged(_without_symptoms([*found, *findings]))
 
 
 def _unexplained(
-    network: Sequence[Finding], absent: Collection[str], anyone_heard: bool
-) -> list[Finding]:
-    """Return a finding for the absent robots that no finding of the network explains."""
+    network: Sequence[Finding], absent: Collection[str], view: SwarmView
+) -> Iterator[Finding]:
+    """Yield the findings of the absent robots that no finding of the network explains."""
     if any(not each.robots and each.severity is Severity.ERROR for each in network):
-        return []
+        return
     explained = {robot for each in network for robot in each.robots}
-    robots = tuple(robot for robot in absent if robot not in explained)
-    if not robots and (anyone_heard or explained):
-        return []
-    return [
-        Finding(
+    anyone = any(row.heard for row in view.robots)
+    severity = Severity.WARNING if anyone else Severity.ERROR
+    # A robot that stands still delivers its latched status, and nothing after it.
+    once = {row.robot for row in view.robots if row.age_s >= 0 and not row.heard} - explained
+    if stopped := tuple(sorted(once & set(absent))):
+        fix = 'see its log; with use_sim_time, a robot stands still unless /clock runs'
+        yield Finding('robot-absent', 'has stopped reporting', fix, severity, stopped)
+    robots = tuple(robot for robot in absent if robot not in explained | once)
+    if robots or not (anyone or explained or stopped):
+        others = f'; these swarms are: {", ".join(view.other_swarms)}' if view.other_swarms else ''
+        yield Finding(
             'robot-absent',
-            'not heard' if anyone_heard or explained else 'no robot is heard',
+            'not heard' if anyone or explained or stopped else f'no robot is heard{others}',
             'start it with `swarm up`; if it runs, run `swarm doctor FILE` on its machine too',
-            Severity.WARNING if anyone_heard else Severity.ERROR,
+            severity,
             robots,
         )
-    ]
+
+
+def _without_symptoms(findings: Sequence[Finding]) -> Iterator[Finding]:
+    """Yield each finding with those of its robots on which no other finding explains it."""
+    for each in findings:
+        found = [cause for cause in findings if _explains(cause, each)]
+        robots = tuple(
+            robot
+            for robot in each.robots
+            if not any(robot in cause.robots or not cause.robots for cause in found)
+        )
+        if robots or not each.robots:
+            yield replace(each, robots=robots)
+
+
+def _explains(cause: Finding, other: Finding) -> bool:
+    if other.code in _SYMPTOMS_OF_TOPIC.get(cause.code, ()):
+        return cause.text.partition(': ')[0] in other.text.replace(':', ' ').split()
+    if cause.code in _QUOTING and other.code in _QUOTING:
+        order = list(_QUOTING)
+        one, two = (x.identity[1].split(': ', _QUOTING[x.code])[-1] for x in (cause, other))
+        return order.index(cause.code) < order.index(other.code) and one == two
+    return other.code in _SYMPTOMS.get(cause.code, ())

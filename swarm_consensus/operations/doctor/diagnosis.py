@@ -2,19 +2,41 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 import time
+from typing import Any
 
+from swarm_consensus.core.decisions.belief_health import listed
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.operations.doctor.causes import causes
-from swarm_consensus.operations.doctor.examination import LISTEN_MIN_S, Scope, absent_robots
+from swarm_consensus.operations.doctor.examination import (
+    LISTEN_MIN_S,
+    Examination,
+    Scope,
+    absent_robots,
+)
+from swarm_consensus.operations.doctor.machines import examine_machines
 from swarm_consensus.operations.doctor.network.examine import examine_network
+from swarm_consensus.operations.doctor.nodes import (
+    examine_nodes,
+    is_of_swarm,
+    silent_nodes,
+    waiting_robots,
+)
+from swarm_consensus.operations.doctor.statuses import NodeStatus, StatusCollector
+from swarm_consensus.operations.file_findings import check_findings, start_findings
 from swarm_consensus.views.live.listener import Listener
 from swarm_consensus.views.values import SwarmView
 
 _POLL_S = 0.2
+# Within this many reports of consensus_node, the slowest status of a robot has arrived too.
+_REPORTS_MIN = 4
+# An election may end these within the time of the doctor.
+_PASSING = ('no-quorum', 'no-leader')
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,29 +44,97 @@ class Diagnosis:
     """
     The result of `swarm doctor`.
 
+    :param swarm: name of the swarm; '' if it is unknown.
+    :param statuses: the diagnostic statuses of each robot that is heard.
     :param unexamined: what could not be examined and why, one line each.
     """
 
+    swarm: str
     view: SwarmView
+    statuses: Mapping[str, Sequence[NodeStatus]]
     findings: tuple[Finding, ...]
     unexamined: tuple[str, ...]
 
+    def to_json(self) -> dict[str, Any]:
+        """Return the output of `--json`."""
+        return {
+            'swarm': self.swarm,
+            'heard': list(self.statuses),
+            'findings': [each.to_json() for each in self.findings],
+            'unexamined': list(self.unexamined),
+        }
 
-def diagnose(swarm: Swarm | None, name: str, deadline_s: float) -> Diagnosis:
+
+def diagnose(
+    swarm: Swarm | None, name: str, deadline_s: float, shell: Mapping[str, str]
+) -> Diagnosis:
     """
     Examine a swarm in the ROS domain of the environment.
 
     :param name: name of the swarm; '' selects the first one discovered.
     :param deadline_s: the `time.monotonic()` at which to stop waiting for robots.
+    :param shell: the environment before the swarm.yaml was applied to it.
     """
-    with Listener(name) as listener, ThreadPoolExecutor(1) as pool:
-        scope = Scope(swarm, listener.look, deadline_s)
-        probing = pool.submit(examine_network, scope)
+    collector = StatusCollector()
+    with Listener(name, extend=collector.subscribe) as listener, ThreadPoolExecutor(1) as pool:
+
+        def look() -> tuple[SwarmView, dict[str, list[NodeStatus]]]:
+            view = listener.look()
+            heard = (row.robot for row in view.robots if row.heard)
+            return view, collector.by_robot({x: listener.namespace_of(x) for x in heard})
+
+        probing = pool.submit(examine_network, Scope(swarm, listener.look, deadline_s))
         time.sleep(LISTEN_MIN_S)
-        while time.monotonic() < deadline_s and (scope.absent() or not scope.heard()):
+        while time.monotonic() < deadline_s and not _is_complete(swarm, *look()):
             time.sleep(_POLL_S)
         network = probing.result()
-        view = listener.look()
-    heard = any(row.heard for row in view.robots)
-    findings = causes(getattr(view, 'findings', ()), network, absent_robots(swarm, view), heard)
-    return Diagnosis(view, findings, network.unexamined)
+        view, statuses = look()
+    absent = absent_robots(swarm, view)
+    results = (
+        Examination(view.findings, tuple(_unheard(absent, view))),
+        examine_machines(swarm, view, statuses),
+        examine_nodes(swarm, view, statuses),
+        _examine_file(swarm, view, shell),
+    )
+    return Diagnosis(
+        view.swarm or name,
+        view,
+        statuses,
+        causes([x for each in results for x in each.findings], network, absent, view),
+        tuple(x for each in (network, *results) for x in each.unexamined),
+    )
+
+
+def _is_complete(
+    swarm: Swarm | None, view: SwarmView, statuses: Mapping[str, Sequence[NodeStatus]]
+) -> bool:
+    """Return whether more listening would add nothing."""
+    reported = all(
+        any(is_of_swarm(each) and each.count >= _REPORTS_MIN for each in found)
+        for found in statuses.values()
+    )
+    pending = (
+        absent_robots(swarm, view) or silent_nodes(swarm, statuses) or waiting_robots(statuses)
+    )
+    passing = any(each.code in _PASSING for each in view.findings)
+    return bool(statuses) and reported and not pending and not passing
+
+
+def _unheard(absent: Sequence[str], view: SwarmView) -> Iterator[str]:
+    if absent or not any(row.heard for row in view.robots):
+        yield f'the state and the sensors of {listed(absent) or "the robots"}: not heard'
+
+
+def _examine_file(swarm: Swarm | None, view: SwarmView, shell: Mapping[str, str]) -> Examination:
+    if swarm is None:
+        gap = 'settings, budgets, kernel buffers and nodes that never started: give the swarm.yaml'
+        return Examination(unexamined=(gap,))
+    # Guests and added members load a leader too. `examine_machines` knows each robot's kernel.
+    robots = max(len(swarm.robots), sum(row.heard for row in view.robots))
+    members = [*(robot.name for robot in swarm.robots), *swarm.members]
+    return Examination(
+        (
+            *start_findings(swarm, len(compose(swarm)), robots, None),
+            *check_findings(swarm, set(members), shell),
+        )
+    )

@@ -4,6 +4,7 @@ Background observer of a running swarm, for programs that are not nodes (swarm_o
 
 from __future__ import annotations
 
+from collections.abc import Callable
 import threading
 from typing import Self
 
@@ -22,9 +23,16 @@ class Listener:
 
     :param swarm: name of the swarm to observe; '' selects the first one discovered.
     :param picture: the `Picture` to update; None creates a new one.
+    :param extend: adds further subscriptions to the node before it spins.
     """
 
-    def __init__(self, swarm: str = '', picture: Picture | None = None) -> None:
+    def __init__(
+        self,
+        swarm: str = '',
+        picture: Picture | None = None,
+        extend: Callable[[Node], object] = lambda _: None,
+    ) -> None:
+        self._extend = extend
         self._swarm = swarm
         self._picture = picture
 
@@ -38,6 +46,7 @@ class Listener:
                 start_parameter_services=False,
             )
             self._observer = SwarmObserver(self._node, self._swarm, self._picture)
+            self._extend(self._node)
             self._executor = make_executor(self._context)
         except BaseException:
             self._context.try_shutdown()

@@ -28,15 +28,20 @@ class DoctorOutput:
 
 
 def doctor(
-    *words: str | Path, prefix: Sequence[str] = (), environment: Mapping[str, str] | None = None
+    *words: str | Path,
+    prefix: Sequence[str] = (),
+    environment: Mapping[str, str] | None = None,
+    ignore: Sequence[str] = ('disk-temporary',),
 ) -> DoctorOutput:
     """
     Run the doctor with these arguments, and check that its exit code matches its findings.
 
     :param prefix: a command that runs it, such as `ip netns exec NAME`.
     :param environment: its whole environment; None is that of the test.
+    :param ignore: codes to leave out. The robots of tests have temporary directories.
     """
     command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'doctor', '--json']
+    command += [f'--ignore={code}' for code in ignore]
     result = subprocess.run(
         [*prefix, *command, *map(str, words)],
         env=environment,
@@ -48,4 +53,4 @@ def doctor(
     data = json.loads(result.stdout)
     findings = findings_from_text(json.dumps(data['findings']))
     assert bool(result.returncode) == bool(findings), result.stdout + result.stderr
-    return DoctorOutput(findings, tuple(data['unexamined']), tuple(data.get('heard', ())))
+    return DoctorOutput(findings, tuple(data['unexamined']), tuple(data['heard']))

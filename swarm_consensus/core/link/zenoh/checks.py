@@ -44,7 +44,7 @@ def check_zenoh(settings: LinkSettings) -> None:
     check_config(settings)
 
 
-def date_warnings(folder: str, names: Iterable[str]) -> list[str]:
-    """Return a warning for each member whose certificate is here, but not valid now."""
+def date_problems(folder: str, names: Iterable[str]) -> list[str]:
+    """Describe each certificate of these members that is here, but not valid now."""
     found = (date_problem(certificate_files(folder, name)) for name in sorted(names))
-    return [f'warning: {problem}' for problem in found if problem]
+    return [problem for problem in found if problem]

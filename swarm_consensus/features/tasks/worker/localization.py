@@ -113,7 +113,8 @@ class RobotLocator:
     def _missing(self, chains: list[list[str]]) -> str:
         known = next((chain for chain in chains if len(chain) > 1), None)
         if known is None:
-            return f'nobody publishes where one of the frames {", ".join(self._bases)} is'
+            hint = self._buffer.nearest_frames(self._bases[-1])
+            return f'nobody publishes where one of the frames {", ".join(self._bases)} is{hint}'
         return (
             f'nobody publishes where {known[-1]} is in {self._map}: does a localization run, and '
             'has it an initial pose?'

@@ -27,6 +27,7 @@ from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
+from swarm_consensus.core.ros.silent_topics import findings_value, missing_transform
 from swarm_consensus.core.ros.simulated_time import SimulatedClock
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
 from swarm_consensus.features.tasks.node.departure import DepartureDeadline
@@ -310,13 +311,16 @@ class NavWorker(ManagedNode):
             self.get_logger().error(f"{text}; task '{task}'", throttle_duration_sec=REPEAT_S)
         elif refusal:
             level, text = DiagnosticStatus.WARN, f'takes no tasks: {refusal}'
+        values = [KeyValue(key='task', value=task)]
+        if level == DiagnosticStatus.WARN and refusal == self._located:
+            values.append(findings_value([missing_transform(text)]))
         message = DiagnosticArray(
             status=[
                 DiagnosticStatus(
                     level=level,
                     name=f'{self.get_fully_qualified_name()}: worker',
                     message=text,
-                    values=[KeyValue(key='task', value=task)],
+                    values=values,
                 )
             ]
         )

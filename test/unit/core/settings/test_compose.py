@@ -7,6 +7,7 @@ from xml.etree import ElementTree
 
 import pytest
 
+from swarm_consensus.core.health.machine import kernel_limits
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.processes.node_spec import NodeSpec
@@ -14,6 +15,7 @@ from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.operations.file_findings import check_findings, start_findings
 from swarm_consensus.simulation.node.simulated import simulated
 from swarm_consensus.views.view_spec import compose_view
 
@@ -600,8 +602,8 @@ def test_what_the_user_says_of_transports_holds(monkeypatch: pytest.MonkeyPatch)
 
 
 def warnings(network: str, *, nodes: int = 1, robots: int = 2, sysctl: Path) -> list[str]:
-    described = read(SMALL + f'network: {network}\n').network
-    return middleware.warnings(described, nodes, robots, sysctl)
+    swarm = read(SMALL + f'network: {network}\n')
+    return [str(each) for each in start_findings(swarm, nodes, robots, kernel_limits(sysctl))]
 
 
 @pytest.mark.parametrize(
@@ -638,9 +640,13 @@ def test_a_machine_with_too_little_room_for_what_it_sends_is_noticed(
 ) -> None:
     # In a container, the sysctl values may be unavailable.
     assert warnings(network, robots=robots, sysctl=tmp_path) == []
-    for name, value in (('core/wmem_max', granted), ('neigh/default/unres_qlen_bytes', 212_992)):
-        path = tmp_path / (name if name.startswith('core') else f'ipv4/{name}')
-        path.parent.mkdir(parents=True)
+    for name, value in (
+        ('core/wmem_max', granted),
+        ('core/rmem_max', 4 << 20),
+        ('ipv4/neigh/default/unres_qlen_bytes', 212_992),
+    ):
+        path = tmp_path / name
+        path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(f'{value}\n')
     found = warnings(network, robots=robots, sysctl=tmp_path)
     assert len(found) == bool(wanted)
@@ -666,7 +672,7 @@ def test_a_machine_with_too_little_room_for_what_it_sends_is_noticed(
 def test_a_shell_whose_requests_robots_do_not_take_is_noticed(
     network: str, shell: dict[str, str], wanted: str
 ) -> None:
-    said = middleware.unasked(read(SMALL + f'network: {network}\n').network, shell)
+    said = ''.join(map(str, check_findings(read(SMALL + f'network: {network}\n'), (), shell)))
     assert said.rpartition('export RMW_IMPLEMENTATION=')[2] == (f'{wanted}`' if wanted else '')
 
 

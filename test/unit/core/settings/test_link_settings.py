@@ -11,6 +11,7 @@ from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.network_parameters import NetworkSettings, network_from
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.operations.file_findings import start_warnings
 
 FILE = """\
 swarm: team
@@ -90,7 +91,7 @@ def test_rmw_zenoh_is_accepted_with_a_warning(network, warning):
     for node in compose(swarm):
         assert node.environment['RMW_IMPLEMENTATION'] == 'rmw_zenoh_cpp'
         assert not node.files and 'CYCLONEDDS_URI' not in node.environment
-    assert any(warning in each for each in middleware.warnings(swarm.network, 2, 2))
+    assert any(warning in each for each in start_warnings(swarm, 2))
 
 
 @pytest.mark.parametrize(('link', 'warns'), [('shared', True), ('private', False)])

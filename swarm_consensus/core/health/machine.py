@@ -1,0 +1,172 @@
+"""
+The disk, the clock and the kernel limits of a robot's machine.
+
+A full or slow disk is a finding of the robot. The other facts are harmless in a trial on one
+machine, or need a comparison, so the robot only reports them and `swarm doctor` judges them.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterator
+from pathlib import Path
+import re
+import shutil
+import time
+
+import msgspec
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.storage.port import Storage
+from swarm_consensus.core.storage.wrapper import Arguments, StorageWrapper
+
+# Key of the report among the diagnostic values of consensus_node.
+MACHINE = 'machine'
+# A log grows to 16 MiB by default, and a snapshot is written before the old one is removed.
+FREE_BYTES_LOW, FREE_BYTES_NONE = 100_000_000, 1_000_000
+# A disk is slow if those of its last writes that ended within `RECENT_S` took `SLOW_S` in total.
+WRITES_KEPT, RECENT_S, SLOW_S = 20, 60.0, 2.0
+_IN_MEMORY = ('tmpfs', 'ramfs')
+_CLEANED = ('/tmp', '/var/tmp')
+
+
+@value
+class KernelLimits:
+    """Values of /proc/sys/net, in bytes."""
+
+    wmem_max: int
+    rmem_max: int
+    unres_qlen_bytes: int
+
+
+@value
+class MachineReport:
+    """
+    Facts about a machine; None stands for unknown.
+
+    :param time_ns: the wall clock, also under `use_sim_time`.
+    :param temporary: why the storage directory does not last; '' if it does.
+    :param write_s: median duration of the last writes of the log.
+    """
+
+    time_ns: int
+    directory: str
+    temporary: str
+    free_bytes: int | None
+    write_s: float | None
+    kernel: KernelLimits | None
+
+    def to_text(self) -> str:
+        """Return the report as JSON."""
+        return msgspec.json.encode(self).decode()
+
+
+class MachineWatch:
+    """Measures the machine of one robot, given its storage directory. It is not thread-safe."""
+
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
+        self._temporary = why_temporary(directory)
+        # The end on the monotonic clock, and the duration, in s.
+        self._writes: deque[tuple[float, float]] = deque(maxlen=WRITES_KEPT)
+
+    def timed(self, storage: Storage) -> Storage:
+        """Return a storage whose writes are measured."""
+        return _WatchedStorage(storage, self._writes.append)
+
+    def findings(self) -> Iterator[Finding]:
+        """Yield the findings of the disk."""
+        yield from full_disk(_shown(self._directory), _free_bytes(self._directory))
+        now_s = time.monotonic()
+        recent_s = [took_s for end_s, took_s in self._writes if now_s - end_s <= RECENT_S]
+        if sum(recent_s) >= SLOW_S:
+            yield slow_disk(max(recent_s), 'up to')
+
+    def report(self) -> MachineReport:
+        """Return the current facts."""
+        writes_s = sorted(took_s for _, took_s in self._writes)
+        return MachineReport(
+            time.time_ns(),
+            _shown(self._directory),
+            self._temporary,
+            _free_bytes(self._directory),
+            writes_s[(len(writes_s) - 1) // 2] if writes_s else None,
+            kernel_limits(),
+        )
+
+
+class _WatchedStorage(StorageWrapper):
+    def __init__(self, storage: Storage, add: Callable[[tuple[float, float]], None]) -> None:
+        super().__init__(storage)
+        self._add = add
+
+    def _around(self, write: Callable[[*Arguments], None], *arguments: *Arguments) -> None:
+        start_s = time.monotonic()
+        write(*arguments)
+        end_s = time.monotonic()
+        self._add((end_s, end_s - start_s))
+
+
+def full_disk(directory: str, free_bytes: int | None) -> Iterator[Finding]:
+    """Yield a finding if the disk of a directory is full or nearly so."""
+    if free_bytes is not None and free_bytes < FREE_BYTES_LOW:
+        full = free_bytes < FREE_BYTES_NONE
+        yield Finding(
+            'disk-full',
+            f'the disk of {directory} '
+            + ('is full' if full else f'has only {free_bytes // 1_000_000} MB free'),
+            'free some space, since the log stops on a full disk',
+            Severity.ERROR if full else Severity.WARNING,
+        )
+
+
+def slow_disk(write_s: float, bound: str) -> Finding:
+    """Return the finding for a slow disk; `bound` is the word before the duration."""
+    return Finding(
+        'disk-slow',
+        f'disk writes take {bound} {write_s:.2f} s, and delay every commit',
+        'move other writers off this disk, or set `storage: {folder: ...}` to a faster one',
+    )
+
+
+def why_temporary(path: Path, mounts: Path = Path('/proc/self/mounts')) -> str:
+    """Return why the files at a path do not last, or '' if no reason is known."""
+    path = path.resolve()
+    point, kind = '/', ''
+    try:
+        lines = mounts.read_text(errors='surrogateescape').splitlines()
+    except OSError:
+        lines = []  # only Linux has the file
+    for _, escaped, found, *_ in (line.split(' ') for line in lines):
+        mounted = re.sub(r'\\([0-7]{3})', lambda code: chr(int(code[1], 8)), escaped)
+        if path.is_relative_to(mounted) and len(mounted) >= len(point):
+            point, kind = mounted, found
+    if kind in _IN_MEMORY:
+        return f'is in memory ({kind}), and is lost at a reboot'
+    if kind == 'overlay' and point == '/':
+        return 'is on an overlay file system, and is lost with its container'
+    if cleaned := next((each for each in _CLEANED if path.is_relative_to(each)), ''):
+        return f'is below {cleaned}, which the system cleans'
+    return ''
+
+
+def kernel_limits(sysctl: Path = Path('/proc/sys/net')) -> KernelLimits | None:
+    """Return the limits; they are unknown outside Linux and in containers that hide them."""
+    names = 'core/wmem_max', 'core/rmem_max', 'ipv4/neigh/default/unres_qlen_bytes'
+    try:
+        return KernelLimits(*(int((sysctl / name).read_text()) for name in names))
+    except OSError:
+        return None
+
+
+def _free_bytes(directory: Path) -> int | None:
+    try:
+        return shutil.disk_usage(directory).free
+    except OSError:
+        return None
+
+
+def _shown(path: Path) -> str:
+    """Return a path as text that can be encoded, whatever bytes its name has."""
+    return str(path).encode(errors='backslashreplace').decode()

@@ -1,0 +1,1 @@
+"""`swarm report`: packs what a bug report needs, without secrets (docs/doctor.md)."""
