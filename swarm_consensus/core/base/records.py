@@ -8,6 +8,8 @@ all instances it may have taken part in.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from swarm_consensus.core.base.values import value
 
 # Key of the marker for a storage that lost all other records; see `Recovered.records_lost`. It
@@ -29,3 +31,8 @@ class Record:
 
     key: str
     data: bytes | None
+
+
+def has_generation(records: Iterable[Record]) -> bool:
+    """Return whether the records are those of a recovered or restored swarm."""
+    return any(each.key == GENERATION_KEY for each in records)

@@ -36,6 +36,11 @@ class AgreedLevel(Feature):
     subjects: AgreedRequestHandler
 
     @property
+    def liars(self) -> int:
+        """Return how many lying robots this level must withstand; 0 if it is not used."""
+        raise NotImplementedError
+
+    @property
     def held(self) -> bool:
         """Return whether this level is paused because the disk is full."""
         raise NotImplementedError

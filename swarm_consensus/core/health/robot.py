@@ -17,6 +17,9 @@ def robot_findings(
     :param conflict: how another swarm uses this robot's ROS names; '' if none does.
     :param link_problems: what impairs the link.
     """
+    if fenced := tuple(each for each in status.findings if each.code == 'fenced'):
+        # A fenced robot hears no other robot, which explains whatever else it would report.
+        return fenced
     return (
         *([Finding('name-conflict', conflict, severity=Severity.ERROR)] if conflict else []),
         *(Finding('link-problem', each) for each in link_problems),

@@ -20,6 +20,7 @@ from rclpy.callback_groups import ReentrantCallbackGroup
 from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.subscription import Subscription
 
+from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.node.belief_topics import BeliefTopics
 from swarm_consensus.core.node.consensus_settings import folder_from, on_damage_from, tuned_from
 from swarm_consensus.core.node.consensus_validation import enabled_parts, validate_consensus
@@ -70,6 +71,7 @@ if TYPE_CHECKING:
 LASTING = (StorageDamaged, StorageForeign, StorageVersionError)
 # Polling period while the parts finish their pending work for other robots.
 LEAVE_PERIOD_S = 0.005
+_URGENT = {x.name for each in manifests() for x in each.names if x.stations and x.stations.urgent}
 CORE_PARTS = (SubjectServices, StatusTopics, BeliefTopics, MembershipServices)
 
 
@@ -202,7 +204,7 @@ class ConsensusNode(ManagedNode):
     def create_service(self, kind: Any, name: str, callback: Any, **options: Any) -> Any:
         """Create a service."""
         if self._name_conflicts is not None:
-            callback = self._name_conflicts.guard_service(callback)
+            callback = self._name_conflicts.guard_service(callback, name in _URGENT)
         return super().create_service(kind, name, callback, **options)
 
     async def refusal(self) -> str:
@@ -290,6 +292,8 @@ class ConsensusNode(ManagedNode):
                 keyring=self._keyring,
                 **arguments,
             )
+            assert self._name_conflicts is not None
+            self._name_conflicts.fenced = self._runtime.fenced
             return self._runtime
 
         try:
@@ -420,7 +424,7 @@ class ConsensusNode(ManagedNode):
     # -- executor callbacks ------------------------------------------------------------------------
 
     def _begin_again(self) -> None:
-        """Restart the runtime, because the peers know newer state of this robot than its disk."""
+        """Restart the runtime, because its disk is outdated or the swarm was recovered."""
         if self.trigger_deactivate() != SUCCESS or self.trigger_activate() != SUCCESS:
             self.give_up(self.failure)
 

@@ -68,6 +68,7 @@ class NameConflicts:
 
     :param swarm: name of this robot's swarm.
     :ivar conflict: description of the conflict and its fix; '' if there is no conflict.
+    :ivar fenced: why a recovery keeps this robot from serving requests; '' if it does not.
     """
 
     def __init__(self, node: LifecycleNode, swarm: str, robot: str) -> None:
@@ -83,6 +84,7 @@ class NameConflicts:
         self._lock = threading.Lock()
         self._guarded: list[tuple[Callable[[Any], object], deque[Any]]] = []
         self.conflict = ''
+        self.fenced = ''
 
     @property
     def silent(self) -> bool:
@@ -183,20 +185,26 @@ class NameConflicts:
 
     # -- guards ------------------------------------------------------------------------------------
 
-    async def refusal(self) -> str:
-        """Wait until other publishers are identified; return the refusal reason or ''."""
+    async def refusal(self, urgent: bool = False) -> str:
+        """
+        Wait until other publishers are identified; return the refusal reason or ''.
+
+        :param urgent: whether the request concerns a stop, which a fenced robot still serves.
+        """
         self.check()
         while self._certain is not None:
             await self._certain
             self._checked_at = 0.0
             self.check()
-        return self.conflict
+        return self.conflict or ('' if urgent else self.fenced)
 
-    def guard_service(self, callback: Callable[[Any, Any], Any]) -> Callable[[Any, Any], Any]:
-        """Return a callback that refuses requests while there is a conflict."""
+    def guard_service(
+        self, callback: Callable[[Any, Any], Any], urgent: bool = False
+    ) -> Callable[[Any, Any], Any]:
+        """Return a callback that refuses requests while `refusal` gives a reason."""
 
         async def answer(request: Any, response: Any) -> Any:
-            reason = await self.refusal()
+            reason = await self.refusal(urgent)
             return refuse(response, reason) if reason else await callback(request, response)
 
         return answer

@@ -461,6 +461,11 @@ class Raft:
         return self._state.log.last_index
 
     @property
+    def last_term(self) -> int:
+        """Term of the last log entry; 0 if there is none."""
+        return self._state.log.last_term
+
+    @property
     def membership(self) -> Membership:
         """Current membership; the same object until it changes."""
         return self._state.membership

@@ -17,8 +17,9 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.records import GENERATION_KEY, Record
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.raft.entry import HardState, Membership, Restored, Snapshot, SnapshotMark
 from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.hashes import GENERATION_MAX
+from swarm_consensus.core.transport.hashes import FENCED_MARK, GENERATION_MAX
 
 GENERATION_FORMAT = 17
 # The number of a restore is below that of any recovery whose robot has a plausible clock.
@@ -65,6 +66,28 @@ class GenerationRecord:
     generation: Generation = Generation()
     standing: Standing = Standing.MEMBER
 
+    @property
+    def apart(self) -> bool:
+        """Return whether the robot is isolated from all other robots."""
+        return self.standing is not Standing.MEMBER
+
+    @property
+    def mark(self) -> int:
+        """Return the number that the robot's frames carry in their `swarm`."""
+        return FENCED_MARK if self.apart else self.generation.number
+
+    def start_from(self, restored: Restored, robot: str) -> Restored:
+        """
+        Return the state that Raft starts from, given the one on the disk.
+
+        A robot that is apart ignores its log. A robot without a log knows no voters, so that it
+        never founds a second log in its generation.
+        """
+        if not self.apart and restored.snapshot is not None and restored.snapshot.mark.index:
+            return restored
+        first = Snapshot(SnapshotMark(0, 0, Membership((), (robot,))), b'')
+        return Restored(HardState() if self.apart else restored.hard_state, snapshot=first)
+
     def record(self) -> Record:
         """Return the record to store."""
         return Record(GENERATION_KEY, _RECORDS.encode(self))
@@ -88,3 +111,8 @@ def restored_generation(seed: bytes) -> Generation:
     digest = hashlib.blake2b(seed, digest_size=_RESTORED_BYTES).digest()
     number = int.from_bytes(digest, 'big') or 1
     return Generation(number, origin=number)
+
+
+def join_command(robot: str, number: int) -> str:
+    """Return the shell command that moves a stopped robot into a generation."""
+    return f'`swarm recover FILE --robot {robot} --join {number}`'

@@ -56,6 +56,7 @@ class Core:
     """
     Shared components on which a robot's features are built.
 
+    :param swarm: the `swarm` in the header of this robot's frames to other robots.
     :param incarnation: incarnation number of this boot.
     :param nonce: 63 random bits, drawn at boot.
     :param now_ns: time of this boot.
@@ -76,6 +77,7 @@ class Core:
     """
 
     config: RuntimeConfig
+    swarm: int
     incarnation: int
     nonce: int
     now_ns: int

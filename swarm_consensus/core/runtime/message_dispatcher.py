@@ -7,8 +7,9 @@ The dispatcher does not act on messages itself, and replies only to a robot with
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
+from swarm_consensus.core.base.records import has_generation
 from swarm_consensus.core.decisions.agreed_level import AgreedLevel
 from swarm_consensus.core.decisions.belief_health import NoEvidence
 from swarm_consensus.core.membership.admission import Admission, NotNamed
@@ -46,11 +47,17 @@ from swarm_consensus.core.transport.guard import (
     Guard,
     Receipt,
 )
+from swarm_consensus.core.transport.hashes import recovery_hash
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.recovery.fence import Fence
 
 # Enum member lookup is slow, and this code runs for every frame.
 _ACCEPTED, _NOT_FOR_US, _REBOOTED = FrameVerdict.ACCEPTED, FrameVerdict.NOT_FOR_US, Contact.REBOOTED
 _SAME = Contact.SAME
 _UNPROVEN = (FrameVerdict.STRANGER, FrameVerdict.FORGED)
+# The fence takes no part in a step; it is a feature only to report its findings.
+_FENCE_ORDER = 0
 # Arguments: the guard's receipt for the frame, the message, the time in ns, the outputs.
 Handler = Callable[[Receipt[object], Any, int, list[Output]], None]
 
@@ -59,8 +66,9 @@ class MessageDispatcher:
     """
     Entry point for a robot's incoming frames.
 
-    :ivar name_taken: whether this robot has detected another robot with its name and is
-        withdrawing.
+    :ivar ended: whether this boot must end, because another robot has its name or a new generation
+        has replaced its own.
+    :ivar fence: None until this robot belongs to a later generation than the first or hears of one.
     """
 
     def __init__(
@@ -96,7 +104,10 @@ class MessageDispatcher:
         self._deciding = core.deciding
         self._formats = formats
         self._admission = admission
-        self.name_taken = False
+        self.ended = False
+        self._core = core
+        self._recovery_hash = recovery_hash(config.swarm)
+        self.fence = self._load_fence() if has_generation(core.records) else None
         always: dict[type[Any], Handler] = {
             **dict.fromkeys(SWIM_TYPES, self._on_swim),
             KnownFormat: self._on_known_format,
@@ -190,10 +201,23 @@ class MessageDispatcher:
             self._impostor(frame, receipt, now_ns, outputs)
         elif receipt.verdict is FrameVerdict.STRANGER:
             self._stranger(header.sender, now_ns)
+        elif receipt.verdict is FrameVerdict.FOREIGN:
+            if self.fence is None and header.swarm == self._recovery_hash:
+                self.fence = self._load_fence()
+            if self.fence is not None:
+                self.ended = self.fence.foreign_frame(frame, now_ns, outputs)
         if receipt.verdict in _UNPROVEN and not self._members.probing:
             for feature in self._inspecting:
                 feature.rejected(frame, now_ns)
         return True
+
+    def _load_fence(self) -> Fence:
+        from swarm_consensus.core.recovery.fence import Fence
+
+        liars = self._agreed.liars if self._agreed else 0
+        fence = Fence(self._core, self._guard.signed_by_robot, liars)
+        self._features.add(_FENCE_ORDER, fence)
+        return fence
 
     def count(
         self, item: FrameUnreadable | FramesOutOfReach, now_ns: int, outputs: list[Output]
@@ -333,7 +357,7 @@ class MessageDispatcher:
             self._give_way(frame.header.incarnation, outputs)
 
     def _give_way(self, their_incarnation: int, outputs: list[Output]) -> None:
-        self.name_taken = True
+        self.ended = True
         reason = (
             f"another robot named '{self._config.robot}' is in swarm '{self._config.swarm}' "
             f'(its boot {their_incarnation}, ours {self._incarnation}); '

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from random import Random
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
+from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record, has_generation
 from swarm_consensus.core.decisions.agreed_level import AgreedLevel
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.belief_health import NoEvidence
@@ -147,7 +147,13 @@ class RobotRuntime:
         if known_format(config) >= DIRECT_FORMAT:
             nonce |= DIRECT_BIT
         counters = FrameCounters()
-        swarm = swarm_hash(config.swarm)
+        kept = None
+        if has_generation(records):
+            from swarm_consensus.core.recovery.generation import stored_generation
+
+            kept = stored_generation(records)
+        name_hash = swarm_hash(config.swarm)
+        swarm = name_hash ^ kept.mark if kept else name_hash
         self.keyring = keyring = None if keys is None else keyring or keys.keyring()
         signer = verifier = macs = None
         if keys is not None and keyring is not None:
@@ -158,7 +164,7 @@ class RobotRuntime:
         self._guard: Guard[object] = Guard(
             robot=config.robot,
             nonce=nonce,
-            swarm=swarm,
+            swarm=None if kept and kept.apart else swarm,
             robots=config.robots,
             codec=codec,
             frame_bytes_max=config.frame_bytes_max,
@@ -169,6 +175,7 @@ class RobotRuntime:
             macs=macs if current else None,
             allowances=self._allowances if current else None,
             stations=bool(arguments.get('stations')),
+            station_swarm=name_hash,
         )
         new = restored.snapshot is None and not restored.entries
         restored = begin(config, storage, incarnation, restored)
@@ -176,6 +183,8 @@ class RobotRuntime:
             # The disk is new, so the agreement records were lost along with the log.
             records_lost = True
             storage.write_records((Record(RECORDS_LOST_KEY, b''),))
+        if kept is not None:
+            restored = kept.start_from(restored, config.robot)
         self._raft = Raft(raft_config(config), restored, random)
         self._state = ReplicatedState()
         if restored.snapshot is not None and restored.snapshot.mark.index:
@@ -225,6 +234,7 @@ class RobotRuntime:
         self._lease_clock = LeaseClock(config.time_period_ns, self._state.keyvalue.leases.time_ms)
         core = Core(
             config=config,
+            swarm=swarm,
             incarnation=incarnation,
             nonce=nonce & ~DIRECT_BIT,
             now_ns=now_ns,
@@ -316,6 +326,12 @@ class RobotRuntime:
     def format_in_force(self) -> int:
         """Return the newest format that all members support; thread-safe."""
         return self._state.format
+
+    @property
+    def fenced(self) -> str:
+        """Return why this robot serves nothing in this boot, or '' if it is not fenced."""
+        fence = self._message_dispatcher.fence
+        return str(fence.apart_finding or '') if fence else ''
 
     @property
     def state(self) -> ReplicatedState:
@@ -534,7 +550,7 @@ class RobotRuntime:
         """Process an input and return whether it may require further work."""
         if type(item) is FrameArrived:
             concerned = self._message_dispatcher.frame(item, now_ns, outputs)
-            self._stopped = self._message_dispatcher.name_taken
+            self._stopped = self._message_dispatcher.ended
             return concerned
         self._request_dispatcher.take(item, now_ns, outputs)
         return True

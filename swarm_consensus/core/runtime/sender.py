@@ -26,6 +26,7 @@ from swarm_consensus.core.transport.frame import (
     FrameCounters,
     TrafficClass,
 )
+from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.links import Links
 from swarm_consensus.core.transport.outbox import DIRECT, SINGLE, EnqueueResult, Outbox
 from swarm_consensus.core.transport.radio import Radio
@@ -98,6 +99,7 @@ class Sender:
         outbox.framer.reads_macs = lambda name: formats.reads_macs(name) or name in self.stations
         self._config = config
         self._own = (config.robot,)
+        self._station_swarm = swarm_hash(config.swarm)
         self.overlay = Overlay(config, peers, outbox.framer.nonce)
         self.links = Links(
             outbox.framer,
@@ -183,6 +185,12 @@ class Sender:
         if not outcome.taken:
             self._dropped[f'NOT_SENT_{outcome.name}'] += 1
 
+    def send_apart(self, swarm: int, to: str, batch: bytes) -> None:
+        """Send a batch at once to a robot of another generation, in a frame with this `swarm`."""
+        frame = self._outbox.framer.frame(TrafficClass.ELECTION, to, batch, swarm)
+        if released := self.radio.release([frame], self.now_ns):
+            self._transport.send(released)
+
     def _enqueue(
         self, message: object, to: Sequence[str], of_class: TrafficClass, key: object, format_: int
     ) -> EnqueueResult:
@@ -241,8 +249,10 @@ class Sender:
         self, of_class: TrafficClass, batch: bytes, to: str, receivers: tuple[str, ...]
     ) -> list[Frame]:
         if not receivers:
-            whole = len(batch) <= self.links.batch_bytes or to[:1] == DIRECT_MARK
-            if whole or not self._peers.direct:
+            if to[:1] == DIRECT_MARK:
+                # The frame is for a station, which knows nothing of generations.
+                return [self._outbox.framer.frame(of_class, to, batch, self._station_swarm)]
+            if len(batch) <= self.links.batch_bytes or not self._peers.direct:
                 return [self._outbox.framer.frame(of_class, to, batch)]
             # Each robot loses different pieces, so a large broadcast is sent to each one
             # separately.

@@ -32,6 +32,10 @@ from swarm_consensus.core.transport.codec import Codec, reference_to
 from swarm_consensus.core.transport.frame import DIRECT_FORMAT, TrafficClass
 from swarm_consensus.core.transport.links import LINK_MESSAGES
 
+# Kind of the message between generations, which is imported only after a recovery.
+GENERATION_NEWS = 16
+_GENERATION_NEWS_TYPE = 'swarm_consensus.core.recovery.messages:GenerationNews'
+
 # Returns the coalescing key of a message to the given receivers, or None to keep the message.
 Coalescing = Callable[[Any, tuple[str, ...]], object]
 
@@ -116,6 +120,7 @@ def message_kinds(features: Iterable[Manifest]) -> dict[int, type | str]:
         for each in features
         for kind in each.messages
     ]
+    declared.append((GENERATION_NEWS, _GENERATION_NEWS_TYPE))
     check_unique('message', [(number, cls.__name__) for number, cls, _ in _CORE] + declared)
     return {**{number: cls for number, cls, _ in _CORE}, **dict(declared)}
 

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 import os
 from pathlib import Path
 import sqlite3
 
-from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.raft.entry import HardState
 from swarm_consensus.core.storage.errors import StorageDamaged, StorageError, StorageFull
 from swarm_consensus.core.storage.folder import storage_error, sync_folder
@@ -51,7 +51,13 @@ _WORLD_CODES = frozenset(
 
 
 def create_database(
-    path: Path, *, swarm: str, robot: str, incarnation: int = 0, lost: str = ''
+    path: Path,
+    *,
+    swarm: str,
+    robot: str,
+    incarnation: int = 0,
+    lost: str = '',
+    records: Sequence[Record] = (),
 ) -> None:
     """
     Create a database under a temporary name and rename it when complete.
@@ -60,7 +66,8 @@ def create_database(
 
     :param path: final path of the database; it must not exist.
     :param incarnation: last boot number to store.
-    :param lost: loss token, for a robot that lost its log and records.
+    :param lost: loss token, for a robot that lost its log.
+    :param records: the first records.
     :raises sqlite3.Error, OSError: creation failed; `path` does not exist.
     """
     folder = path.parent
@@ -76,12 +83,11 @@ def create_database(
             'INSERT INTO identity VALUES (?, ?, ?, ?)', identity_row(swarm, robot, SCHEMA_VERSION)
         )
         connection.execute('INSERT INTO boot VALUES (0, ?, ?)', boot_row(incarnation))
-        losses = [Record(RECORDS_LOST_KEY, lost.encode())] if lost else []
-        records = RecordRows().plan(losses)
-        put_records(connection, records)
+        change = RecordRows().plan(records)
+        put_records(connection, change)
         connection.execute(
             'INSERT INTO state VALUES (0, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)',
-            StateRow(HardState(lost=lost), records=records.checksum).row(),
+            StateRow(HardState(lost=lost), records=change.checksum).row(),
         )
         connection.execute(f'PRAGMA application_id = {APPLICATION_ID}')
         connection.execute(f'PRAGMA user_version = {SCHEMA_VERSION}')

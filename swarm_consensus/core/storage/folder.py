@@ -21,6 +21,11 @@ _NAME = re.compile(r'[A-Za-z0-9][A-Za-z0-9_.-]{0,99}')
 LOCK_FILE = 'lock'
 
 
+def is_valid_name(name: str) -> bool:
+    """Return whether a name is valid as a directory name."""
+    return bool(_NAME.fullmatch(name))
+
+
 def validate_name(what: str, name: str) -> str:
     """
     Return the name if it is valid as a directory name.
@@ -28,7 +33,7 @@ def validate_name(what: str, name: str) -> str:
     :param what: 'swarm' or 'robot', for the error message.
     :raises ValueError: the name is invalid; the message lists the allowed characters.
     """
-    if not _NAME.fullmatch(name):
+    if not is_valid_name(name):
         raise ValueError(
             f"{what} name {name[:120]!r}: use 1 to 100 letters, digits, '_', '-' or '.', with a "
             'letter or a digit in front'

@@ -47,6 +47,7 @@ class _Boot:
 class _Fresh:
     incarnation: int
     lost: str
+    records: tuple[Record, ...]
 
 
 @value
@@ -99,8 +100,9 @@ class _Image:
             self.snapshot = None
             self.entries = []
             self.committed = 0
-            self.records = {RECORDS_LOST_KEY: write.lost.encode()} if write.lost else {}
+            self.records = {}
             self.rotten = set()
+            self._apply_records(write.records)
             return
         self.committed = max(self.committed, write.committed)
         self._apply_records(write.records)
@@ -314,11 +316,16 @@ class MemoryDisk:
         :returns: human-readable location of the damaged state.
         :raises StorageFull: the disk is full; nothing changed.
         """
-        self._commit(_Fresh(incarnation, lost))
+        self.renew(incarnation, lost, (Record(RECORDS_LOST_KEY, lost.encode()),) if lost else ())
+        return str(PLACE / f'damaged-{incarnation}')
+
+    def renew(self, incarnation: int, lost: str, records: Sequence[Record]) -> str:
+        """Like `replace`, but the disk then has exactly these records."""
+        self._commit(_Fresh(incarnation, lost, tuple(records)))
         self.sync()
         self.damaged = ''
         self.replaced += 1
-        return str(PLACE / f'damaged-{incarnation}')
+        return str(PLACE / f'before-recovery-{incarnation}')
 
     # -- for MemoryStorage ------------------------------------------------------------------------
 

@@ -10,11 +10,12 @@ replacement marks that too.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from enum import Enum
 from pathlib import Path
 from typing import Protocol
 
-from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.base.records import Record, has_generation
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.storage.errors import StorageDamaged
@@ -22,6 +23,7 @@ from swarm_consensus.core.storage.port import Recovered, Storage
 from swarm_consensus.core.storage.set_aside import (
     describe_damaged,
     replace_damaged,
+    replace_outdated,
     salvage_incarnation,
 )
 from swarm_consensus.core.storage.sqlite import SqliteStorage
@@ -67,6 +69,9 @@ class StorageLocation(Protocol):
         :raises StorageError: the replacement failed; the old files are preserved.
         """
 
+    def renew(self, incarnation: int, lost: str, records: Sequence[Record]) -> str:
+        """Like `replace`, for a new generation: the new storage has exactly these records."""
+
 
 @value
 class SqlitePlace:
@@ -94,6 +99,18 @@ class SqlitePlace:
             self.folder, swarm=self.swarm, robot=self.robot, incarnation=incarnation, lost=lost
         )
         return f'{aside} ({describe_damaged(self.folder)})'
+
+    def renew(self, incarnation: int, lost: str, records: Sequence[Record]) -> str:
+        """Move the current files into `before-recovery-<incarnation>`; see `StorageLocation`."""
+        aside = replace_outdated(
+            self.folder,
+            swarm=self.swarm,
+            robot=self.robot,
+            incarnation=incarnation,
+            lost=lost,
+            records=records,
+        )
+        return str(aside)
 
 
 @value
@@ -153,13 +170,16 @@ def open_recovering(
         raise damage
     incarnation = max(place.salvage() + 1, now_ms)
     aside = place.replace(incarnation, f'{robot}:{incarnation}')
+    return _opened(*_load(place), _notice(damage, aside))
+
+
+def _load(place: StorageLocation) -> tuple[Storage, Recovered]:
     storage = place.open()
     try:
-        recovered = storage.load()
+        return storage, storage.load()
     except BaseException:
         storage.close()
         raise
-    return _opened(storage, recovered, _notice(damage, aside))
 
 
 def _opened(storage: Storage, recovered: Recovered, notice: str, before: int = 0) -> Opened:
@@ -179,10 +199,20 @@ def _begin(place: StorageLocation, now_ms: int) -> tuple[Storage, Recovered, int
     try:
         before = storage.last_boot
         storage.boot(now_ms)
-        return storage, storage.load(), before
+        recovered = storage.load()
+        if not has_generation(recovered.records):
+            return storage, recovered, before
+        from swarm_consensus.core.recovery.following import records_to_follow
+
+        if not (records := records_to_follow(recovered)):
+            return storage, recovered, before
     except BaseException:
         storage.close()
         raise
+    storage.close()
+    place.renew(recovered.incarnation, recovered.hard_state.lost, records)
+    # No boot is known in the new generation. If its robots remember one, this disk is outdated.
+    return *_load(place), 0
 
 
 def _notice(damage: StorageDamaged, aside: str) -> str:

@@ -5,13 +5,19 @@ The order of the steps makes this atomic. The new database is first completed as
 `log.sqlite.lost-<boot>`, which is the commit point: before it exists nothing has changed, and
 afterwards every open completes the remaining steps (`finish_replacing`). The damaged files move to
 `damaged-<boot>/`, then the new database is renamed. Nothing is ever deleted.
+
+The storage of an earlier generation (core/recovery) is replaced in the same way, by way of
+`log.sqlite.next-<boot>`, and moves to `before-recovery-<boot>/`.
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from itertools import chain
 from pathlib import Path
 import sqlite3
 
+from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.core.storage.database import (
     COMPANIONS,
     DATABASE_FILE,
@@ -24,6 +30,10 @@ from swarm_consensus.core.storage.wal import merge_wal
 
 _LOST = f'{DATABASE_FILE}.lost-'
 _DAMAGED = 'damaged-'
+_NEXT = f'{DATABASE_FILE}.next-'
+BEFORE_RECOVERY = 'before-recovery-'
+# The directory for the old files, by the name of the new database.
+_ASIDE = {_LOST: _DAMAGED, _NEXT: BEFORE_RECOVERY}
 
 
 def replace_damaged(folder: Path, *, swarm: str, robot: str, incarnation: int, lost: str) -> Path:
@@ -35,21 +45,42 @@ def replace_damaged(folder: Path, *, swarm: str, robot: str, incarnation: int, l
     :raises StorageLocked: another process is using the directory.
     :raises StorageError: the replacement failed; the damaged files were not moved.
     """
+    records = (Record(RECORDS_LOST_KEY, lost.encode()),) if lost else ()
+    return _replace(folder, _LOST, swarm, robot, incarnation, lost, records)
+
+
+def replace_outdated(
+    folder: Path, *, swarm: str, robot: str, incarnation: int, lost: str, records: Sequence[Record]
+) -> Path:
+    """Replace the database with one that has only these records; see `replace_damaged`."""
+    return _replace(folder, _NEXT, swarm, robot, incarnation, lost, records)
+
+
+def _replace(
+    folder: Path,
+    prefix: str,
+    swarm: str,
+    robot: str,
+    incarnation: int,
+    lost: str,
+    records: Sequence[Record],
+) -> Path:
     make_folder(folder)
     lock = FolderLock(folder, robot)
     try:
         with typed_errors(folder / DATABASE_FILE):
             create_database(
-                folder / f'{_LOST}{incarnation}',
+                folder / f'{prefix}{incarnation}',
                 swarm=swarm,
                 robot=robot,
                 incarnation=incarnation,
                 lost=lost,
+                records=records,
             )
             finish_replacing(folder)
     finally:
         lock.release()
-    return folder / f'{_DAMAGED}{incarnation}'
+    return folder / f'{_ASIDE[prefix]}{incarnation}'
 
 
 def finish_replacing(folder: Path) -> None:
@@ -60,8 +91,11 @@ def finish_replacing(folder: Path) -> None:
 
     :raises OSError: a file cannot be moved.
     """
-    for number, fresh in _numbered(folder, _LOST)[-1:]:
-        aside = folder / f'{_DAMAGED}{number}'
+    waiting = [
+        (*each, name) for prefix, name in _ASIDE.items() for each in _numbered(folder, prefix)
+    ]
+    for number, fresh, prefix in sorted(waiting)[-1:]:
+        aside = folder / f'{prefix}{number}'
         aside.mkdir(mode=0o700, exist_ok=True)
         for name in (DATABASE_FILE, *(DATABASE_FILE + end for end in COMPANIONS)):
             if (folder / name).exists():
@@ -81,7 +115,7 @@ def salvage_incarnation(folder: Path) -> int:
     The sources are the names of earlier recoveries and the damaged database with the intact part of
     its write-ahead log, if the boot row's checksum is valid.
     """
-    found = [number for prefix in (_LOST, _DAMAGED) for number, _ in _numbered(folder, prefix)]
+    found = [number for prefix in chain(*_ASIDE.items()) for number, _ in _numbered(folder, prefix)]
     connection = sqlite3.connect(':memory:')
     try:
         connection.deserialize(merge_wal(folder / DATABASE_FILE))

@@ -20,7 +20,7 @@ chain (rows.py), and wal.py detects damage that SQLite would ignore.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 import sqlite3
 import struct
@@ -45,7 +45,7 @@ from swarm_consensus.core.storage.errors import (
     StorageFull,
     StorageVersionError,
 )
-from swarm_consensus.core.storage.folder import FolderLock, make_folder
+from swarm_consensus.core.storage.folder import FolderLock, make_folder, sync_folder
 from swarm_consensus.core.storage.port import Recovered, require_joined
 from swarm_consensus.core.storage.record_rows import RecordRows, read_records
 from swarm_consensus.core.storage.rows import (
@@ -206,6 +206,21 @@ class SqliteStorage:
                 connection.close()
         finally:
             self._lock.release()
+
+    def copy_to(self, folder: Path) -> None:
+        """
+        Durably copy the database into another directory, where it appears complete or not at all.
+
+        :raises StorageError: the copy failed; this storage is unchanged.
+        """
+        make_folder(folder)
+        draft = folder / f'{DATABASE_FILE}.new'
+        with typed_errors(draft):
+            with closing(sqlite3.connect(draft)) as copy:
+                copy.execute('PRAGMA synchronous = FULL')
+                self._alive().backup(copy)
+            draft.rename(folder / DATABASE_FILE)
+            sync_folder(folder)
 
     # -- opening ------------------------------------------------------------------------------
 

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.transport.frame import (
     DIRECT_MARK,
     SIGNATURE_BYTES,
@@ -48,12 +49,18 @@ class Framer:
         """Return the size of a signature."""
         return 0 if self.signer is None else SIGNATURE_BYTES
 
-    def frame(self, traffic_class: int, to: str, batch: bytes) -> Frame:
-        """Return the next frame, and count it."""
+    def frame(self, traffic_class: int, to: str, batch: bytes, swarm: int | None = None) -> Frame:
+        """
+        Return the next frame, and count it.
+
+        :param swarm: replaces `self.swarm`, for a receiver outside this robot's generation.
+        """
         self._sequence += 1
         self.counters.sent += 1
         self.counters.sent_bytes += len(batch)
         header = self._header(traffic_class, to, self._sequence)
+        if swarm is not None:
+            header = replace(header, swarm=swarm)
         if self.signer is None:
             return Frame(header, batch)
         return Frame(header, batch, self._mac(header, batch) or self.signer.sign(header, batch))

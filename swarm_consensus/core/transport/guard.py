@@ -122,7 +122,7 @@ class Guard(Generic[MessageT]):
 
     :param robot: this robot's id.
     :param nonce: this robot's nonce for the current boot.
-    :param swarm: hash of this robot's swarm name.
+    :param swarm: hash of this robot's swarm name, with its generation; None accepts no robot.
     :param robots: ids of all robots of the swarm; may include this robot.
     :param frame_bytes_max: maximum accepted batch size.
     :param counters: counters to update; shared with the outbox.
@@ -133,6 +133,7 @@ class Guard(Generic[MessageT]):
     :param macs: checks the MACs of direct frames; None accepts only signatures.
     :param allowances: limits per sender; None sets no limits.
     :param stations: whether to accept the frames of stations; otherwise they count as strangers.
+    :param station_swarm: the `swarm` in the frames of stations, if it differs from that of robots.
     """
 
     def __init__(
@@ -140,7 +141,7 @@ class Guard(Generic[MessageT]):
         *,
         robot: str,
         nonce: int,
-        swarm: int,
+        swarm: int | None,
         robots: Iterable[str],
         codec: Codec[MessageT],
         frame_bytes_max: int,
@@ -151,6 +152,7 @@ class Guard(Generic[MessageT]):
         macs: Macs | None = None,
         allowances: Allowances | None = None,
         stations: bool = False,
+        station_swarm: int | None = None,
     ) -> None:
         self.counters = counters
         self._for_us = {robot, *(f'{FORMAT_MARK}{each}' for each in range(2, format_max + 1))}
@@ -160,6 +162,7 @@ class Guard(Generic[MessageT]):
         self._robot = robot
         self._nonce = nonce
         self._swarm = swarm
+        self._station_swarm = station_swarm
         self._codec = codec
         self._verifier = verifier
         self._keyring = None if verifier is None else verifier.keyring
@@ -212,7 +215,7 @@ class Guard(Generic[MessageT]):
             return Receipt(FrameVerdict.OWN)
         self.counters.received += 1
         self.counters.received_bytes += len(batch)
-        if not right_swarm:
+        if not right_swarm and (own_name or not self._from_station(header)):
             return self._drop(FrameVerdict.FOREIGN)
         if own_name:
             return self._impostor(header, batch, signature)
@@ -225,6 +228,25 @@ class Guard(Generic[MessageT]):
         if header.sender not in self._robots and not self._admits(header.sender):
             return self._drop(FrameVerdict.STRANGER)
         return self._check(header, batch, signature, False)
+
+    def signed_by_robot(self, header: FrameHeader, batch: bytes, signature: bytes) -> bool:
+        """Return whether a robot has signed a frame that was dropped; True without keys."""
+        verifier, allowances = self._verifier, self._allowances
+        if verifier is None:
+            return True
+        if len(signature) != SIGNATURE_BYTES or not verifier.keyring.is_robot(header.sender):
+            return False
+        if allowances is not None and not allowances.may_verify(header.sender):
+            return False
+        valid = verifier.signed(header, batch, signature)
+        if allowances is not None:
+            allowances.charge_unproven(header.sender, len(batch))
+        return valid
+
+    def _from_station(self, header: FrameHeader) -> bool:
+        """Return whether a frame is from a station, which knows nothing of generations."""
+        ours = header.version == VERSION and header.swarm == self._station_swarm
+        return ours and self._is_station(header)
 
     def _check(
         self, header: FrameHeader, batch: bytes, signature: bytes, station: bool

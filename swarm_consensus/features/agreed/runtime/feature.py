@@ -24,7 +24,6 @@ from swarm_consensus.core.runtime.wire import MESSAGES, record_codec
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.transport.frame import Frame, TrafficClass, batch_bytes_max
 from swarm_consensus.core.transport.guard import Receipt
-from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.threshold_coin import ThresholdCoin
 from swarm_consensus.features.agreed.manifest import MANIFEST
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
@@ -140,9 +139,7 @@ class AgreedFeature(AgreedLevel):
         )
         session = f'{config.robot}:{core.incarnation}'
         self.subjects = AgreedSubjects(config, self.agreement, session, core.deciding)
-        self.accusations = Accusations(
-            config, swarm_hash(config.swarm), self.agreement, MESSAGES, core.verifier
-        )
+        self.accusations = Accusations(config, core.swarm, self.agreement, MESSAGES, core.verifier)
         for proof in proofs:
             self.accusations.restore(proof)
         self._lost = core.records_lost and self.agreement.recovering
@@ -164,6 +161,12 @@ class AgreedFeature(AgreedLevel):
 
     def _serves(self, subject: str) -> bool:
         return self.subjects.serves(subject)
+
+    @property
+    def liars(self) -> int:
+        """Return how many lying robots this level must withstand; 0 if it is not used."""
+        config = self.agreement.config
+        return config.faults_max if self.used and config.lies else 0
 
     @property
     def held(self) -> bool:

@@ -18,7 +18,7 @@ from swarm_consensus.core.transport.frame import (
 )
 from swarm_consensus.core.transport.framer import Framer
 from swarm_consensus.core.transport.guard import FrameVerdict, Guard
-from swarm_consensus.core.transport.hashes import swarm_hash
+from swarm_consensus.core.transport.hashes import recovery_hash, same_swarm, swarm_hash
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.access.follower import KeyFollower
 from swarm_consensus.features.stations.messages import AbandonCall, OpenCall
@@ -86,6 +86,7 @@ class StationRuntime:
         self._transport = transport
         self._address = DIRECT_MARK + config.name
         self._swarm = swarm = swarm_hash(config.swarm)
+        self._recovery = recovery_hash(config.swarm)
         nonce = random.getrandbits(63)
         self._framer = Framer(config.name, swarm, STATION_INCARNATION, nonce, signer, self.counters)
         self._framer.macs = macs
@@ -165,7 +166,7 @@ class StationRuntime:
         header, caller = frame.header, self._caller
         if header.to != self._address:
             self._overheard(header, now_ns)
-            if self._follower and header.swarm == self._swarm:
+            if self._follower and same_swarm(header.swarm, self._swarm):
                 self._follower.overhear(frame, now_ns)
             return
         receipt = self._guard.receive(header, frame.batch, frame.signature)
@@ -183,6 +184,6 @@ class StationRuntime:
 
     def _overheard(self, header: FrameHeader, now_ns: int) -> None:
         """Look at the header of a frame between robots, which can explain a robot's silence."""
-        if header.swarm != self._swarm:
+        if not same_swarm(header.swarm, self._swarm) and header.swarm != self._recovery:
             reason = f'a robot of that name is in a swarm that is not named "{self._config.swarm}"'
             self._caller.explain(header.sender, reason, now_ns, weak=True)

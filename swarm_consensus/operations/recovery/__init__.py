@@ -1,0 +1,1 @@
+"""`swarm recover`: restarts a swarm whose majority is gone for good (docs/recovery.md)."""

@@ -1,0 +1,153 @@
+"""Decides whether a swarm may be recovered from a robot, and says what that costs."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.raft.entry import Membership
+from swarm_consensus.core.raft.quorum import has_quorum
+from swarm_consensus.core.recovery.generation import Generation, join_command, stored_generation
+from swarm_consensus.core.storage.port import Recovered
+from swarm_consensus.core.transport.hashes import FENCED_MARK, GENERATION_MAX
+from swarm_consensus.operations.recovery.survivors import (
+    Survivor,
+    stored_membership,
+    stored_survivor,
+)
+
+LOSSES = (
+    'Writes that only the missing robots held are lost, even if they were acknowledged.',
+    'Locks and leases are back at this point and last for their remaining time. Log indexes, and '
+    'so fencing tokens, jump ahead; key versions and decision revisions may be given out again.',
+    'Tasks and mission steps that ended later will run again.',
+    'Stops that no survivor heard are lost, and stops that were released later may hold again.',
+    'Until a missing voter hears the recovered swarm, it can go on with other missing voters.',
+)
+
+
+class RecoveryError(Exception):
+    """The recovery is refused or impossible, and nothing was changed; the message says why."""
+
+
+@value
+class RecoveryPlan:
+    """
+    A recovery that has passed the checks.
+
+    :param source: the robot whose log is kept.
+    :param generation: the generation that it founds.
+    :param missing: the voters that will be fenced.
+    :param doubts: what could not be checked, and the objections that were overridden.
+    """
+
+    source: Survivor
+    generation: Generation
+    membership: Membership
+    missing: tuple[str, ...]
+    doubts: tuple[str, ...]
+
+    def lines(self) -> list[str]:
+        """Return what the operator must know before agreeing."""
+        source, last = self.source, self.generation.last_index
+        lines = [
+            f'The swarm goes on from entry {last} of {source.robot}, which becomes its only voter.',
+            f'Missing voters, fenced if they return: {", ".join(self.missing) or "none"}.',
+        ]
+        if last > source.committed:
+            lines.append(
+                f'  - The last {last - source.committed} entries are not known to be committed. '
+                'They take effect now, even if their callers were told UNKNOWN.'
+            )
+        lines += [f'  - {each}' for each in LOSSES]
+        return lines + [f'WARNING: {each}' for each in self.doubts]
+
+
+def plan_recovery(
+    robot: str,
+    stored: Recovered,
+    others: Sequence[Survivor],
+    *,
+    allowed: Collection[str] | None,
+    now_ms: int,
+    named: Collection[str] = (),
+    force: bool = False,
+) -> RecoveryPlan:
+    """
+    Check a recovery from the storage of a robot.
+
+    :param others: the other robots that were found.
+    :param allowed: the robots of swarm.yaml; None if membership is open.
+    :param now_ms: wall-clock time, which orders recoveries that know nothing of each other.
+    :param named: further survivors, according to the operator.
+    :param force: accept a source that is not the most advanced.
+    :raises RecoveryError: it is needless, impossible, or would lose more than necessary.
+    """
+    source, old = stored_survivor(robot, stored), stored_membership(stored)
+    own = stored_generation(stored.records).generation
+    if source.end is None or not source.has_log:
+        raise RecoveryError(f'{robot} has no log: recover from another robot, or restore a backup')
+    peers = [each for each in others if each.generation == own.number]
+    peers += [Survivor(x, own.number) for x in named if all(x != each.robot for each in peers)]
+    if leaders := [each.robot for each in peers if each.leads]:
+        raise RecoveryError(f'{leaders[0]} leads, so a quorum is alive; nothing needs recovery')
+    if any(each.robot == robot for each in peers):
+        raise RecoveryError(f'{robot} runs on another machine: stop it, and recover there')
+    alive = {robot, *named, *(each.robot for each in peers if each.has_log)}
+    if source.generation != FENCED_MARK and has_quorum(old, alive):
+        raise RecoveryError(_needless(robot, own, [each for each in old.voters if each in alive]))
+    objections = list(_objections(source, own, peers, others))
+    if objections and not force:
+        raise RecoveryError('; '.join(objections) + '. To accept the loss, add --force')
+    if own.number == GENERATION_MAX:
+        raise RecoveryError('the generation numbers are used up: restore a backup')
+    voters = dict.fromkeys(old.voters + old.outgoing)
+    found = {robot, *(each.robot for each in peers)}
+    survivors = tuple(each for each in voters if each in found and each != robot)
+    # A clock that is far ahead must leave numbers for later recoveries.
+    number = max(own.number + 1, min(now_ms, GENERATION_MAX - 2**20))
+    learners = [x for x in old.robots if x != robot and (allowed is None or x in allowed)]
+    unknown = [
+        f'the log of {each.robot} could not be compared; stop it, and run `swarm recover FILE '
+        '--dry-run` on it. If it is more advanced, it will be fenced'
+        for each in peers
+        if each.end is None and each.robot in old.robots
+    ]
+    return RecoveryPlan(
+        source,
+        Generation(number, own.origin, own.number, *source.end, survivors),
+        Membership((robot,), tuple(learners)),
+        tuple(each for each in voters if each not in found),
+        (*objections, *unknown),
+    )
+
+
+def _needless(robot: str, own: Generation, voters: Sequence[str]) -> str:
+    if own.number and list(voters) == [robot]:
+        return f'{robot} has been recovered already (generation {own.number}): start it'
+    return (
+        f'a quorum of the voters still exists ({", ".join(voters)}): start them, and replace the '
+        'others with `swarm members`. If a directory on this machine is outdated, move it away'
+    )
+
+
+def _objections(
+    source: Survivor, own: Generation, peers: Sequence[Survivor], others: Sequence[Survivor]
+) -> Iterator[str]:
+    robot = source.robot
+    if source.generation == FENCED_MARK:
+        yield (
+            f'{robot} was fenced by generation {own.number}, which has newer data: run '
+            f'{join_command(robot, own.number)}'
+        )
+        return
+    for each in others:
+        if own.number < each.generation < FENCED_MARK:
+            yield (
+                f'{each.robot} is in the later generation {each.generation}: start {robot}, which '
+                'then follows or says what to do'
+            )
+            return
+    if ahead := [each for each in peers if each.is_ahead_of(source)]:
+        best = max(ahead, key=lambda each: (each.end or (0, 0), each.committed))
+        yield f'{best.robot} has a more advanced log than {robot}: recover from {best.robot}'

@@ -1,0 +1,91 @@
+"""The changes that `swarm recover` makes to a storage. Each is atomic."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
+from swarm_consensus.core.manifest import manifests
+from swarm_consensus.core.raft.entry import EntryKind
+from swarm_consensus.core.recovery.founding import INDEX_GAP, TERM_GAP, found_generation
+from swarm_consensus.core.recovery.generation import (
+    Generation,
+    GenerationRecord,
+    Standing,
+    stored_generation,
+)
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
+from swarm_consensus.core.state.commands import COMMANDS, AnyCommand, format_of
+from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.snapshots import SnapshotError, restore_state
+from swarm_consensus.core.storage.port import Recovered, Storage
+from swarm_consensus.core.storage.recovery import StorageLocation
+from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.operations.recovery.plan import RecoveryError, RecoveryPlan
+
+# A joining robot stays bound by what it said in agreements, and keeps the changes of keys. Its
+# shared state and stops go, since it may have them from the old generation alone.
+_FEATURES_KEPT = ('agreed', 'access')
+
+
+def recover(storage: Storage, stored: Recovered, plan: RecoveryPlan) -> None:
+    """
+    Apply the whole log, and make its state the beginning of a new generation.
+
+    :raises RecoveryError: this release cannot do that; the storage is unchanged.
+    """
+    state = _final_state(stored)
+    kept = stored_generation(stored.records)
+    if kept.apart:
+        # Start above the generation that fenced this robot, too.
+        entries = max(0, kept.generation.last_index - state.index) + INDEX_GAP
+        state.skip(entries, max(0, kept.generation.last_term - state.term) + TERM_GAP, state.format)
+    try:
+        found_generation(storage, state, plan.generation, plan.membership)
+    except ValueError as error:
+        raise RecoveryError(str(error)) from None
+
+
+def _final_state(stored: Recovered) -> ReplicatedState:
+    state = ReplicatedState()
+    if stored.snapshot is not None and stored.snapshot.mark.index:
+        try:
+            restore_state(state, stored.snapshot.data)
+        except SnapshotError as error:
+            raise RecoveryError(str(error)) from None
+    for entry in stored.entries:
+        command = _command(entry.data, state.format) if entry.kind is EntryKind.COMMAND else None
+        state.apply(entry.index, entry.term, entry.data, command)
+    if state.format > NEWEST_FORMAT:
+        raise RecoveryError(f'the log uses format {state.format}: recover it with a newer release')
+    return state
+
+
+def _command(data: bytes, in_force: int) -> AnyCommand | None:
+    """Decode a command; return None for one that every robot skips (`RaftDriver`)."""
+    try:
+        command = COMMANDS.decode(data)
+    except MalformedError:
+        return None
+    return command if format_of(command) <= in_force else None
+
+
+def join(
+    place: StorageLocation,
+    robot: str,
+    stored: Recovered | None,
+    generation: Generation,
+    now_ms: int,
+) -> str:
+    """
+    Set a robot's storage aside, so that it joins a generation without a log.
+
+    :param stored: the content of the storage; None if there is none.
+    :returns: where the old files are.
+    """
+    stored = stored or Recovered(records_lost=True)
+    features = (each for each in manifests() if each.name in _FEATURES_KEPT)
+    records = [record for each in features for record in each.own_records(stored.records)]
+    if stored.records_lost:
+        records.append(Record(RECORDS_LOST_KEY, b''))
+    records.append(GenerationRecord(generation, Standing.JOINING).record())
+    incarnation = max(stored.incarnation + 1, now_ms)
+    return place.renew(incarnation, f'{robot}:{incarnation}', records)
