@@ -132,6 +132,7 @@ _RUNTIME = (
 # would overwrite them.
 _ACCELERATED = re.compile(r'onnxruntime-(gpu|openvino|rocm|migraphx|qnn|cann|directml)')
 
+_PROMETHEUS = 'prometheus-client >= 0.16'
 _ZENOH = 'eclipse-zenoh >= 1.10, < 2'
 
 # Optional extras. `test` includes the build requirements, because tests run colcon.
@@ -147,6 +148,8 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
     'fuzz': ('atheris >= 3.0',),
     # `swarm log export` to Kafka.
     'kafka': ('confluent-kafka >= 2.16',),
+    # `metrics: {first_port: ...}`.
+    'metrics': (_PROMETHEUS,),
     # Semantic search of memories; tokenizers 1.0 has a different API.
     'recall': ('huggingface_hub >= 0.20', 'tokenizers >= 0.20, < 1'),
     # Metrics for `DATA=FILE make bench ONLY=objects` only; separate because it needs OpenCV.
@@ -174,6 +177,7 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
         'tokenizers >= 0.20, < 1',
         'ruff >= 0.12',
         'types-PyYAML >= 6.0',
+        _PROMETHEUS,
         _ZENOH,
     ),
     # tools/detector_training. No make target installs it, because it is large.

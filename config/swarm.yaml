@@ -12,7 +12,7 @@ swarm: my_swarm
 #   robots:
 #     - name: scout
 #       namespace: fleet/scout           # default: its name
-#       host: scout.local                # or an IPv4 address; only `swarm doctor` uses it
+#       host: scout.local                # or an IPv4 address; for the doctor and Prometheus
 #       consensus: {weight: 0.5}
 #       inference: {rate_max: 5 Hz}      # for all nodes below; a list replaces them
 robots: 3
@@ -526,6 +526,11 @@ consensus:
   # out isolated false detections. The probability that its object exists can be lower. Between 0
   # and 0.999.
   #tracks_existence_min: 0.8
+  # TCP port of `/metrics`, `/healthz` and `/livez`. 0: no endpoint. It replaces the port that
+  # `metrics.first_port` gives this robot. Between 0 and 65535.
+  #metrics_port: 0
+  # IP address on which the endpoint listens. It replaces `metrics.address`.
+  #metrics_address: "127.0.0.1"
   # Further topics that stations may subscribe to, each as name and type, such as
   # `scan:sensor_msgs/msg/LaserScan`. Images need the right `look`, others `read_topics`.
   #station_topics: []
@@ -950,3 +955,12 @@ agents:
   # How long a change waits for approval. Many assistants abort a tool call after 60 s. Between 1
   # and 86400 s.
   #confirm_timeout: 50.0
+
+# The Prometheus endpoint of each robot.
+metrics:
+  # TCP port of the first robot; each further robot takes the next one. 0: no endpoints. Between 0
+  # and 65535.
+  #first_port: 0
+  # IP address on which the endpoints listen. `0.0.0.0` or `::` opens them to the network, without
+  # authentication.
+  #address: "127.0.0.1"

@@ -14,6 +14,7 @@ FEATURES = (
     'agents',
     'stations',
     'access',
+    'metrics',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

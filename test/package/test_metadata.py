@@ -31,6 +31,7 @@ DISTRIBUTION_OF = {
     'PIL': 'pillow',
     'mcap_ros2': 'mcap-ros2-support',
     'nacl': 'pynacl',
+    'prometheus_client': 'prometheus-client',
     'sklearn': 'scikit-learn',
     'zenoh': 'eclipse-zenoh',
     'yaml': 'pyyaml',
@@ -163,7 +164,7 @@ def test_every_import_of_the_package_is_a_requirement_of_the_wheel(
     extras = requirements.extras(ros)
     optional = extras['demo'] + extras['sim'] + extras['view']
     optional += extras['agents'] + extras['feed'] + extras['recall'] + extras['zenoh']
-    declared = names(requirements.runtime(ros) + optional + extras['kafka'])
+    declared = names(requirements.runtime(ros) + optional + extras['kafka'] + extras['metrics'])
     declared |= GENERATED
     # These packages come only with a ROS 2 installation, not as wheels.
     declared |= {'launch', 'launch-ros'}
@@ -191,8 +192,8 @@ def test_every_import_of_the_package_is_a_dependency_for_rosdep_or_in_the_pip_li
     demo |= names(extras['agents'] + extras['recall'])
     # `swarm feed` plays back files on a workstation.
     demo |= names(extras['feed'])
-    # The link is optional, and names its requirement if that is missing.
-    demo |= names(extras['zenoh'])
+    # The link and the endpoint are optional, and name their requirement if it is missing.
+    demo |= names(extras['zenoh'] + extras['metrics'])
     # The Kafka export runs on a site server.
     demo |= {name.replace('-', '_') for name in names(extras['kafka'])}
     missing = {

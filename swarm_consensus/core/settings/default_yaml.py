@@ -41,7 +41,7 @@ _ROBOTS = """\
 #   robots:
 #     - name: scout
 #       namespace: fleet/scout           # default: its name
-#       host: scout.local                # or an IPv4 address; only `swarm doctor` uses it
+#       host: scout.local                # or an IPv4 address; for the doctor and Prometheus
 #       consensus: {weight: 0.5}
 """
 

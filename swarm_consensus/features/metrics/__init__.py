@@ -1,0 +1,1 @@
+"""Monitoring: a Prometheus endpoint and health checks of each robot."""

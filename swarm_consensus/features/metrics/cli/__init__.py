@@ -1,0 +1,1 @@
+"""The verb `swarm monitoring`, and the files that it writes."""
