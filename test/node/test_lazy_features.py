@@ -33,6 +33,7 @@ BEHAVIOUR = (
         for name in ('agreed', 'models', 'recall', 'objects', 'shared_state', 'event_log')
         for role in ('protocol', 'runtime', 'store', 'map', 'perception')
     ],
+    *[f'features.metrics.{name}' for name in ('node', 'collector', 'server', 'listener')],
     'features.missions.engine',
     'features.missions.runtime',
     'features.tasks.runtime',
