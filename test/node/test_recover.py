@@ -1,0 +1,168 @@
+"""`swarm recover` with real processes. Each robot has its own storage, as on its own machine."""
+
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+import sys
+import time
+
+import pytest
+from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
+from swarm_testing.patience import WAIT_S
+from swarm_testing.released import SECOND_RELEASE, sources_of
+from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.swarm_processes import SwarmProcesses
+
+FENCED = 'the swarm was recovered without'
+
+
+def command(processes, *words):
+    """Run `swarm`; return its exit code and all of its output."""
+    done = subprocess.run(
+        [sys.executable, '-m', 'swarm_consensus.cli.main', *map(str, words)],
+        env=processes.environment,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=WAIT_S,
+        check=False,
+    )
+    return done.returncode, done.stdout
+
+
+def repeated(run, expected):
+    """Repeat a command until its output has a text; discovery is slow on a loaded machine."""
+    deadline = time.monotonic() + WAIT_S
+    while expected not in (text := run()[1]):
+        assert time.monotonic() < deadline, text
+    return text
+
+
+class Fleet:
+    """Robots robot_1..robot_N, of which the last ones get lost."""
+
+    def __init__(self, processes, folder, count, link):
+        self.names = [f'robot_{number}' for number in range(1, count + 1)]
+        self._processes, self._folder = processes, folder
+        content = f'swarm: lost\nrobots: {count}\nconsensus: {{replace_after: 2 s}}\n'
+        content += f'network: {{link: {link}, domain_id: {os.environ["ROS_DOMAIN_ID"]}}}\n'
+        self._station = ()
+        if link != 'shared':
+            content += write_keys_section(folder, 'lost', self.names)
+            self._station = ('--as', OPERATOR)
+        self._machines = {x: SwarmProcesses(processes, folder / x, content) for x in self.names}
+
+    def __getitem__(self, robot):
+        return self._machines[robot].consensus(robot)
+
+    def start(self, robots, until):
+        for robot in robots:
+            self._machines[robot].start([robot])
+        for robot in robots:
+            self[robot].wait_for_output(until)
+
+    def kill(self, robots):
+        for robot in robots:
+            self._machines[robot].kill(robot)
+
+    def recover(self, robot, *words):
+        return command(self._processes, 'recover', self._folder / robot / 'swarm.yaml', *words)
+
+    def ask(self, robot, *words):
+        file = self._folder / robot / 'swarm.yaml'
+        options = ('--swarm-file', file, '--robot', robot, '--timeout', 30, *self._station)
+        return command(self._processes, *words, *options)
+
+    def put(self, robot, key):
+        code, text = self.ask(robot, 'kv', 'put', key, 'value')
+        assert code == 0, text
+
+
+@pytest.mark.parametrize(
+    ('count', 'link'), [(3, 'shared'), (5, 'shared'), (3, 'private'), (3, 'zenoh')]
+)
+def test_a_swarm_is_recovered_and_its_old_voters_are_fenced(processes, tmp_path, count, link):
+    fleet = Fleet(processes, tmp_path, count, link)
+    survivors, old = fleet.names[: count // 2], fleet.names[count // 2 :]
+    first, *others = survivors
+    fleet.start(fleet.names, 'it is used from now on')
+    fleet.put(first, 'before')
+    fleet.kill([first])
+    repeated(lambda: fleet.recover(first, '--dry-run', '--listen', 3), 'a quorum is alive')
+
+    # The old majority gets a longer log, in a later term.
+    fleet.kill(others)
+    fleet.put(old[0], 'old')
+    assert fleet.ask(old[0], 'state', 'put', 'old', 'value')[0] == 0
+    fleet.kill(old)
+    listening = ('--offline',)
+    if others:
+        # It has run longer, so its log is at least as advanced.
+        first, *others = reversed(survivors)
+        fleet.start(others, '')
+        listening = ('--listen', 5, '--survivor', *others)
+        repeated(lambda: fleet.recover(first, '--dry-run'), 'running, log ends in term')
+    code, text = fleet.recover(first, '--yes', *listening)
+    assert code == 0 and f'fenced if they return: {", ".join(old)}' in text, text
+    fleet.start([first], 'in contact with a quorum')
+    for robot in others:
+        fleet[robot].wait_for_output(f'{first} leads in term 100')
+    fleet.put(survivors[0], 'after')
+
+    fleet.start(old, FENCED)
+    advice = re.search(r'`swarm recover FILE (.*?)`', fleet[old[0]].output)[1].split()
+    fleet.kill([first, *others, old[0]])
+    fleet.start(old[:1], FENCED)
+    for words in (('kv', 'put', 'late', 'value'), ('state', 'get', 'old')):
+        code, text = fleet.ask(old[0], *words)
+        assert code == 1 and FENCED in text, text
+    fleet.ask(old[0], 'stop', '--timeout', 1)
+    fleet[old[0]].wait_for_output('stopping all robots')
+
+    fleet.start(survivors, 'in contact with a quorum')
+    fleet.kill(old)
+    for robot in old:
+        code, text = fleet.recover(robot, '--yes', *advice[2:], '--robot', robot)
+        assert code == 0, text
+        assert list((tmp_path / robot).rglob('before-recovery-*/log.sqlite'))
+    fleet.start(old, 'readmitted as a learner')
+    repeated(lambda: fleet.ask(old[0], 'members'), f'{old[0]:<16} voter')
+    code, text = fleet.ask(old[0], 'kv', 'list')
+    assert code == 0 and re.findall('after|before|old|late', text) == ['after', 'before'], text
+    assert fleet.ask(first, 'state', 'get', 'old')[0] == 1
+    assert 'this robot stops' not in fleet[first].output
+
+
+def test_voters_of_an_older_release_are_ignored_and_named(processes, repository, tmp_path):
+    release = sources_of(SECOND_RELEASE, repository, tmp_path / 'release')
+    robots = RobotProcesses(processes, 3, {'swarm': 'lost'})
+    first, *old = robots.names
+    robots.start(first)
+    for robot in old:
+        robots.start(robot, environment=release)
+    robots[first].wait_for_output('it is used from now on')
+    for robot in robots.names:
+        robots[robot].kill()
+    (file := tmp_path / 'swarm.yaml').write_text('swarm: lost\nrobots: 3\n')
+    folder = next(tmp_path.rglob(f'lost/{first}')).parent
+    folder.rename(tmp_path / 'all')
+    folder.mkdir()
+    (tmp_path / 'all' / first).rename(folder / first)
+    code, text = command(processes, 'recover', file, '--yes', '--offline')
+    assert code == 0, text
+
+    robots.start(first, environment=release)
+    robots[first].wait_for_output('the swarm uses format 17')
+    robots[first].kill()
+    robots.start(first)
+    for robot in old:
+        (tmp_path / 'all' / robot).rename(folder / robot)
+        robots.start(robot, environment=release)
+    robots[old[0]].wait_for_output('in contact with a quorum')
+    assert command(processes, 'kv', 'put', 'old', 'value', '--robot', old[0])[0] == 0
+    robots[first].wait_for_output(f'{old[0]} runs in generation 0 of this swarm and is ignored')
+    code, text = command(processes, 'kv', 'list', '--robot', first)
+    assert code == 0 and 'old' not in text, text
