@@ -29,7 +29,7 @@ from swarm_consensus.core.transport.frame import (
     batch_of,
     direct_receiver,
 )
-from swarm_consensus.core.transport.hashes import swarm_hash
+from swarm_consensus.core.transport.hashes import same_swarm, swarm_hash
 from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane
 
 GROUP = 'develop'
@@ -190,7 +190,7 @@ class _Printer:
     def show(self, frame: FrameArrived) -> None:
         self.heard = True
         arguments, header = self._arguments, frame.header
-        if self.done or self._swarm not in (None, header.swarm):
+        if self.done or not (self._swarm is None or same_swarm(header.swarm, self._swarm)):
             return
         if arguments.sender not in (None, header.sender):
             return

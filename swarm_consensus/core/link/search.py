@@ -19,7 +19,7 @@ from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.processes.domains import link_domain
 from swarm_consensus.core.runtime.events import FrameArrived
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
-from swarm_consensus.core.transport.hashes import swarm_hash
+from swarm_consensus.core.transport.hashes import same_swarm, swarm_hash
 
 # A robot is searched for after it has been missing for this long.
 MISSING_S = 10.0
@@ -155,7 +155,7 @@ class LinkSearch:
         swarm = swarm_hash(self._settings.swarm)
         for _ in range(round(LISTEN_S / _STEP_S)):
             for frame in link.take(_FRAMES_PER_STEP):
-                if isinstance(frame, FrameArrived) and frame.header.swarm == swarm:
+                if isinstance(frame, FrameArrived) and same_swarm(frame.header.swarm, swarm):
                     if frame.header.sender in robots:
                         self._found[frame.header.sender] = name
             if robots <= set(self._found) or self._closed.wait(_STEP_S):

@@ -32,8 +32,8 @@ _LOST = (
     'This robot does not vote and its copy does not count until the swarm has made it a learner; '
     'it then catches up and may be promoted again. That needs a leader among the other voters, '
     'and there is none if this robot was the only voter or the others are damaged too. In that '
-    'case restore a good copy of the files or, if losing the committed data is acceptable, start '
-    'all robots with empty storage directories'
+    'case run `swarm recover` on a robot that still has the log or, if losing the committed data '
+    'is acceptable, start all robots with empty storage directories'
 )
 
 
