@@ -110,6 +110,8 @@ class RaftDriver:
         self._missed_ticks = 0
         # A leader lease expires by ticks, so no tick may be skipped.
         self._leases = core.config.clock_drift_percent >= 0
+        # Every lease has expired by then, and the ticks of a long stall would block the loop.
+        self._lease_ticks_max = 10 * core.config.election_ticks
         # Bytes applied since the latest snapshot.
         self._applied_bytes = 0
 
@@ -131,13 +133,13 @@ class RaftDriver:
             return
         self._raft.set_direct(self._peers.direct)
         self._sender.links.voters = self._raft.membership.voters
-        self._raft.pass_time(ticks if self._leases else min(ticks, ticks_max))
+        self._raft.pass_time(min(ticks, self._lease_ticks_max if self._leases else ticks_max))
 
     def _let_missed_time_pass(self) -> None:
         """With leases, give Raft the ticks missed during a full disk; otherwise drop them."""
         missed, self._missed_ticks = self._missed_ticks, 0
         if self._leases:
-            self._raft.pass_time(missed)
+            self._raft.pass_time(min(missed, self._lease_ticks_max))
 
     def move_time(self, now_ns: int) -> bool:
         """Advance committed time if this robot is the leader; return whether it did."""

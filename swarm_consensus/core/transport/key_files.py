@@ -102,8 +102,12 @@ def load_keys(
     """
     listed = {member.name: member.key for member in members}
     unlisted = [name for name in robots if name not in listed]
+    try:
+        has_public = (folder / PUBLIC_FILE).exists()
+    except OSError as error:
+        raise KeysError(folder, f'cannot be read: {error.strerror}') from None
     public = None
-    if not members or (folder / PUBLIC_FILE).exists():
+    if not members or has_public:
         public = load_public(folder, swarm, unlisted)
     elif unlisted:
         raise KeysError(
