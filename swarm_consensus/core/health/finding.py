@@ -43,8 +43,8 @@ class Finding:
 
     @property
     def identity(self) -> tuple[str, str]:
-        """The code, and the text without its measured values. Digits within a name stay."""
-        return self.code, re.sub(r'(?<![\w.])[0-9.]+', '', self.text)
+        """The code, and the text without its measured values. Names and addresses stay."""
+        return self.code, re.sub(r'(?<![\w.])(?<!domain )\d+(?:\.\d+)?(?!\.?\d)', '', self.text)
 
     def to_json(self) -> dict[str, Any]:
         """Return the fields as JSON data."""

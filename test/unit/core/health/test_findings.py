@@ -1,0 +1,80 @@
+"""Findings of robots and swarms, and their codes in the manual."""
+
+from __future__ import annotations
+
+import ast
+from pathlib import Path
+import re
+
+import pytest
+from swarm_testing.virtual_swarm import Swarm
+
+from swarm_consensus.core.health.finding import (
+    Finding,
+    Severity,
+    findings_from_text,
+    findings_to_text,
+    merged,
+)
+from swarm_consensus.core.health.robot import robot_findings
+from swarm_consensus.views.findings import ALARMS_PER_CODE, alarm_lines
+
+ROOT = Path(__file__).resolve().parents[4]
+
+
+def test_findings_follow_the_loss_of_voters():
+    swarm = Swarm(3)
+    leader = swarm.elect()
+    others = [each for each in ('r1', 'r2', 'r3') if each != leader]
+    found = []
+    for lost in (None, *others):
+        if lost:
+            swarm.world.crash(lost)
+        swarm.run(20)
+        found.append([each.code for each in robot_findings(swarm.status(leader).status)])
+    assert found == [[], ['no-spare-voter'], ['no-quorum']]
+
+
+@pytest.mark.parametrize(
+    ('first', 'second', 'same'),
+    [
+        ('a write took 2.5 s', 'a write took 11 s', True),
+        ('robot_1 is slow', 'robot_2 is slow', False),
+        ('10.0.0.1 is silent', '10.0.0.2 is silent', False),
+        ('heard in domain 3', 'heard in domain 4', False),
+    ],
+)
+def test_findings_are_merged_if_only_measured_values_differ(first, second, same):
+    found = merged([Finding('a', first, robots=('x',)), Finding('a', second, robots=('y',))])
+    assert [each.robots for each in found] == ([('x', 'y')] if same else [('x',), ('y',)])
+
+
+def test_findings_survive_the_diagnostics():
+    found = (Finding('a', 'größe "x"\n', 'fix', Severity.ERROR, ('r1',)), Finding('b', 'c'))
+    assert findings_from_text(findings_to_text(found)) == found
+
+
+@pytest.mark.parametrize('text', ['', '1', '[1]', '[{}]', '[' * 100_000], ids=len)
+def test_invalid_findings_are_rejected(text):
+    with pytest.raises(ValueError):
+        findings_from_text(text)
+
+
+def test_alarms_say_how_many_are_left_out():
+    lines = alarm_lines(Finding('a', 'slow', robots=(f'r{n}',)) for n in range(ALARMS_PER_CODE + 2))
+    assert len(lines) == ALARMS_PER_CODE + 1 and lines[-1] == 'and 2 more of the kind a'
+
+
+def test_the_manual_explains_every_code():
+    texts = (each.read_text() for each in (ROOT / 'swarm_consensus').rglob('*.py'))
+    codes = {
+        value.value
+        for text in texts
+        if 'Finding(' in text
+        for call in ast.walk(ast.parse(text))
+        if isinstance(call, ast.Call) and getattr(call.func, 'id', '') == 'Finding' and call.args
+        if isinstance(value := call.args[0], ast.Constant)
+    }
+    cells = re.findall(r'^\| ([^|]+) \|', (ROOT / 'docs' / 'doctor.md').read_text(), re.MULTILINE)
+    assert 'no-quorum' in codes
+    assert codes <= set(re.findall(r'`([a-z-]+)`', ' '.join(cells)))
