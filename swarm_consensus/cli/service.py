@@ -1,0 +1,182 @@
+"""Write a systemd unit that starts robots at boot."""
+
+from __future__ import annotations
+
+import argparse
+import os
+from pathlib import Path
+import pwd
+import shlex
+import sys
+
+from swarm_consensus.cli._support.console import LOG_FORMATS
+from swarm_consensus.cli._support.validation import require_valid
+from swarm_consensus.core.cli.arguments import file_name
+from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.core.transport.key_files import key_file
+from swarm_consensus.operations.setup.unit import ServiceUnit, service_environment, unit_text
+
+GROUP = 'set up'
+
+SYSTEM_FOLDER = Path('/etc/systemd/system')
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the verb."""
+    actions = parser.add_subparsers(dest='action', metavar='<action>', required=True)
+    text = 'write a unit that runs `swarm up`, and print the commands that enable it'
+    install = actions.add_parser('install', help=text, description=text)
+    install.add_argument('file', type=file_name, help='path of the swarm.yaml')
+    install.add_argument(
+        '--robots', help='comma-separated robots of this machine (default: all, if on one machine)'
+    )
+    install.add_argument('--guests', help='comma-separated guests of this machine')
+    install.add_argument(
+        '--log-format',
+        choices=LOG_FORMATS,
+        default='plain',
+        help='as for `swarm up` (default: plain, since the journal adds the time)',
+    )
+    who = install.add_mutually_exclusive_group()
+    who.add_argument('--user', action='store_true', help='write a user unit, which needs no root')
+    who.add_argument(
+        '--run-as', metavar='USER', help='account of the system unit (default: yours, also in sudo)'
+    )
+    where = install.add_mutually_exclusive_group()
+    where.add_argument('--print', action='store_true', help='print the unit, and write nothing')
+    where.add_argument(
+        '--output',
+        type=file_name,
+        metavar='DIR',
+        help='directory for the unit (default: that of systemd; if that needs root, that of FILE)',
+    )
+    install.add_argument('--force', action='store_true', help='replace a unit that differs')
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Run the verb."""
+    try:
+        unit = _unit(arguments)
+        text = unit_text(unit)
+    except (SwarmFileError, ValueError) as error:
+        print(error, file=sys.stderr)
+        return 2
+    if arguments.print:
+        print(text, end='')
+        return 0
+    home = _user_folder() if arguments.user else SYSTEM_FOLDER
+    folder = home if arguments.user or os.geteuid() == 0 else unit.directory
+    if arguments.output is not None:
+        folder = Path(os.path.abspath(os.path.expanduser(arguments.output)))
+    path = folder / f'{unit.name}.service'
+    try:
+        if path.exists() and path.read_bytes() != text.encode() and not arguments.force:
+            print(f'{path} exists, and differs; add --force to replace it', file=sys.stderr)
+            return 2
+        _write(path, text)
+    except OSError as error:
+        print(f'{path} cannot be written: {error.strerror}', file=sys.stderr)
+        return 1
+    print('\n'.join(_next_steps(unit, path, home)))
+    return 0
+
+
+def _unit(arguments: argparse.Namespace) -> ServiceUnit:
+    robots, guests = (
+        [name.strip() for name in joined.split(',')] if joined is not None else []
+        for joined in (arguments.robots, arguments.guests)
+    )
+    chosen = robots + guests
+    if not chosen:
+        _require_one_machine(load_swarm(arguments.file, robots=[]))
+    swarm = load_swarm(arguments.file, robots=robots if chosen else None, guests=guests)
+    specs = [spec for spec in compose(swarm) if not chosen or spec.robot in chosen]
+    require_valid(swarm, specs)
+    account = _account(arguments)
+    names = list(dict.fromkeys(spec.robot for spec in specs))
+    _require_own_keys(swarm, names, account)
+    options = [f'--robots={",".join(robots)}'] if robots else []
+    options += [f'--guests={",".join(guests)}'] if guests else []
+    folders = {str(spec.parameters.get('storage_folder', '')) for spec in specs}
+    directory = swarm.file.parent.resolve()
+    return ServiceUnit(
+        name='-'.join(['swarm', swarm.name, *chosen[:1]]),
+        description=f'Swarm {swarm.name}: {", ".join(chosen) or "all robots"}',
+        command=[
+            *(sys.executable, '-m', 'swarm_consensus.cli.main', 'up'),
+            str(directory / swarm.file.name),
+            *options,
+            *('--fail-fast', f'--log-format={arguments.log_format}'),
+        ],
+        directory=directory,
+        storage=sorted({os.path.normpath(each) for each in folders if os.path.isabs(each)}),
+        environment=service_environment(os.environ, same_user=account.pw_uid == os.geteuid()),
+        user='' if arguments.user else account.pw_name,
+    )
+
+
+def _require_one_machine(swarm: Swarm) -> None:
+    network = swarm.network
+    if len(swarm.robots) > 1 and (network.discovery == 'subnet' or network.static_peers):
+        raise ValueError(
+            f'the robots of {swarm.file.name} are on a network; name those of this machine, as in '
+            f'--robots {swarm.robots[0].name}'
+        )
+
+
+def _account(arguments: argparse.Namespace) -> pwd.struct_passwd:
+    under_sudo = os.geteuid() == 0 and not arguments.user
+    name = arguments.run_as or (os.environ.get('SUDO_USER') if under_sudo else '')
+    try:
+        return pwd.getpwnam(name) if name else pwd.getpwuid(os.geteuid())
+    except KeyError:
+        raise ValueError(f'this machine has no user {name or os.geteuid()}; see --run-as') from None
+
+
+def _require_own_keys(swarm: Swarm, robots: list[str], account: pwd.struct_passwd) -> None:
+    """Refuse an account that cannot read the keys, which only their owner may read."""
+    for robot in robots if swarm.keys_folder and account.pw_uid else ():
+        key = Path(swarm.keys_folder, key_file(robot))
+        if key.stat().st_uid != account.pw_uid:
+            raise ValueError(
+                f'the service runs as {account.pw_name}, who cannot read {key}; run `chown -R '
+                f'{account.pw_name} {shlex.quote(swarm.keys_folder)}`, or see --run-as'
+            )
+
+
+def _user_folder() -> Path:
+    base = os.environ.get('XDG_CONFIG_HOME', '')
+    return Path(base if os.path.isabs(base) else os.path.expanduser('~/.config'), 'systemd', 'user')
+
+
+def _write(path: Path, text: str) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    part = path.with_name(f'.{path.name}.part')
+    try:
+        part.write_text(text, encoding='utf-8')
+        part.chmod(0o644)
+        part.replace(path)
+    finally:
+        part.unlink(missing_ok=True)
+
+
+def _next_steps(unit: ServiceUnit, path: Path, home: Path) -> list[str]:
+    sudo = 'sudo ' if unit.user else ''
+    scope = '' if unit.user else ' --user'
+    copy = f'  {sudo}install -D -m 644 {shlex.join([str(path), str(home / path.name)])}'
+    return [
+        f'Wrote {path}',
+        f'It runs as {unit.user or "you"}, with these variables of this shell: '
+        + ', '.join(unit.environment),
+        'Start it now and at each boot:',
+        *([] if path.parent == home else [copy]),
+        *([] if unit.user else ['  loginctl enable-linger']),
+        f'  {sudo}systemctl{scope} daemon-reload',
+        f'  {sudo}systemctl{scope} enable {path.name}',
+        f'  {sudo}systemctl{scope} restart {path.name}',
+        'Follow its log:',
+        f'  journalctl{scope} -f -u {path.name}',
+    ]

@@ -1,0 +1,199 @@
+"""The text of a new swarm.yaml, and the commands that start its swarm."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+import json
+from pathlib import Path
+import re
+import shlex
+
+import yaml
+
+from swarm_consensus.core.processes.domains import domain_for
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.transport.key_files import PUBLIC_FILE, key_file
+
+KEYS_FOLDER = 'keys'
+OPERATOR = 'operator'
+SUBJECT = 'thing'
+DEFAULT_TOPIC = 'camera/image_raw'
+
+_COMMENT_COLUMN = 36
+_ROBOTS_SHOWN_MAX = 5
+
+
+@dataclass(frozen=True, slots=True)
+class NewSwarm:
+    """
+    What the user chose.
+
+    :param robots: their number, or their names.
+    :param hosts: the host of each robot, if known.
+    :param model: as swarm.yaml names it; '' for none.
+    :param labels_file: replaces `labels` if there are many.
+    """
+
+    name: str
+    robots: int | tuple[str, ...]
+    network: bool = False
+    hosts: tuple[str, ...] = ()
+    model: str = ''
+    detector: bool = False
+    subject: str = SUBJECT
+    labels: tuple[str, ...] = ()
+    labels_file: str = ''
+    topic: str = DEFAULT_TOPIC
+    nav2: bool = False
+
+
+def swarm_yaml(new: NewSwarm, operator_key: str = '') -> str:
+    """
+    Return the commented file.
+
+    :param operator_key: public key in hex; '' leaves out the keys.
+    """
+    if isinstance(new.robots, int):
+        robots = _line(f'robots: {new.robots}', 'named robot_1 and so on; or a list of names')
+    else:
+        robots = _line(f'robots: {_list(new.robots)}', 'each runs in the namespace of its name')
+    sections = [
+        ['# `swarm check` checks this file, and `swarm params` lists all settings.'],
+        [_line(f'swarm: {_scalar(new.name)}', 'robots of one swarm work together'), robots],
+        _network(new) if new.network else [],
+        _keys(operator_key) if operator_key else [],
+        _model(new),
+        _NAV2 if new.nav2 else [],
+    ]
+    return '\n\n'.join('\n'.join(lines) for lines in sections if lines) + '\n'
+
+
+def _network(new: NewSwarm) -> list[str]:
+    peers = _line('  #static_peers: [host1, host2]', 'name the hosts if multicast does not pass')
+    if new.hosts:
+        peers = _line(f'  static_peers: {_list(new.hosts)}', 'these are found without multicast')
+    return [
+        'network:',
+        _line('  link: private', 'topics and services stay on each robot'),
+        _line('  discovery: subnet', 'look for robots on the local network'),
+        _line(f'  domain_id: {domain_for(new.name)}', 'ROS_DOMAIN_ID of your drivers and nodes'),
+        peers,
+    ]
+
+
+def _keys(operator_key: str) -> list[str]:
+    return [
+        _line(f'keys: {{folder: {KEYS_FOLDER}}}', 'frames are signed, but not encrypted'),
+        _line('members:', 'the people who may use the swarm'),
+        f"  {OPERATOR}: {{key: '{operator_key}', role: operator}}",
+    ]
+
+
+def _model(new: NewSwarm) -> list[str]:
+    if not new.model:
+        return [
+            '# To decide with a classifier:',
+            '#inference:',
+            f'#  - {{subject: sign, model: sign.onnx, topic: {DEFAULT_TOPIC}}}',
+            '#subjects:',
+            '#  sign: {labels: [stop, go]}',
+        ]
+    inference = [
+        'inference:',
+        _line(f'  - model: {_scalar(new.model)}', 'relative to this file, or absolute'),
+        _line(f'    topic: {_scalar(new.topic)}', 'images, in the namespace of each robot'),
+    ]
+    labels = _line(f'    labels: {_list(new.labels)}', "in the order of the model's outputs")
+    if new.labels_file:
+        labels = _line(f'    labels_file: {_scalar(new.labels_file)}', 'one label per line')
+    if new.detector:
+        task = _line('    task: detection', 'publishes the objects on `detections`')
+        return [*inference, task, *([labels] if new.labels else [])]
+    return [
+        *inference,
+        _line(f'    subject: {_scalar(new.subject)}', 'the question that the model answers'),
+        'subjects:',
+        f'  {_scalar(new.subject)}:',
+        *([labels] if new.labels else []),
+        _line('    confidence: 0.9', 'how sure the robots must be together'),
+        _line('    quorum: majority', 'how many of them must have seen something'),
+        _line('    revise: on_change', 'decide again when they see something else'),
+    ]
+
+
+def _line(text: str, comment: str) -> str:
+    return f'{text.ljust(_COMMENT_COLUMN - 2)}  # {comment}'
+
+
+_NAV2 = [
+    _line('worker: nav2', 'drive to tasks with navigate_to_pose'),
+    '# To have `swarm stop` also block all velocities, add a gate: see docs/stop.md.',
+]
+
+
+def _scalar(text: str) -> str:
+    plain = re.fullmatch(r'[A-Za-z/][A-Za-z0-9_./-]*', text) and yaml.safe_load(text) == text
+    return text if plain else json.dumps(text, ensure_ascii=False)
+
+
+def _list(texts: tuple[str, ...]) -> str:
+    return f'[{", ".join(map(_scalar, texts))}]'
+
+
+def next_steps(new: NewSwarm, swarm: Swarm) -> list[str]:
+    """Return what the user does next, in the directory of the file. Commands are indented."""
+    file = _word(swarm.file.name)
+    names = [robot.name for robot in swarm.robots]
+    notes = []
+    if len(names) == 2:
+        notes.append('Two robots cannot commit anything while one is away; three can lose one.')
+    if new.nav2:
+        notes.append('Start Nav2 yourself, in the namespace of each robot.')
+    if not new.network:
+        return [
+            'Check the file, and start the robots:',
+            f'  swarm check {file}',
+            f'  swarm up {file}',
+            'Watch them in another terminal:',
+            f'  swarm top {file}',
+            *notes,
+        ]
+    hosts = dict(zip(names[:_ROBOTS_SHOWN_MAX], new.hosts or names, strict=False))
+    directory = f'swarms/{new.name}'
+    unpack = shlex.quote(f'mkdir -p {directory} && tar -xkf - -C {directory}')
+    has_model = bool(new.model) and '://' not in new.model
+    copied_model = new.model if has_model and not Path(new.model).is_absolute() else ''
+    common = [swarm.file.name, copied_model, new.labels_file, f'{KEYS_FOLDER}/{PUBLIC_FILE}']
+    files = ' '.join(_word(each) for each in common if each)
+    where = '' if new.hosts else ' (put its host name after ssh)'
+    steps = [f'Copy the common files and its own key to each robot{where}:']
+    steps += [
+        f'  tar -chf - {files} {KEYS_FOLDER}/{key_file(robot)} | ssh {shlex.quote(host)} {unpack}'
+        for robot, host in hosts.items()
+    ]
+    if len(names) > len(hosts):
+        steps.append(f'Do the same for the other {len(names) - len(hosts)}.')
+    if has_model and not copied_model:
+        steps.append(f'Each robot also needs the model at {new.model}.')
+    if has_model:
+        steps.append('If the model came with other files, such as config.json, copy these too.')
+    return [
+        *steps,
+        f'On {names[0]}, and on each other robot with its own name:',
+        f'  cd ~/{directory}',
+        f'  swarm check {file} --robot {names[0]}',
+        f'  swarm up {file} --robots {names[0]}',
+        'Or, instead of `swarm up`, start it at boot:',
+        f'  swarm service install {file} --robots {names[0]}',
+        f'Keep {KEYS_FOLDER}/{key_file(OPERATOR)} on this computer, and watch the swarm from here:',
+        f'  swarm top {file}',
+        f'  swarm doctor {file}',
+        'When the robots run, delete their keys here: a key lets its holder act as that robot.',
+        f'Start your drivers and nodes with ROS_DOMAIN_ID={swarm.network.domain_id}.',
+        *notes,
+    ]
+
+
+def _word(path: str) -> str:
+    """Quote a path for the shell, so that it is not read as an option either."""
+    return shlex.quote(f'./{path}' if path.startswith('-') else path)

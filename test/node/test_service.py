@@ -1,0 +1,79 @@
+"""The command of a systemd unit, run with the unit's environment and a socket for readiness."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+import json
+import os
+from pathlib import Path
+import re
+import shlex
+import signal
+import socket
+import subprocess
+import sys
+
+import pytest
+from swarm_testing.patience import WAIT_S
+from swarm_testing.processes import Process, ProcessGroup
+
+FILE = 'swarm: boot\nrobots: [a, b, c]\nstorage: {folder: state}\nvelocity_gate: {}\n'
+
+
+@pytest.fixture
+def manager() -> Iterator[socket.socket]:
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as receiver:
+        receiver.bind('')  # an unused abstract address
+        receiver.settimeout(WAIT_S)
+        yield receiver
+
+
+def start(processes: ProcessGroup, folder: Path, manager: socket.socket) -> Process:
+    """Start robot a as systemd would."""
+    (folder / 'swarm.yaml').write_text(FILE)
+    command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'service', 'install']
+    command += [str(folder / 'swarm.yaml'), '--robots', 'a', '--log-format', 'json', '--print']
+    unit = subprocess.check_output(command, env=processes.environment, text=True)
+
+    def words(key: str) -> list[str]:
+        return shlex.split(' '.join(re.findall(f'^{key}=(.*)', unit, re.M)).replace('%%', '%'))
+
+    assert words('RestartPreventExitStatus') == ['2']
+    environment = dict(each.split('=', 1) for each in words('Environment'))
+    environment['NOTIFY_SOCKET'] = '@' + manager.getsockname()[1:].decode()
+    program, *arguments = words('ExecStart')
+    there = ['env', '-C', *words('WorkingDirectory'), program.removeprefix(':'), *arguments]
+    return processes.start(there, 'service', environment)
+
+
+def receive_until(manager: socket.socket, wanted: str) -> list[str]:
+    received = [manager.recv(4096).decode()]
+    while wanted not in received[-1]:
+        received.append(manager.recv(4096).decode())
+    return received
+
+
+def test_a_robot_that_is_alone_gets_ready_and_stops_in_order(
+    processes: ProcessGroup, tmp_path: Path, manager: socket.socket
+) -> None:
+    service = start(processes, tmp_path, manager)
+    assert receive_until(manager, 'READY=1')[-2] == 'STATUS=2 of 2 nodes run'
+    assert (tmp_path / 'state' / 'boot' / 'a').is_dir()
+    os.kill(service.pid, signal.SIGTERM)
+    receive_until(manager, 'STOPPING=1')
+    assert service.wait() == 0
+    records = [json.loads(line) for line in service.output.splitlines()]
+    assert ('info', 'a', 'consensus_node') in {(x['level'], x['robot'], x['node']) for x in records}
+    assert records[-1]['message'] == 'all ended'
+
+
+def test_a_robot_that_cannot_run_is_never_ready_and_is_not_restarted(
+    processes: ProcessGroup, tmp_path: Path, manager: socket.socket
+) -> None:
+    (tmp_path / 'state').mkdir()
+    (tmp_path / 'state' / 'boot').write_text('not a directory')
+    service = start(processes, tmp_path, manager)
+    received = receive_until(manager, 'STOPPING=1')
+    assert 'READY=1' not in received
+    assert '1 of 2 nodes run; a/consensus_node not restarted' in received[-2]
+    assert service.wait() == 2

@@ -1,0 +1,132 @@
+"""`swarm init` writes a valid swarm, or nothing."""
+
+from __future__ import annotations
+
+import errno
+import io
+from pathlib import Path
+import shutil
+import sys
+import tempfile
+
+from hypothesis import given, settings
+from hypothesis import strategies as st
+import pytest
+
+from swarm_consensus.cli import init
+from swarm_consensus.cli.main import main
+from swarm_consensus.core.settings.swarm_file import load_swarm
+
+MODELS = Path(__file__).resolve().parents[3] / 'models'
+CLASSIFIER = ['--model', 'objects.onnx', '--labels', 'no,1,a b,#']
+DETECTOR = ['--model', str(MODELS / 'object_detector.onnx'), '--detector']
+
+
+class Keyboard(io.StringIO):
+    def isatty(self) -> bool:
+        return True
+
+
+@pytest.fixture(autouse=True)
+def directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    shutil.copy(MODELS / 'objects.onnx', tmp_path)
+
+
+def files() -> set[str]:
+    return {str(path) for path in Path().rglob('*')} - {'objects.onnx'}
+
+
+@pytest.mark.parametrize('nav2', [[], ['--nav2']])
+@pytest.mark.parametrize('model', [[], CLASSIFIER, DETECTOR])
+@pytest.mark.parametrize(
+    'robots',
+    [
+        [],
+        ['--robots', '1', '--network'],
+        ['--robots', '7', '--network'],
+        ['--robots', 'no, null', '--hosts', '10.77.0.1,10.77.0.2'],
+    ],
+)
+def test_every_combination_passes_the_check(robots, model, nav2) -> None:
+    assert main(['init', *robots, *model, *nav2]) == 0
+    assert main(['check', 'swarm.yaml']) == 0
+    assert len(Path('swarm.yaml').read_text().splitlines()) <= 30
+    swarm = load_swarm('swarm.yaml')
+    assert (swarm.network.link == 'private') == bool(swarm.keys_folder) == bool(robots)
+
+
+def test_a_laptop_reads_the_file_without_the_model(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(init, '_LABELS_INLINE_MAX', 3)
+    Path('labels.txt').write_text('a\nb\nc\nd\n')
+    assert main(['init', '--network', '--model', 'objects.onnx']) == 0
+    for name in ('labels.txt', 'objects.onnx'):
+        Path(name).unlink()
+    assert load_swarm('swarm.yaml', robots=[]).subjects['thing']['labels'] == list('abcd')
+
+
+def test_questions_are_repeated_until_the_answer_is_valid(monkeypatch: pytest.MonkeyPatch) -> None:
+    answers = ['my team', 'red', 'a,b,c', 'maybe', 'Y', '', 'objects.onnx', '', 'kind', 'a,b,c,d']
+    monkeypatch.setattr(sys, 'stdin', Keyboard('\n'.join([*answers, '', 'y', ''])))
+    assert main(['init']) == 0
+    swarm = load_swarm('swarm.yaml')
+    assert (swarm.name, swarm.network.link, list(swarm.subjects)) == ('red', 'private', ['kind'])
+    assert 'worker: nav2' in swarm.file.read_text()
+
+
+def test_unanswered_questions_write_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, 'stdin', Keyboard('red\n'))
+    assert (main(['init', 'new']), files()) == (2, set())
+
+
+@pytest.mark.parametrize(
+    ('words', 'reason'),
+    [
+        (['--robots', '0'], 'between 1 and'),
+        (['--robots', 'a,a'], '"a"'),
+        (['--robots', 'a,operator', '--network'], 'your own key'),
+        (['--name', 'a\nb'], '--name is'),
+        (['--hosts', 'a,b'], 'each of the 3 robots'),
+        (['--labels', 'a,b'], 'needs --model'),
+        (['--model', 'missing.onnx'], 'there is no file'),
+        (['--model', 'objects.onnx'], '--labels'),
+        (['--model', 'objects.onnx', '--labels', 'a,b'], 'labels has 2 entries'),
+        (DETECTOR[:2], '--detector'),
+    ],
+)
+def test_bad_input_is_explained(words, reason, capsys: pytest.CaptureFixture[str]) -> None:
+    assert (main(['init', 'new', *words]), files()) == (2, set())
+    assert reason in capsys.readouterr().err
+
+
+@pytest.mark.parametrize('name', ['swarm.yaml', 'keys'])
+def test_nothing_is_overwritten(name: str) -> None:
+    Path(name).write_text('mine')
+    assert (main(['init', '--network']), files()) == (2, {name})
+    assert Path(name).read_text() == 'mine'
+
+
+@pytest.mark.parametrize('step', ['write_own_key', 'load_swarm'])
+@pytest.mark.parametrize('error', [OSError(errno.ENOSPC, 'full'), KeyboardInterrupt()])
+def test_a_failure_halfway_leaves_nothing(step, error, monkeypatch: pytest.MonkeyPatch) -> None:
+    def fail(*_: object) -> None:
+        raise error
+
+    monkeypatch.setattr(init, step, fail)
+    assert main(['init', 'new/below', '--network']) in (1, 130)
+    assert not files()
+
+
+@settings(max_examples=20, deadline=None)
+@given(
+    st.lists(
+        st.text(st.characters(codec='utf-8', exclude_characters=',\0')), min_size=4, max_size=4
+    )
+)
+def test_labels_are_written_as_given_or_refused(labels: list[str]) -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        file = Path(folder, 'swarm.yaml')
+        if main(['init', folder, '--model=objects.onnx', f'--labels={",".join(labels)}']):
+            assert not file.exists()
+        else:
+            assert load_swarm(file).subjects['thing']['labels'] == [x.strip() for x in labels]
