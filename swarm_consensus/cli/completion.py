@@ -17,7 +17,7 @@ GROUP = 'set up'
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    parser.epilog = 'Save the script, and source it in ~/.bashrc, or after compinit in ~/.zshrc.'
+    parser.epilog = 'bash: save the script, and source it. zsh: save it as _swarm in your $fpath.'
     parser.add_argument('shell', choices=('bash', 'zsh'), help='your shell')
 
 

@@ -196,10 +196,13 @@ def _checked(new: NewSwarm, file: Path) -> NewSwarm:
     """Run the checks of `swarm check`, and return the choices with the labels filled in."""
     if problem := name_problem(NameKind.SWARM, new.name, '--name'):
         raise ValueError(problem)
-    swarm = parse_swarm(swarm_yaml(new), file)
+    swarm = parse_swarm(swarm_yaml(replace(new, hosts=())), file)
     names = [robot.name for robot in swarm.robots]
-    if new.hosts and len(new.hosts) != len(names):
-        raise ValueError(f'give one host for each of the {len(names)} robots, in their order')
+    if new.hosts:
+        if len(new.hosts) != len(names):
+            raise ValueError(f'give one host for each of the {len(names)} robots, in their order')
+        new = replace(new, robots=tuple(names))
+        swarm = parse_swarm(swarm_yaml(new), file)
     if new.network and OPERATOR in names:
         raise ValueError(f'"{OPERATOR}" is the name of your own key; give the robot another name')
     # All robots have the same nodes.

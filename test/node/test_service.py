@@ -12,12 +12,13 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 
 import pytest
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
 
-FILE = 'swarm: boot\nrobots: [a, b, c]\nstorage: {folder: state}\nvelocity_gate: {}\n'
+FILE = 'swarm: boot\nrobots: [a, b, c]\nstorage: {folder: state}\nvelocity_gate: {enabled: true}\n'
 
 
 @pytest.fixture
@@ -28,11 +29,11 @@ def manager() -> Iterator[socket.socket]:
         yield receiver
 
 
-def start(processes: ProcessGroup, folder: Path, manager: socket.socket) -> Process:
-    """Start robot a as systemd would."""
+def start(processes: ProcessGroup, folder: Path, manager: socket.socket, robot: str) -> Process:
+    """Start a robot as systemd would."""
     (folder / 'swarm.yaml').write_text(FILE)
     command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'service', 'install']
-    command += [str(folder / 'swarm.yaml'), '--robots', 'a', '--log-format', 'json', '--print']
+    command += [str(folder / 'swarm.yaml'), '--robots', robot, '--log-format', 'json', '--print']
     unit = subprocess.check_output(command, env=processes.environment, text=True)
 
     def words(key: str) -> list[str]:
@@ -47,18 +48,19 @@ def start(processes: ProcessGroup, folder: Path, manager: socket.socket) -> Proc
 
 
 def receive_until(manager: socket.socket, wanted: str) -> list[str]:
-    received = [manager.recv(4096).decode()]
-    while wanted not in received[-1]:
+    received: list[str] = []
+    deadline = time.monotonic() + WAIT_S
+    while wanted not in received:
+        assert time.monotonic() < deadline, received
         received.append(manager.recv(4096).decode())
     return received
 
 
-def test_a_robot_that_is_alone_gets_ready_and_stops_in_order(
+def test_a_robot_gets_ready_alone_unless_it_cannot_run(
     processes: ProcessGroup, tmp_path: Path, manager: socket.socket
 ) -> None:
-    service = start(processes, tmp_path, manager)
+    service = start(processes, tmp_path, manager, 'a')
     assert receive_until(manager, 'READY=1')[-2] == 'STATUS=2 of 2 nodes run'
-    assert (tmp_path / 'state' / 'boot' / 'a').is_dir()
     os.kill(service.pid, signal.SIGTERM)
     receive_until(manager, 'STOPPING=1')
     assert service.wait() == 0
@@ -66,14 +68,10 @@ def test_a_robot_that_is_alone_gets_ready_and_stops_in_order(
     assert ('info', 'a', 'consensus_node') in {(x['level'], x['robot'], x['node']) for x in records}
     assert records[-1]['message'] == 'all ended'
 
-
-def test_a_robot_that_cannot_run_is_never_ready_and_is_not_restarted(
-    processes: ProcessGroup, tmp_path: Path, manager: socket.socket
-) -> None:
-    (tmp_path / 'state').mkdir()
-    (tmp_path / 'state' / 'boot').write_text('not a directory')
-    service = start(processes, tmp_path, manager)
+    # The storage of another robot is an error that no restart fixes.
+    (tmp_path / 'state' / 'boot' / 'a').rename(tmp_path / 'state' / 'boot' / 'b')
+    service = start(processes, tmp_path, manager, 'b')
     received = receive_until(manager, 'STOPPING=1')
     assert 'READY=1' not in received
-    assert '1 of 2 nodes run; a/consensus_node not restarted' in received[-2]
+    assert '1 of 2 nodes run; b/consensus_node not restarted' in received[-2]
     assert service.wait() == 2

@@ -29,7 +29,7 @@ class NewSwarm:
     What the user chose.
 
     :param robots: their number, or their names.
-    :param hosts: the host of each robot, if known.
+    :param hosts: the host of each robot, if known; `robots` then has their names.
     :param model: as swarm.yaml names it; '' for none.
     :param labels_file: replaces `labels` if there are many.
     """
@@ -53,19 +53,35 @@ def swarm_yaml(new: NewSwarm, operator_key: str = '') -> str:
 
     :param operator_key: public key in hex; '' leaves out the keys.
     """
-    if isinstance(new.robots, int):
-        robots = _line(f'robots: {new.robots}', 'named robot_1 and so on; or a list of names')
-    else:
-        robots = _line(f'robots: {_list(new.robots)}', 'each runs in the namespace of its name')
     sections = [
         ['# `swarm check` checks this file, and `swarm params` lists all settings.'],
-        [_line(f'swarm: {_scalar(new.name)}', 'robots of one swarm work together'), robots],
+        [_line(f'swarm: {_scalar(new.name)}', 'robots of one swarm work together'), *_robots(new)],
         _network(new) if new.network else [],
         _keys(operator_key) if operator_key else [],
         _model(new),
-        _NAV2 if new.nav2 else [],
+        _nav2() if new.nav2 else [],
     ]
     return '\n\n'.join('\n'.join(lines) for lines in sections if lines) + '\n'
+
+
+def _robots(new: NewSwarm) -> list[str]:
+    if new.hosts:
+        assert not isinstance(new.robots, int)
+        return [
+            _line('robots:', '`swarm doctor` probes these hosts'),
+            *(
+                f'  - {{name: {_scalar(name)}, host: {_scalar(host)}}}'
+                for name, host in zip(new.robots, new.hosts, strict=True)
+            ),
+        ]
+    if isinstance(new.robots, int):
+        line = _line(f'robots: {new.robots}', 'named robot_1 and so on; or a list of names')
+    else:
+        line = _line(f'robots: {_list(new.robots)}', 'each runs in the namespace of its name')
+    hint = (
+        '# With their hosts, `swarm doctor` can probe them: [{name: scout, host: scout.local}, ...]'
+    )
+    return [line, hint] if new.network else [line]
 
 
 def _network(new: NewSwarm) -> list[str]:
@@ -121,14 +137,15 @@ def _model(new: NewSwarm) -> list[str]:
     ]
 
 
+def _nav2() -> list[str]:
+    return [
+        _line('worker: nav2', 'drive to tasks with navigate_to_pose'),
+        _line('#velocity_gate: {enabled: true}', 'blocks cmd_vel in a stop; see docs/stop.md'),
+    ]
+
+
 def _line(text: str, comment: str) -> str:
     return f'{text.ljust(_COMMENT_COLUMN - 2)}  # {comment}'
-
-
-_NAV2 = [
-    _line('worker: nav2', 'drive to tasks with navigate_to_pose'),
-    '# To have `swarm stop` also block all velocities, add a gate: see docs/stop.md.',
-]
 
 
 def _scalar(text: str) -> str:

@@ -51,7 +51,7 @@ def files() -> set[str]:
 def test_every_combination_passes_the_check(robots, model, nav2) -> None:
     assert main(['init', *robots, *model, *nav2]) == 0
     assert main(['check', 'swarm.yaml']) == 0
-    assert len(Path('swarm.yaml').read_text().splitlines()) <= 30
+    assert len(Path('swarm.yaml').read_text().splitlines()) <= 35
     swarm = load_swarm('swarm.yaml')
     assert (swarm.network.link == 'private') == bool(swarm.keys_folder) == bool(robots)
 
@@ -87,6 +87,7 @@ def test_unanswered_questions_write_nothing(monkeypatch: pytest.MonkeyPatch) -> 
         (['--robots', 'a,operator', '--network'], 'your own key'),
         (['--name', 'a\nb'], '--name is'),
         (['--hosts', 'a,b'], 'each of the 3 robots'),
+        (['--hosts=-a,b,c'], 'must be a host name'),
         (['--labels', 'a,b'], 'needs --model'),
         (['--model', 'missing.onnx'], 'there is no file'),
         (['--model', 'objects.onnx'], '--labels'),
