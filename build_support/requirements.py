@@ -125,6 +125,7 @@ _RUNTIME = (
     'pyyaml >= 6.0',
     'rich >= 13.0',
     'scipy >= 1.11',
+    'shtab >= 1.7',
     'zstandard >= 0.22',
 )
 

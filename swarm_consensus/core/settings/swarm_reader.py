@@ -35,7 +35,7 @@ from swarm_consensus.core.settings.schema import (
 )
 from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlField, YamlList
 
-_HOST = re.compile(r'([\w-]{1,63}\.)*[\w-]{1,63}\.?', re.ASCII)
+_HOST = re.compile(r'(?!-)([\w-]{1,63}\.)*[\w-]{1,63}\.?', re.ASCII)
 _TEXT = Parameter('name', '', 'A name.')
 
 
