@@ -20,7 +20,7 @@ from swarm_consensus.core.settings.draft import (
 )
 from swarm_consensus.core.settings.problems import Problem, did_you_mean, listed
 from swarm_consensus.core.settings.schema import NodeList, ParameterTable, YamlSchema, sections
-from swarm_consensus.core.settings.swarm import Swarm, Values
+from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
 from swarm_consensus.core.settings.swarm_paths import missing, resolve
 from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlField, YamlList
 from swarm_consensus.inference.errors import ModelError
@@ -215,6 +215,27 @@ def beliefs_have_subjects(draft: SwarmDraft, key: str = INFERENCE.key) -> Iterat
             yield Problem(own.line, f'{own.path} {message}')
 
 
+def _model_entries(swarm: Swarm, robot: Robot) -> Values:
+    """
+    Return the names under which robots compare their models.
+
+    Two robots have the same model if the file gives both the same path or the same entry. The
+    second finds a path that was changed in the files of only some robots.
+    """
+    drafts = (each for each in swarm.source.robots if text(each.name) == robot.name)
+    nodes = next(drafts, swarm.source.common).nodes[INFERENCE.key]
+    written = {text(node.name): node.settings.get('model') for node in nodes}
+    files = {}
+    for node in robot.inference:
+        if (setting := written.get(node.name)) is not None:
+            files[text(setting)] = str(node.parameters['model'])
+            if not setting.path.startswith('robots['):
+                files[setting.path] = str(node.parameters['model'])
+    if not files:
+        return {}
+    return {'model_entries': list(files), 'model_entry_files': list(files.values())}
+
+
 _TABLE = ParameterTable(
     '`inference_node` (each entry of section `inference`)',
     INFERENCE.parameters,
@@ -227,4 +248,6 @@ SCHEMA = YamlSchema(
     prepare=with_file_labels,
     complete=with_model_labels,
     checks=(_classifiers_have_subjects, beliefs_have_subjects),
+    consensus=_model_entries,
+    owned=dict.fromkeys(('model_entries', 'model_entry_files'), 'inference.model'),
 )

@@ -5,6 +5,8 @@ The leader proposes as soon as its evidence meets the policy, since its proposal
 Followers wait briefly and propose only if nothing was decided, so a leader without observations
 does not block the swarm. Two proposals for one revision are harmless: both expect the same
 revision, and the log accepts only one.
+
+A verdict must also meet the policies of a majority of the voters (electorate.py).
 """
 
 from __future__ import annotations
@@ -15,6 +17,13 @@ from dataclasses import dataclass
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.belief_health import BeliefHealth, evidence_of
+from swarm_consensus.core.decisions.electorate import (
+    ALONE,
+    STRICTER,
+    Electorate,
+    applies_to_pool,
+    carried,
+)
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.subjects import EvidenceResult, Fused, RoundView, Subjects
 from swarm_consensus.core.decisions.types import (
@@ -35,6 +44,7 @@ from swarm_consensus.core.state.replicated import ReplicatedState
 SUBJECT_CHARACTERS_MAX = 256
 # A fused answer is republished when its confidence has changed by this much.
 FUSED_CONFIDENCE_STEP = 0.01
+UNCONFIRMED = 'no quorum of voters is heard whose policy this evidence meets'
 
 EvidenceListener = Callable[[Decision, tuple[str, ...], Iterable[Vote], bool], None]
 
@@ -61,6 +71,7 @@ class DecisionCoordinator:
         exactly these votes; None if no feature wants them.
     :ivar partial: whether this robot receives only part of the evidence on committed subjects
         (evidence_routes.py) and therefore lets the voters propose.
+    :ivar electorate: returns the policies of the voters, given a level and the time.
     """
 
     def __init__(
@@ -87,6 +98,7 @@ class DecisionCoordinator:
         self.partial = False
         self.sight = BeliefHealth(config)
         self.on_evidence: EvidenceListener | None = None
+        self.electorate: Callable[[Level, int], Electorate] = lambda level, now_ns: ALONE
 
     # -- evidence ---------------------------------------------------------------------------
 
@@ -236,18 +248,79 @@ class DecisionCoordinator:
         """
         proposals: list[Command] = []
         decisions: list[Decision] = []
+        electorates: dict[Level, Electorate] = {}
         for subject in tuple(subjects):
-            given = self._given.get(subject)
-            verdict = self._subjects.verdict(subject, now_ns, alive, given)
+            verdict = self._subjects.verdict(subject, now_ns, alive, self._given.get(subject))
+            if verdict is None:
+                continue
+            level = self.level(subject)
+            if verdict.status.answered and (level is Level.FUSED or not self.partial):
+                if level not in electorates:
+                    electorates[level] = self.electorate(level, now_ns)
+                if not electorates[level].settled:
+                    verdict = self._put_to_vote(subject, verdict, electorates[level], now_ns, alive)
             if verdict is None:
                 continue
             if verdict.status is Status.UNDECIDED:
                 self._undecided(subject, verdict, now_ns, decisions)
-            elif self.level(subject) is Level.FUSED:
+            elif verdict.status is Status.NO_QUORUM:
+                self._hold(subject, now_ns, leads, decisions)
+            elif level is Level.FUSED:
                 self._decide_fused(subject, verdict, now_ns, decisions)
             else:
                 self._decide_committed(subject, verdict, now_ns, leads, proposals)
         return proposals, decisions
+
+    def _put_to_vote(
+        self,
+        subject: str,
+        verdict: Verdict,
+        voters: Electorate,
+        now_ns: int,
+        alive: Collection[str],
+    ) -> Verdict | None:
+        """
+        Return this robot's verdict as far as a majority of the voters supports it.
+
+        :returns: None while a policy requires waiting; a verdict with the status NO_QUORUM if the
+            result depends on voters whose policy is unknown; UNDECIDED if a majority is against.
+        """
+        own, first_ns = self._subjects.policy(subject), self._subjects.first_ns(subject)
+        assert own is not None and first_ns is not None
+        fused, given = own.level is Level.FUSED, self._given.get(subject)
+        current = None if fused else self._state.ledger.current(subject)
+        if current is not None and not _gives_way(current, verdict, own.revise):
+            return verdict
+        verdicts: list[tuple[Verdict | None, int]] = []
+        for policy, count in voters.tally(subject, own):
+            if policy is not None and applies_to_pool(policy, own):
+                theirs = self._subjects.verdict(subject, now_ns, alive, given, policy)
+                if theirs is None or current is None or _gives_way(current, theirs, policy.revise):
+                    verdicts.append((theirs, count))
+        if (found := carried(verdict, verdicts, voters.carries)) is not None:
+            return found
+        if any(theirs is None for theirs, _ in verdicts) or (fused and voters.pending):
+            return None
+        if voters.unknown and not fused and carried(verdict, verdicts, voters.may_carry):
+            return replace(verdict, status=Status.NO_QUORUM)
+        if now_ns - first_ns < own.deadline_ns:
+            return None
+        return replace(verdict, status=Status.UNDECIDED, reason=STRICTER)
+
+    def _hold(self, subject: str, now_ns: int, leads: bool, decisions: list[Decision]) -> None:
+        """Keep a verdict out of the log, and report it like a proposal that timed out."""
+        attempt = self._attempt(subject, now_ns, leads)
+        late = now_ns >= attempt.due_ns + self._config.proposal_timeout_ns
+        if late and not attempt.request_id and not attempt.said_no_quorum:
+            attempt.said_no_quorum = True
+            decisions.append(no_answer(subject, Level.COMMITTED, Status.NO_QUORUM, UNCONFIRMED))
+
+    def _attempt(self, subject: str, now_ns: int, leads: bool) -> _Attempt:
+        attempt = self._attempts.get(subject)
+        if attempt is None:
+            patience_ns = 0 if leads else self._config.propose_patience_ns
+            attempt = self._attempts[subject] = _Attempt(now_ns + patience_ns)
+        return attempt
 
     def _undecided(
         self, subject: str, verdict: Verdict, now_ns: int, decisions: list[Decision]
@@ -262,6 +335,8 @@ class DecisionCoordinator:
         reason = f'the deadline passed with {evidence_of(verdict.robots)}{missing}'
         if verdict.choice:
             reason += f", '{verdict.choice}' in front with {verdict.confidence:.2f}"
+        if verdict.reason == STRICTER:
+            reason += f'; {STRICTER}'
         answer = no_answer(subject, self.level(subject), Status.UNDECIDED, reason)
         decisions.append(
             replace(
@@ -319,10 +394,7 @@ class DecisionCoordinator:
             self._attempts.pop(subject, None)
             self._close(subject, now_ns)
             return
-        attempt = self._attempts.get(subject)
-        if attempt is None:
-            patience_ns = 0 if leads else self._config.propose_patience_ns
-            attempt = self._attempts[subject] = _Attempt(now_ns + patience_ns)
+        attempt = self._attempt(subject, now_ns, leads)
         if self.partial or attempt.request_id or (now_ns < attempt.due_ns and not leads):
             return
         first_ns = self._subjects.first_ns(subject)

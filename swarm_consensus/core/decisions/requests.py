@@ -224,6 +224,8 @@ class SubjectRequests(Feature):
         """Validate a proposal and submit it to the log."""
         reason = self._refusal_reason(asked)
         level = self._deciding.level(asked.subject)
+        if not reason and level is Level.COMMITTED:
+            reason = self._voters_objection(asked, now_ns)
         if reason:
             answer = no_answer(asked.subject, level, Status.REFUSED, reason)
             outputs.append(ProposeResponse(asked.key, answer))
@@ -269,6 +271,26 @@ class SubjectRequests(Feature):
                 f'({", ".join(policy.labels[:20])})'
             )
         return ''
+
+    def _voters_objection(self, request: ProposeRequest, now_ns: int) -> str:
+        """Return why the voters would refuse a proposal that this robot accepts, or ''."""
+        voters = self._deciding.electorate(Level.COMMITTED, now_ns)
+        if not voters.others:
+            return ''
+        support = sum(
+            count
+            for policy, count in voters.tally(
+                request.subject, self._deciding.policy(request.subject)
+            )
+            if policy is None
+            or (
+                policy.level is Level.COMMITTED
+                and request.choice in (policy.labels or [request.choice])
+            )
+        )
+        if voters.may_carry(support):
+            return ''
+        return 'most voters have another level or other labels for this subject in their swarm.yaml'
 
     def _read(self, request: DecisionReadRequest, now_ns: int, outputs: list[Output]) -> None:
         """Answer a local read immediately, or start confirming a linearizable one."""

@@ -57,6 +57,8 @@ class _Round:
     fused: tuple[Floats, float] | None = None
     fused_of: tuple[int, int] = (0, 0)
     fused_ns: int = 0
+    # The same round under the policies of other robots; all share `held`.
+    under: dict[Policy, _Round] = field(default_factory=dict)
 
 
 @value
@@ -210,7 +212,12 @@ class Subjects:
         return RoundView(fused.voters, current.policy.labels[best], confidence)
 
     def verdict(
-        self, subject: str, now_ns: int, alive: Collection[str], given: Fused | None = None
+        self,
+        subject: str,
+        now_ns: int,
+        alive: Collection[str],
+        given: Fused | None = None,
+        under: Policy | None = None,
     ) -> Verdict | None:
         """
         Return the verdict on a subject, or None while the policy requires waiting.
@@ -218,10 +225,15 @@ class Subjects:
         :param alive: robots whose evidence is worth waiting for.
         :param given: the swarm's fused evidence, if robots do not hold each other's evidence
             (`Policy.gossip`); None if not yet known.
+        :param under: another robot's policy, to apply instead of the subject's.
         """
         current = self._rounds.get(subject)
         if current is None:
             return None
+        if under is not None and under != current.policy:
+            other = current.under.setdefault(under, _Round(under, 0, held=current.held))
+            other.first_ns, other.changes = current.first_ns, current.changes
+            current = other
         policy = current.policy
         exact = policy.gossip is Gossip.EXACT
         if not exact and given is None:

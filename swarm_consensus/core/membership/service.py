@@ -130,7 +130,7 @@ class MembershipService:
 
     def incarnation(self, robot: str) -> int:
         """Return a robot's newest known incarnation, or 0 if it is unknown."""
-        return next((each.incarnation for each in self.members if each.robot == robot), 0)
+        return self._swim.incarnation(robot)
 
     @property
     def changes(self) -> int:

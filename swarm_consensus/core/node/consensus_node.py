@@ -20,6 +20,7 @@ from rclpy.callback_groups import ReentrantCallbackGroup
 from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.subscription import Subscription
 
+from swarm_consensus.core.comparison.installed import INSTALLED, installed
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.node.belief_topics import BeliefTopics
 from swarm_consensus.core.node.consensus_settings import folder_from, on_damage_from, tuned_from
@@ -112,9 +113,10 @@ class ConsensusNode(ManagedNode):
         values = self._settings.declare(p for p in CONSENSUS_PARAMETERS if p.name != 'autostart')
         self._settings.declare(named_parameters(values))
         self._settings.warn_of_unknown()
+        found = {INSTALLED: installed(values)}
         try:
             config, self._swarm_keys = validate_consensus(
-                self._settings.values, self.resolve_topic_name
+                {**self._settings.values, **found}, self.resolve_topic_name
             )
         except ValueError as error:
             raise StartError(str(error)) from None
@@ -122,7 +124,7 @@ class ConsensusNode(ManagedNode):
         self._record = record_folder_from(values)
         self._create_entities(config)
         self._config = config
-        self._configured = settings_of(self._settings.values)
+        self._configured = settings_of(self._settings.values) | found
 
     def _create_entities(self, config: RuntimeConfig) -> None:
         values = self._settings.values

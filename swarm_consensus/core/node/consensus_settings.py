@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from swarm_consensus.core.comparison.installed import INSTALLED
+from swarm_consensus.core.comparison.profile import Profile
 from swarm_consensus.core.decisions.gossip import gossip_problem, liars_problem
 from swarm_consensus.core.decisions.policy import Policy, quorum_of
 from swarm_consensus.core.decisions.rule_names import is_entry_point, rule_problem
@@ -58,7 +60,18 @@ def config_from(
     """
     groups = feature_groups().items()
     features = {name: each.for_robot(values, policies, has_keys) for name, each in groups}
-    return RuntimeConfig.from_values(values, policies=policies, features=features)
+    profile = _profile_from(values, policies)
+    return RuntimeConfig.from_values(values, policies=policies, features=features, profile=profile)
+
+
+def _profile_from(values: Mapping[str, Any], policies: tuple[Policy, ...]) -> Profile:
+    settings: dict[str, Any] = {}
+    for group in (ConsensusSettings, *feature_groups().values()):
+        settings |= group.compared_values(values)
+    if not any(policy.level is Level.AGREED for policy in policies):
+        # The other levels take a weight from the robot that has it.
+        settings.pop('weights', None)
+    return Profile(settings=settings, **values.get(INSTALLED, {}))
 
 
 def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:

@@ -8,6 +8,7 @@ from typing import Annotated, TypeVar
 
 import msgspec
 
+from swarm_consensus.core.comparison.profile import Profile
 from swarm_consensus.core.decisions.policy import labels_max
 from swarm_consensus.core.decisions.subjects import WEIGHT_MAX
 from swarm_consensus.core.settings.consensus import (
@@ -37,6 +38,7 @@ class RuntimeConfig(ConsensusSettings):
     :param time_period_ns: interval at which the leader advances committed time while leases exist;
         a lease may outlive its ttl by up to two intervals.
     :param features: the settings of the features, by name; `of` returns them with their type.
+    :param profile: what this robot compares with its peers, besides `policies`.
     :raises ValueError: if the settings are inconsistent; the message says what to change.
     """
 
@@ -44,6 +46,7 @@ class RuntimeConfig(ConsensusSettings):
     features: Annotated[Mapping[str, FeatureSettings], DERIVED] = msgspec.field(
         default_factory=lambda: {name: group() for name, group in feature_groups().items()}
     )
+    profile: Annotated[Profile, DERIVED] = msgspec.field(default_factory=Profile)
 
     def __post_init__(self) -> None:
         if self.guest and not self.open_membership:

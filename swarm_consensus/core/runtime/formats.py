@@ -64,6 +64,7 @@ class Formats:
     :param state: the replicated state.
     :ivar known: newest format that this robot may use.
     :ivar due_ns: time of the next announcement.
+    :ivar behind: the last result of `lagging`.
     """
 
     def __init__(self, config: RuntimeConfig, state: ReplicatedState, now_ns: int) -> None:
@@ -72,6 +73,8 @@ class Formats:
         self._state = state
         self.known = known_format(config)
         self._told: dict[str, tuple[int, int]] = {}
+        self._announced: dict[str, tuple[int, int]] = {}
+        self.behind: tuple[str, ...] = ()
         # Members that do not support the format in use, and since when.
         self._lagging: dict[str, tuple[int, int]] = {}
         self.due_ns = now_ns
@@ -106,7 +109,12 @@ class Formats:
 
     def told(self, robot: str, incarnation: int, message: KnownFormat) -> None:
         """Record a peer's format for this boot; its next boot may run another release."""
-        self._told[robot] = (incarnation, message.newest)
+        self._told[robot] = self._announced[robot] = (incarnation, message.newest)
+
+    def announced(self, robot: str, incarnation: int) -> int:
+        """Return the format that a boot of a peer has announced, or 0 if none has arrived."""
+        boot, newest = self._announced.get(robot, (0, 0))
+        return newest if boot == incarnation else 0
 
     def implied(self, robot: str, incarnation: int, format_: int) -> None:
         """Record that a frame header shows its sender to support a format."""
@@ -148,7 +156,8 @@ class Formats:
                 boot, at_ns = self._lagging.get(robot, (incarnation, now_ns))
                 since[robot] = (incarnation, at_ns if boot == incarnation else now_ns)
         self._lagging = since
-        return tuple(robot for robot, (_, at_ns) in since.items() if now_ns - at_ns > SILENT_NS)
+        self.behind = tuple(r for r, (_, at_ns) in since.items() if now_ns - at_ns > SILENT_NS)
+        return self.behind
 
     def upgrade(self, membership: Membership, peers: PeerTracker, now_ns: int) -> int | None:
         """Return the format that the leader should propose, if all members support a newer one."""

@@ -12,6 +12,7 @@ from random import Random
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record, has_generation
+from swarm_consensus.core.comparison.exchange import ProfileExchange
 from swarm_consensus.core.decisions.agreed_level import AgreedLevel
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.belief_health import NoEvidence
@@ -270,7 +271,8 @@ class RobotRuntime:
         self._subjects = SubjectRequests(core, self._agreed, self._evidence, self._admission, flow)
         self._transfers, voter_changes = LeadershipTransfers(core), VoterChanges(core)
         features.add(SUBJECTS_ORDER, self._subjects, self._evidence)
-        features.add(MEMBERSHIP_ORDER, voter_changes, self._transfers)
+        self._profiles = ProfileExchange(core, self._formats, self._swim)
+        features.add(MEMBERSHIP_ORDER, self._profiles, voter_changes, self._transfers)
         self._stepping = features.having('step')
         self._timed = features.having('pass_time')
         self._on_ticks = features.having('on_tick')
@@ -513,6 +515,7 @@ class RobotRuntime:
         if not self._members.probing:
             if (known := self._formats.message_due(now_ns)) is not None:
                 self._announce_format(known)
+                self._profiles.announce()
             if self._formats.allows(KINDS[NoEvidence].format):
                 no_evidence = self._deciding.sight.message_due(now_ns, self._sender.overlay.stretch)
                 if no_evidence is not None:

@@ -17,6 +17,12 @@ from operator import attrgetter
 from typing import Any
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.comparison.profile import (
+    PROFILE_FORMAT,
+    ProfileDigest,
+    ProfilePart,
+    ProfileRequest,
+)
 from swarm_consensus.core.decisions.belief_health import NoEvidence
 from swarm_consensus.core.decisions.types import RobotEvidence
 from swarm_consensus.core.fusion.protocol import messages as fusion
@@ -80,8 +86,8 @@ def _raft_rules(cls: type) -> MessageRules:
     return MessageRules(of_class, named_only=True, coalescing=_RAFT_COALESCING.get(cls))
 
 
-# KnownFormat and the messages of direct links are sent before their format is active; they have
-# their own negotiation (peer_tracker.py).
+# KnownFormat, profiles and the messages of direct links are sent before their format is active;
+# they have their own negotiation (peer_tracker.py, comparison/exchange.py).
 _CORE: tuple[tuple[int, type, MessageRules], ...] = (
     *[(number, cls, _raft_rules(cls)) for number, cls in enumerate(raft.MESSAGE_TYPES, 1)],
     (32, RobotEvidence, MessageRules(_BELIEF)),
@@ -91,6 +97,9 @@ _CORE: tuple[tuple[int, type, MessageRules], ...] = (
     (36, fusion.Shares, MessageRules(_BELIEF, named_only=True)),
     (37, fusion.Estimate, MessageRules(_BELIEF, named_only=True)),
     (38, NoEvidence, MessageRules(_BELIEF, format=2)),
+    (39, ProfileDigest, MessageRules(_ELECTION, format=PROFILE_FORMAT, any_time=True)),
+    (40, ProfileRequest, MessageRules(_ELECTION, format=PROFILE_FORMAT, any_time=True)),
+    (41, ProfilePart, MessageRules(_BULK, format=PROFILE_FORMAT, any_time=True)),
     (48, Presence, MessageRules(_ELECTION, coalescing=_by())),
     (49, NameInUse, MessageRules(_ELECTION)),
     (50, HandoverRequest, MessageRules(_ELECTION, named_only=True, log_guests=True)),

@@ -29,15 +29,21 @@ class ConsensusSettings(SettingsGroup):
     """Name of the swarm. Frames of other swarms are dropped."""
     robot: Annotated[str, Option(required=True)] = ''
     """Name of this robot, unique in the swarm."""
-    robots: Annotated[tuple[str, ...], Option(required=True)] = ()
+    robots: Annotated[tuple[str, ...], Option(required=True, compared=True)] = ()
     """Names of all robots of the swarm, including this one unless it is a guest."""
     # Computed from `subjects`; it is here because it is the fourth positional argument.
     policies: Annotated[tuple[Policy, ...], DERIVED] = ()
     members_commands: tuple[str, ...] = ()
     """For each robot of `robots`, the command that lists the members; log messages suggest it.
     Empty: `swarm members --robot <name>`."""
-    subjects: Annotated[tuple[str, ...], Option(entries=('subject', SubjectSettings))] = ()
+    subjects: Annotated[
+        tuple[str, ...], Option(entries=('subject', SubjectSettings), compared=True)
+    ] = ()
     """Names of the subjects; `subject.<name>.<key>` sets the policy of each."""
+    model_entries: tuple[str, ...] = ()
+    """Names of this robot's models. Robots report it if a name has different content among them."""
+    model_entry_files: tuple[str, ...] = ()
+    """Paths of the files of `model_entries`, in the same order."""
     autostart: bool = True
     """Configure and activate at start, without a lifecycle manager."""
     storage_folder: str = ''
@@ -50,7 +56,7 @@ class ConsensusSettings(SettingsGroup):
     no keys, and frames are not signed."""
     members: Annotated[tuple[str, ...], Option(entries=('member', MemberSettings))] = ()
     """Robots and stations that made their own key; `member.<name>.key` and `.role` set each."""
-    roles: Annotated[tuple[str, ...], Option(entries=('role', RoleSettings))] = ()
+    roles: Annotated[tuple[str, ...], Option(entries=('role', RoleSettings), compared=True)] = ()
     """Roles besides the built-in ones; `role.<name>.rights` sets the rights of each."""
     tick_ns: Annotated[int, Option(0.001, 1.0, 's')] = 20 * MILLISECOND
     """Length of a tick, the unit of all protocol timers."""
@@ -67,13 +73,13 @@ class ConsensusSettings(SettingsGroup):
     format_max: Annotated[int, Option(0, 1_000_000)] = 0
     """Newest format of messages and stored data that the swarm may use. 0: the newest that all
     robots support. 1: robots can be downgraded to release 0.1."""
-    voters_max: Annotated[int, Option(0, 99)] = 5
+    voters_max: Annotated[int, Option(0, 99, compared=True)] = 5
     """Maximum number of voters, initially the first of `robots`. The others replicate the log and
     replace lost voters. 0: all robots vote, and none is replaced. Must be the same on all
     robots."""
     replace_ns: Annotated[int, Option(1.0, 86_400.0, 's', name='replace_after')] = 30 * SECOND
     """Silence after which a voter is replaced by a robot that has the log."""
-    clock_drift_percent: Annotated[int, Option(-1, 50, '%', name='clock_drift')] = -1
+    clock_drift_percent: Annotated[int, Option(-1, 50, '%', name='clock_drift', compared=True)] = -1
     """Maximum clock drift between two robots. With a known bound, the leader answers reads without
     contacting the others. -1: unknown. Must be the same on all robots."""
     snapshot_entries: Annotated[int, Option(10, 10_000_000, 'entries')] = 10_000
@@ -123,12 +129,12 @@ class ConsensusSettings(SettingsGroup):
     weight: Annotated[float, Option(0.001, 1000.0, tunable=True)] = 1.0
     """Weight of this robot's evidence. Level `agreed` uses the value in swarm.yaml and ignores
     later changes."""
-    weights: Annotated[tuple[float, ...], Option(0.001, 1000.0)] = ()
+    weights: Annotated[tuple[float, ...], Option(0.001, 1000.0, compared=True)] = ()
     """Weights of all robots for the level `agreed`, in the order of `robots`. Empty: all 1."""
-    frame_bytes_max: Annotated[int, Option(1000, 1_000_000, 'bytes')] = 60_000
+    frame_bytes_max: Annotated[int, Option(1000, 1_000_000, 'bytes', compared=True)] = 60_000
     """Maximum size of the batch of messages in a frame. Larger batches from other robots are
     dropped."""
-    value_bytes_max: Annotated[int, Option(1, 500_000, 'bytes')] = 32_768
+    value_bytes_max: Annotated[int, Option(1, 500_000, 'bytes', compared=True)] = 32_768
     """Maximum size of a value in a proposal, the key-value store and the shared state."""
     bytes_per_second: Annotated[int, Option(0, 1_000_000_000, 'bytes/s')] = 0
     """Byte budget: the maximum send rate of this robot, counted as in docs/traffic.md. Urgent

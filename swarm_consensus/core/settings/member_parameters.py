@@ -12,7 +12,7 @@ class MemberSettings(SettingsGroup):
 
     key: Annotated[str, Option(required=True)] = ''
     """Its public key, as `swarm keys FILE --own NAME` prints it."""
-    role: str = 'robot'
+    role: Annotated[str, Option(compared=True)] = 'robot'
     """`robot`, or the role of a station: `operator`, `observer` or a name from `roles`."""
 
 

@@ -90,6 +90,8 @@ class Option:
 
     :param name: name of the parameter, if it differs from the field's.
     :param words: for a bool field that users set by a word: the words for False and True.
+    :param compared: whether running robots report it if their values differ; `alike` implies it.
+        With `entries`, it covers the names and all their settings.
     :param entries: for a list of names: a prefix and the settings that each name has, as the
         parameters `<prefix>.<name>.<key>`.
     """
@@ -101,6 +103,7 @@ class Option:
     tunable: bool = False
     required: bool = False
     alike: bool = False
+    compared: bool = False
     file: bool = False
     words: tuple[str, ...] = ()
     entries: tuple[str, type[SettingsGroup]] | None = None
@@ -144,6 +147,24 @@ class SettingsGroup(msgspec.Struct, frozen=True):
                 keys = group.parameters()
                 for name in values.get(each.key, ()):
                     yield from (replace(key, name=f'{prefix}.{name}.{key.name}') for key in keys)
+
+    @classmethod
+    def compared_values(cls, values: Mapping[str, Any]) -> dict[str, Any]:
+        """Return the values that running robots compare, with lists as tuples."""
+        found = {}
+        for each in (each for each in cls._fields() if each.key in values):
+            option, given = each.option, values[each.key]
+            if option.compared or option.alike:
+                found[each.key] = sorted(given) if option.entries else given
+            if option.entries:
+                prefix, group = option.entries
+                keys = [x.key for x in group._fields() if option.compared or x.option.compared]
+                for path in (f'{name}.{key}' for name in given for key in keys):
+                    if f'{prefix}.{path}' in values:
+                        found[f'{each.key}.{path}'] = values[f'{prefix}.{path}']
+        return {
+            key: x if isinstance(x, (str, int, float)) else tuple(x) for key, x in found.items()
+        }
 
     @classmethod
     def from_values(cls, values: Mapping[str, Any], prefix: str = '', /, **derived: Any) -> Self:

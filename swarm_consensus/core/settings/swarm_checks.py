@@ -128,10 +128,10 @@ def _robots_differ(draft: SwarmDraft) -> Iterator[Problem]:
         spaces.setdefault(text(space), space)
 
 
-def robots_are_alike(draft: SwarmDraft, names: Collection[str] = ()) -> Iterator[Problem]:
-    """Check that all robots agree on the parameters that are declared `alike`, and on `names`."""
+def _robots_are_alike(draft: SwarmDraft) -> Iterator[Problem]:
+    """Check that all robots agree on the parameters that are declared `alike`."""
     for parameter in sections()['consensus'].parameters:
-        if not (parameter.alike or parameter.name in names):
+        if not parameter.alike:
             continue
         given = [robot.consensus.get(parameter.name) for robot in draft.robots]
         values = [parameter.default if s is None else s.value for s in given]
@@ -361,7 +361,7 @@ def _peers_unreached(network: Settings) -> str:
 
 _CHECKS = (
     _robots_differ,
-    robots_are_alike,
+    _robots_are_alike,
     _nodes_differ,
     _required_are_there,
     _timers_fit,

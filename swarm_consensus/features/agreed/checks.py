@@ -15,8 +15,7 @@ from swarm_consensus.core.decisions.tolerance import tolerance, too_many
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.settings.draft import EntryDraft, SwarmDraft, text, texts
 from swarm_consensus.core.settings.problems import Problem, did_you_mean
-from swarm_consensus.core.settings.schema import YamlSchema, sections
-from swarm_consensus.core.settings.swarm_checks import robots_are_alike
+from swarm_consensus.core.settings.schema import YamlSchema
 
 
 def _level(draft: SwarmDraft, subject: EntryDraft) -> Level | None:
@@ -96,18 +95,11 @@ def _swarm_is_not_too_large(draft: SwarmDraft) -> Iterator[Problem]:
                 yield Problem(setting.line, f'{setting.path}: {problem}')
 
 
-def _robots_count_alike(draft: SwarmDraft) -> Iterator[Problem]:
-    """A robot that counts votes differently would wait for the others forever."""
-    names = [p.name for p in sections()['consensus'].parameters if p.name.startswith('agreed_')]
-    return robots_are_alike(draft, names)
-
-
 SCHEMA = YamlSchema(
     checks=(
         _rules_belong_to_levels,
         _support_has_an_effect,
         _faults_are_tolerated,
         _swarm_is_not_too_large,
-        _robots_count_alike,
     )
 )

@@ -21,20 +21,24 @@ class AgreedSettings(FeatureSettings):
 
     prefix: ClassVar[str] = 'agreed_'
 
-    assumption: Annotated[Literal['auto', 'byzantine', 'crash'], Option(name='faults')] = 'auto'
+    assumption: Annotated[
+        Literal['auto', 'byzantine', 'crash'], Option(name='faults', alike=True)
+    ] = 'auto'
     """Fault model of level `agreed`: faulty robots may do anything (`byzantine`, needs n >= 3f + 1
     robots for f faulty ones) or only stop (`crash`, n >= 2f + 1). `auto`: `byzantine` with keys,
     `crash` without. Must be the same on all robots, like all `agreed_...`."""
-    faults_max: Annotated[int, Option(-1, 127, 'robots')] = -1
+    faults_max: Annotated[int, Option(-1, 127, 'robots', alike=True)] = -1
     """How many robots may be faulty at level `agreed`. -1: as many as possible."""
-    resend_ns: Annotated[int, Option(0.005, 60.0, 's')] = 100 * MILLISECOND
+    resend_ns: Annotated[int, Option(0.005, 60.0, 's', alike=True)] = 100 * MILLISECOND
     """Time without progress after which a robot retransmits at level `agreed`. It doubles with each
     retransmission."""
-    window: Annotated[int, Option(1, 64, 'epochs')] = 4
+    window: Annotated[int, Option(1, 64, 'epochs', alike=True)] = 4
     """How many epochs of one subject may run at once at level `agreed`."""
-    instances_max: Annotated[int, Option(1, 10_000)] = 256
+    instances_max: Annotated[int, Option(1, 10_000, alike=True)] = 256
     """How many epochs may run at once at level `agreed`, over all subjects."""
-    exclude: Annotated[bool, Option(name='on_equivocation', words=('report', 'exclude'))] = False
+    exclude: Annotated[
+        bool, Option(name='on_equivocation', words=('report', 'exclude'), alike=True)
+    ] = False
     """Action against a robot that is proven to have signed contradictory statements: `report`
     publishes the proof, `exclude` also removes the robot from the swarm."""
     # The tolerance that `assumption` and `faults_max` give in this swarm.

@@ -24,9 +24,9 @@ class StreamSettings(SettingsGroup):
     """Age after which a record is deleted. 0: no limit."""
     record_bytes_max: Annotated[int, Option(1, 16_777_216, 'bytes')] = 1 << 20
     """Maximum size of a record. Larger records are refused."""
-    compacted: bool = False
+    compacted: Annotated[bool, Option(compared=True)] = False
     """Keep only the newest record of each key."""
-    copies: Annotated[int, Option(1, 9)] = 1
+    copies: Annotated[int, Option(1, 9, compared=True)] = 1
     """How many robots store the stream: its writer, and replicas in case the writer is lost."""
     acks: Annotated[int, Option(0, 9)] = 1
     """How many robots must have the records on disk before an append is acknowledged, up to

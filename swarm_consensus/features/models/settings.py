@@ -21,10 +21,12 @@ class ModelSettings(FeatureSettings):
     model_encoding: Literal['float32', 'float16', 'int8'] = 'float16'
     """Number format in which robots send updates of parameters. The rounding error is added to the
     next update."""
-    model_merge: Literal['weighted_mean', 'trimmed_mean'] = 'weighted_mean'
+    model_merge: Annotated[Literal['weighted_mean', 'trimmed_mean'], Option(compared=True)] = (
+        'weighted_mean'
+    )
     """How contributions are merged: `weighted_mean`, or `trimmed_mean`, which leaves out the
     `model_trim` largest and smallest values of each number."""
-    model_trim: Annotated[int, Option(0, 100, 'robots')] = 0
+    model_trim: Annotated[int, Option(0, 100, 'robots', compared=True)] = 0
     """With `trimmed_mean`: how many contributions to leave out at each end. This many poisoned
     contributions are tolerated."""
     model_merge_at: Annotated[int, Option(0, 256, 'robots')] = 0

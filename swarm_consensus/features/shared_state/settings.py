@@ -16,7 +16,7 @@ class SharedStateSettings(FeatureSettings):
     digest_ns: Annotated[int, Option(0.02, 3600.0, 's', name='digest_period')] = 500 * MILLISECOND
     """Time between two comparisons of the shared state with the other robots. Up to 8 times as long
     while nothing changes."""
-    bytes_max: Annotated[int, Option(10_000, 268_435_456, 'bytes')] = 16_777_216
+    bytes_max: Annotated[int, Option(10_000, 268_435_456, 'bytes', compared=True)] = 16_777_216
     """Memory limit of the shared state. Local writes beyond it are refused; twice as much is
     accepted from other robots. Must be the same on all robots."""
     retire_ns: Annotated[int, Option(0.0, 31_536_000.0, 's', name='retire_after')] = 86_400 * SECOND

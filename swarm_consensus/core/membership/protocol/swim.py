@@ -165,6 +165,11 @@ class Swim:
             for member in sorted(self._table, key=lambda member: member.robot)
         )
 
+    def incarnation(self, robot: str) -> int:
+        """Return another robot's newest known incarnation, or 0 if it is unknown."""
+        member = self._table.get(robot)
+        return 0 if member is None else member.incarnation
+
     def state(self, robot: str) -> MemberState | None:
         """Return a robot's state, or None if it is unknown."""
         if robot == self._config.robot:

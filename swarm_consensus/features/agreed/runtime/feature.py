@@ -290,6 +290,10 @@ class AgreedFeature(AgreedLevel):
         """Evaluate the subjects of this level and execute the resulting effects."""
         if not self.used:
             return
+        if ticked and not self.held:
+            before = len(outputs)
+            self.subjects.retry(now_ns, outputs)
+            self._tell_waiting(outputs, before)
         self._carry_out(now_ns, outputs)
         if self.held:
             return

@@ -2,15 +2,66 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from typing import TypeVar
 
+from swarm_consensus.core.decisions.electorate import Electorate
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.types import Status, Vote
-from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
+from swarm_consensus.core.decisions.rule_names import is_entry_point
+from swarm_consensus.core.decisions.types import Level, Status, Vote
+from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, RequestEnd
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 from swarm_consensus.features.agreed.protocol.rules import has_evidence, judge
 from swarm_consensus.features.agreed.runtime.outcomes import ballot_of
+
+ResultT = TypeVar('ResultT')
+
+SPLIT = 'the robots have different policies, and no majority of them gives the same result'
+
+
+def prevailing(
+    subject: str,
+    own: Policy,
+    voters: Electorate,
+    result: Callable[[Policy], ResultT],
+    split: ResultT,
+) -> ResultT | None:
+    """
+    Return the result that the policies of a majority give. Majorities overlap, so it is unique.
+
+    :param split: the result if no majority can have the same.
+    :returns: None if that depends on policies that this robot does not know or cannot apply.
+    """
+    if voters.settled:
+        return result(own)
+    results: Counter[ResultT] = Counter()
+    foreign = 0
+    for policy, count in voters.tally(subject, own):
+        if policy is None or policy.level is not Level.AGREED:
+            continue
+        if is_entry_point(policy.fusion) and policy.fusion != own.fusion:
+            # Never import code that a peer names.
+            foreign += count
+        else:
+            results[result(policy)] += count
+    best, support = max(results.items(), key=lambda each: each[1], default=(split, 0))
+    if voters.carries(support):
+        return best
+    return None if voters.may_carry(support + foreign) else split
+
+
+def split_outcome(
+    ballots: Mapping[str, Ballot | None], before: EpochOutcome, epoch: int
+) -> EpochOutcome:
+    """Return the outcome of an epoch on which the policies disagree; it depends on none of them."""
+    requests = tuple(
+        RequestEnd(robot, ballot.request_id, Status.UNDECIDED)
+        for robot, ballot in ballots.items()
+        if ballot is not None and ballot.request_id
+    )
+    return replace(before, epoch=epoch, status=Status.UNDECIDED, reason=SPLIT, requests=requests)
 
 
 class BallotJudge:

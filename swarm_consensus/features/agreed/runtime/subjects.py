@@ -6,6 +6,9 @@ peers learn of the epoch and submit their beliefs, or an empty ballot after `set
 evaluates the result identically, using the subject's rule. An undecided epoch is followed by
 another as long as there is new evidence, until the deadline.
 
+**Different policies.** The outcome is that of a majority of the robots' policies. A robot that
+cannot tell it yet leaves the epoch open, until it can or until its peers report the outcome.
+
 **Reads.** A linearizable read completes with the epoch of a ballot that we submitted after the read
 started. No epoch that had already ended anywhere can contain that ballot, so the result is newer
 than every earlier response.
@@ -35,7 +38,7 @@ from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, in_force
 from swarm_consensus.features.agreed.protocol.effects import CaughtUp, Decided
 from swarm_consensus.features.agreed.runtime.beliefs import Beliefs, belief_problem
-from swarm_consensus.features.agreed.runtime.judge import BallotJudge
+from swarm_consensus.features.agreed.runtime.judge import BallotJudge, prevailing, split_outcome
 from swarm_consensus.features.agreed.runtime.outcomes import (
     BALLOTS,
     OUTCOMES,
@@ -82,6 +85,8 @@ class AgreedSubjects:
         self._requests = AgreedRequests(config.robot, session)
         # Subjects that have changed since they were last evaluated.
         self._news: dict[str, None] = {}
+        # Finished epochs whose outcome depends on policies that are still unknown.
+        self._deferred: dict[str, Decided] = {}
         # Robots in sorted (vector) order, with their weights.
         weights = config.weights or (1.0,) * len(config.robots)
         by_robot = dict(zip(config.robots, weights, strict=True))
@@ -341,6 +346,13 @@ class AgreedSubjects:
 
     # -- outcomes ----------------------------------------------------------------------------------
 
+    def retry(self, now_ns: int, outputs: list[Output]) -> None:
+        """Evaluate the deferred epochs again, unless their outcome has arrived from peers."""
+        deferred, self._deferred = self._deferred, {}
+        for ended in deferred.values():
+            if self._agreement.standing(ended.subject)[0] < ended.epoch:
+                self.decided(ended, now_ns, outputs)
+
     def decided(self, ended: Decided, now_ns: int, outputs: list[Output]) -> None:
         """Evaluate the ballots of an epoch and settle it."""
         policy = self._policies.find(ended.subject)
@@ -350,8 +362,14 @@ class AgreedSubjects:
             for robot, value in zip(self._robots, ended.vector, strict=True)
         }
         before = self._outcomes.get(ended.subject, _NOTHING)
-        outcome = self._judge.judged(policy, ballots, before, ended.epoch)
-        outcome = within_bounds(outcome, before, self._config.value_bytes_max)
+        voters = self._deciding.electorate(Level.AGREED, now_ns)
+        judged = partial(self._judge.judged, ballots=ballots, before=before, epoch=ended.epoch)
+        split = split_outcome(ballots, before, ended.epoch)
+        found = prevailing(ended.subject, policy, voters, judged, split)
+        if found is None:
+            self._deferred[ended.subject] = ended
+            return
+        outcome = within_bounds(found, before, self._config.value_bytes_max)
         data = encode_outcome(outcome, self._agreement.config.outcome_bytes_max)
         self._agreement.settle(ended.subject, ended.epoch, data)
         included = ended.vector[self._robots.index(self._config.robot)] is not None
@@ -363,7 +381,8 @@ class AgreedSubjects:
                 report(decision, policy.labels, votes, True)
         belief = self._beliefs.get(ended.subject)
         if belief is not None:
-            belief.met = self._judge.met(policy, ballots, before, outcome)
+            met = partial(self._judge.met, ballots=ballots, before=before, outcome=outcome)
+            belief.met = prevailing(ended.subject, policy, voters, met, '') or ''
             belief.met_until_ns = now_ns + 2 * self._config.belief_resend_ns
 
     def _note_evidence(

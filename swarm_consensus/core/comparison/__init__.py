@@ -1,0 +1,1 @@
+"""Compares the settings, models and versions of the robots (docs/configuration.md)."""

@@ -1,0 +1,326 @@
+"""
+Exchanges profiles with peers, so that a robot knows the policies of the voters and any difference.
+
+A profile holds for one boot. Its digest goes to the neighbours with each `KnownFormat`, and a robot
+asks the voters for theirs until it has those of their present boots. The profile itself travels
+only if its digest is new to the receiver.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from swarm_consensus.core.comparison.profile import (
+    PART_BYTES,
+    PROFILE_FORMAT,
+    Profile,
+    ProfileDigest,
+    ProfilePart,
+    ProfileRequest,
+    decoded,
+    encoded,
+    profile_digest,
+)
+from swarm_consensus.core.decisions.belief_health import listed
+from swarm_consensus.core.decisions.electorate import Electorate
+from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.membership.service import MembershipService
+from swarm_consensus.core.raft.quorum import majority
+from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.features import Feature, ticks_until
+from swarm_consensus.core.runtime.formats import Formats
+from swarm_consensus.core.transport.guard import Receipt
+
+# A question is repeated after a quarter of the time that it has been open, within these limits.
+RETRY_NS, RETRY_NS_MAX = 100 * MILLISECOND, 5 * SECOND
+# A robot in range that has not answered for this long may run a release that cannot answer.
+ANSWER_NS = SECOND
+
+
+@dataclass(slots=True)
+class _Peer:
+    """
+    The knowledge of one boot of a peer.
+
+    :ivar since_ns: when the open question, for its digest or its profile, arose.
+    :ivar ask_ns: earliest time of the next question.
+    :ivar policies: its policies; None until they are known.
+    :ivar former: its policies in an earlier boot.
+    :ivar data: the received parts of its profile.
+    :ivar unreadable: whether this release cannot read its profile.
+    """
+
+    boot: int
+    since_ns: int
+    ask_ns: int
+    former: Policies | None
+    digest: ProfileDigest | None = None
+    policies: Policies | None = None
+    profile: Profile | None = None
+    data: bytearray = field(default_factory=bytearray)
+    unreadable: bool = False
+
+
+class ProfileExchange(Feature):
+    """Runtime feature that compares this robot's profile with those of its peers."""
+
+    messages = (ProfileDigest, ProfileRequest, ProfilePart)
+    needs_disk = False
+
+    def __init__(self, core: Core, formats: Formats, swim: MembershipService) -> None:
+        self._config = config = core.config
+        self._raft = core.raft
+        self._members = core.members
+        self._sender = core.sender
+        self._dropped = core.deciding.dropped
+        self._formats = formats
+        self._swim = swim
+        policies = tuple(sorted(config.policies, key=lambda policy: policy.name))
+        self._profile = replace(config.profile, policies=policies)
+        self._data = encoded(self._profile)
+        self._digest = ProfileDigest(profile_digest(self._data), profile_digest(encoded(policies)))
+        self._policies = Policies(policies)
+        self._agrees = any(policy.level is Level.AGREED for policy in policies)
+        self._peers: dict[str, _Peer] = {}
+        # Peers whose profile is being fetched.
+        self._fetching: dict[str, _Peer] = {}
+        self._due_ns: int | None = None
+        self._now_ns = core.now_ns
+        self.dormant = formats.known < PROFILE_FORMAT
+        if not self.dormant:
+            core.deciding.electorate = self.electorate
+
+    # -- messages ----------------------------------------------------------------------------------
+
+    def announce(self) -> None:
+        """Send this robot's digest to its neighbours."""
+        if not self.dormant:
+            self._sender.gossip_later(self._digest)
+
+    def receive(
+        self,
+        receipt: Receipt[object],
+        message: ProfileDigest | ProfileRequest | ProfilePart,
+        now_ns: int,
+        outputs: list[Output],
+    ) -> None:
+        """Process a peer's message."""
+        if self.dormant:
+            return
+        robot = receipt.sender
+        if isinstance(message, ProfileRequest):
+            data = self._data[message.offset : message.offset + PART_BYTES]
+            part = ProfilePart(len(self._data), message.offset, data)
+            self._sender.offer(part, (robot,), f'profile for {robot}')
+        elif isinstance(message, ProfilePart):
+            self._take_part(robot, self._peer(robot, now_ns), message, now_ns)
+        else:
+            if message.reply:
+                self._sender.offer(self._digest, (robot,), f'digest for {robot}')
+            self._take_digest(robot, self._peer(robot, now_ns), message, now_ns)
+
+    def _take_digest(self, robot: str, peer: _Peer, digest: ProfileDigest, now_ns: int) -> None:
+        if peer.digest is not None:
+            return
+        peer.digest = digest
+        peer.since_ns = peer.ask_ns = now_ns
+        if digest.policies == self._digest.policies:
+            peer.policies = self._policies
+        if digest.profile == self._digest.profile:
+            peer.profile = self._profile
+            return
+        twins = self._having(digest)
+        known = next((each.profile for each in twins if each.profile is not None), None)
+        if known is not None:
+            self._learn(twins, known)
+            return
+        self._fetching[robot] = peer
+        if len(twins) == 1:
+            self._fetch(robot, peer, now_ns)
+        else:
+            # The profile is probably on its way from another robot.
+            peer.ask_ns += RETRY_NS
+
+    def _take_part(self, robot: str, peer: _Peer, part: ProfilePart, now_ns: int) -> None:
+        if peer.digest is None or peer.profile or peer.unreadable:
+            return
+        if part.offset != len(peer.data) or not part.data:
+            return
+        peer.data += part.data
+        if len(peer.data) < part.size:
+            self._fetch(robot, peer, now_ns)
+            return
+        data, peer.data = bytes(peer.data), bytearray()
+        if profile_digest(data) != peer.digest.profile:
+            self._dropped['WRONG_PROFILE'] += 1
+            return
+        try:
+            self._learn(self._having(peer.digest), decoded(data))
+        except ValueError:
+            # Without policies, the peer supports no decision.
+            peer.unreadable, peer.policies = True, _first(peer.policies, Policies(()))
+
+    def _having(self, digest: ProfileDigest) -> list[_Peer]:
+        """Return the peers that have announced the same profile."""
+        peers = self._peers.values()
+        return [each for each in peers if each.digest and each.digest.profile == digest.profile]
+
+    def _learn(self, peers: Collection[_Peer], profile: Profile) -> None:
+        same = profile.policies == self._profile.policies
+        policies = self._policies if same else Policies(profile.policies)
+        for peer in peers:
+            peer.profile, peer.policies = profile, policies
+
+    def _fetch(self, robot: str, peer: _Peer, now_ns: int) -> None:
+        assert peer.digest is not None
+        self._sender.offer(ProfileRequest(len(peer.data)), (robot,), f'profile of {robot}')
+        for twin in self._having(peer.digest):
+            twin.ask_ns = max(twin.ask_ns, now_ns + RETRY_NS)
+        _back_off(peer, now_ns)
+
+    def _peer(self, robot: str, now_ns: int) -> _Peer:
+        """Return the knowledge of a robot's newest boot."""
+        boot = max(self._members.silence(robot, now_ns)[1], self._swim.incarnation(robot))
+        peer = self._peers.get(robot)
+        if peer is None or peer.boot != boot:
+            former = None if peer is None else _first(peer.policies, peer.former)
+            peer = self._peers[robot] = _Peer(boot, now_ns, now_ns, former)
+            self._fetching.pop(robot, None)
+            self._due_ns = now_ns
+        return peer
+
+    # -- timers ------------------------------------------------------------------------------------
+
+    def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
+        """Ask for the missing digests and profiles."""
+        self._now_ns = now_ns
+        alive = self._members.alive(now_ns)
+        waiting, ask = [], []
+        # At the level agreed, every robot votes.
+        voters = self._raft.membership.voters
+        for robot in dict.fromkeys((*voters, *self._config.robots)) if self._agrees else voters:
+            if robot == self._config.robot:
+                continue
+            peer = self._peer(robot, now_ns)
+            if peer.digest is not None:
+                continue
+            if robot not in alive or self._is_older(robot, peer):
+                peer.since_ns = peer.ask_ns = now_ns
+                continue
+            waiting.append(peer)
+            if now_ns >= peer.ask_ns:
+                ask.append(robot)
+                _back_off(peer, now_ns)
+        if ask:
+            self._sender.offer(replace(self._digest, reply=True), tuple(ask), 'ask for digests')
+        for robot, peer in tuple(self._fetching.items()):
+            if peer.profile or peer.unreadable:
+                del self._fetching[robot]
+            elif robot in alive:
+                waiting.append(peer)
+                if now_ns >= peer.ask_ns:
+                    self._fetch(robot, peer, now_ns)
+        self._due_ns = min((peer.ask_ns for peer in waiting), default=None)
+        if len(self._peers) > len(self._config.robots) + self._config.members_max:
+            # Guests come and go under any names.
+            for robot in self._peers.keys() - {*alive, *voters, *self._config.robots}:
+                del self._peers[robot]
+                self._fetching.pop(robot, None)
+
+    def idle_ticks(self, now_ns: int) -> int:
+        """Return the number of ticks, at least 1, until a question is due."""
+        return ticks_until(self._due_ns, now_ns, self._config.tick_ns)
+
+    # -- results -----------------------------------------------------------------------------------
+
+    def electorate(self, level: Level, now_ns: int) -> Electorate:
+        """Return the policies of the robots that vote at a level."""
+        own, fused = self._config.robot, level is Level.FUSED
+        voters = self._config.robots if level is Level.AGREED else self._raft.membership.voters
+        alive = self._members.alive(now_ns)
+        known: Counter[Policies] = Counter()
+        silent = pending = 0
+        for robot in voters:
+            if robot == own:
+                known[self._policies] += 1
+                continue
+            peer = self._peer(robot, now_ns)
+            # A robot that is away may have restarted with another file. The level fused cannot wait
+            # for it, and takes the last policies that it had.
+            if peer.policies is not None and (fused or robot in alive):
+                known[peer.policies] += 1
+            elif self._is_older(robot, peer):
+                silent += 1
+            elif fused and peer.former is not None:
+                known[peer.former] += 1
+            elif self._in_range(robot, now_ns) and now_ns - peer.since_ns < ANSWER_NS:
+                pending += 1
+            elif fused or (robot in alive and self._may_be_older(robot, peer, now_ns)):
+                silent += 1
+        same = known.pop(self._policies, 0)
+        unknown = len(voters) - same - known.total() - silent
+        return Electorate(
+            majority(len(voters)), same, tuple(known.items()), silent, unknown, bool(pending)
+        )
+
+    def _in_range(self, robot: str, now_ns: int) -> bool:
+        return 0 <= self._members.silence(robot, now_ns)[0] <= self._config.peer_timeout_ns
+
+    def _is_older(self, robot: str, peer: _Peer) -> bool:
+        """Return whether a peer has shown that it sends no profile."""
+        if peer.digest is not None:
+            return False
+        announced = self._formats.announced(robot, peer.boot)
+        return 0 < announced < PROFILE_FORMAT or robot in self._members.legacy
+
+    def _may_be_older(self, robot: str, peer: _Peer, now_ns: int) -> bool:
+        """Return whether the only explanation of a peer's silence may be a lost `KnownFormat`."""
+        return (
+            now_ns - peer.since_ns >= ANSWER_NS
+            and peer.digest is None
+            and not self._formats.allows(PROFILE_FORMAT)
+            and not self._formats.announced(robot, peer.boot)
+        )
+
+    def status(self) -> dict[str, Any]:
+        """Return the differences among the live robots, and the robots that are not compared."""
+        if self.dormant:
+            text = f'`format_max` is below {PROFILE_FORMAT}, so this robot compares no settings'
+            return {'findings': (Finding('settings-not-compared', text, 'leave it out'),)}
+        own, now_ns = self._config.robot, self._now_ns
+        peers = {r: self._peer(r, now_ns) for r in self._members.alive(now_ns) if r != own}
+        findings = []
+        unknown = [
+            robot
+            for robot, peer in peers.items()
+            # A robot that lacks the format in force has a finding of its own.
+            if peer.unreadable
+            or (self._is_older(robot, peer) and robot not in self._formats.behind)
+        ]
+        if unknown:
+            text = f'the settings, models and version of {listed(unknown)} are not compared'
+            fix = f'run the same release on all robots, with no `format_max` below {PROFILE_FORMAT}'
+            findings.append(Finding('settings-not-compared', text, fix))
+        profiles = {robot: peer.profile for robot, peer in peers.items() if peer.profile}
+        if any(profile is not self._profile for profile in profiles.values()):
+            # Imported late, because most swarms have no difference.
+            from swarm_consensus.core.comparison.differences import differences
+
+            profiles[own] = self._profile
+            findings += differences(profiles, self._raft.membership.voters, own)
+        return {'findings': tuple(findings)}
+
+
+def _back_off(peer: _Peer, now_ns: int) -> None:
+    peer.ask_ns = now_ns + min(max(RETRY_NS, (now_ns - peer.since_ns) // 4), RETRY_NS_MAX)
+
+
+def _first(*policies: Policies | None) -> Policies | None:
+    return next((each for each in policies if each is not None), None)

@@ -1,0 +1,226 @@
+"""Robots name the differences between their files, their models and their versions."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+from random import Random
+
+import pytest
+from swarm_testing.seeds import seeds
+from swarm_testing.virtual_swarm import Swarm, policy
+
+from swarm_consensus.core.comparison.installed import INSTALLED, installed
+from swarm_consensus.core.comparison.profile import (
+    Profile,
+    ProfileDigest,
+    ProfilePart,
+    ProfileRequest,
+    decoded,
+    encoded,
+)
+from swarm_consensus.core.health.finding import Finding, merged
+from swarm_consensus.core.node.consensus_settings import robot_from
+from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime.sender import Sender
+from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.consensus import ConsensusSettings
+from swarm_consensus.core.settings.consensus_parameters import with_defaults
+from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.simulation.network import Faults
+
+FILE = """\
+swarm: zoo
+robots: [r1, r2, r3]
+consensus: {name_probe: 0}
+streams: {notes: {copies: 2}}
+subjects:
+  path: {labels: [clear, blocked], confidence: 0.9}
+"""
+WITH_MODEL = FILE + 'inference: [{subject: path, model: eye.onnx}]\n'
+
+
+def config_of(folder: Path, robot: str, text: str, **models: bytes) -> RuntimeConfig:
+    """Return the settings of a robot that has its own directory, with only these models."""
+    folder = folder / robot
+    folder.mkdir(exist_ok=True)
+    for name, content in models.items():
+        (folder / f'{name}.onnx').write_bytes(content)
+    swarm = parse_swarm(text, folder / 'swarm.yaml', robots=[robot])
+    values = with_defaults(compose(swarm, robot)[0].parameters)
+    found = installed(values) | {'version': '1.0.0', 'commit': 'abcdef0'}
+    return robot_from(values | {INSTALLED: found})[0]
+
+
+def started(configs: Sequence[RuntimeConfig], **options: object) -> Swarm:
+    swarm = Swarm(len(configs), **options)
+    for config in configs:
+        swarm.world.crash(config.robot)
+        swarm.world.configure(config.robot, lambda _, new=config: new)
+        swarm.world.start(config.robot)
+    swarm.run(3)
+    return swarm
+
+
+def findings(swarm: Swarm) -> tuple[Finding, ...]:
+    """Return the findings of all robots, as the views show them."""
+    running = filter(swarm.world.up, swarm.robots)
+    return merged(each for robot in running for each in swarm.status(robot).status.findings)
+
+
+@pytest.fixture
+def sent(monkeypatch: pytest.MonkeyPatch) -> Counter[type]:
+    """Count the copies of each type of message."""
+    copies: Counter[type] = Counter()
+    offer = Sender.offer
+
+    def counting(self, message, to=(), *arguments, **options):
+        copies[type(message)] += len(to) or len(self._config.robots) - 1
+        return offer(self, message, to, *arguments, **options)
+
+    monkeypatch.setattr(Sender, 'offer', counting)
+    return copies
+
+
+@pytest.mark.parametrize(
+    ('old', 'new', 'named'),
+    [
+        ('confidence: 0.9', 'confidence: 0.5', 'subjects.path.confidence is 0.5, not 0.9'),
+        (
+            'confidence: 0.9',
+            'confidence: 0.9, quorum: 1',
+            'subjects.path.quorum is 1, not majority',
+        ),
+        ('0.9', '0.9, level: fused', 'subjects.path.level is fused, not committed'),
+        ('clear, blocked', 'blocked, clear', 'subjects.path.labels has another order'),
+        ('  path:', '  way:', 'subjects also has way and lacks path'),
+        ('copies: 2', 'copies: 3', 'streams.notes.copies is 3, not 2'),
+        ('name_probe: 0', 'name_probe: 0, tasks_bundle_max: 2', 'tasks_bundle_max is 2, not 5'),
+        ('name_probe: 0', 'name_probe: 0, agreed_window: 2', 'agreed_window is 2, not 4'),
+    ],
+)
+def test_all_robots_name_the_key_and_the_robot(tmp_path, old, new, named) -> None:
+    files = {'r1': FILE.replace(old, new), 'r2': FILE, 'r3': FILE}
+    swarm = started([config_of(tmp_path, robot, text) for robot, text in files.items()])
+    for robot in swarm.robots:
+        (found,) = swarm.status(robot).status.findings
+        assert found.code == 'settings-differ'
+        assert found.text == f'the settings of r1 differ from those of r2 ({named})'
+
+
+def test_roles_are_compared_but_not_keys_which_may_be_replaced() -> None:
+    given = {'roles': ['pilot'], 'role.pilot.rights': ['look'], 'members': ['ann']}
+    compared = ConsensusSettings.compared_values(with_defaults(given))
+    assert (compared['roles.pilot.rights'], compared['members.ann.role']) == (('look',), 'robot')
+    assert not {'members', 'members.ann.key'} & compared.keys()
+
+
+def test_a_finding_ends_when_the_robot_restarts_with_the_same_file(tmp_path) -> None:
+    files = {'r1': FILE, 'r2': FILE, 'r3': FILE.replace('0.9', '0.5')}
+    swarm = started([config_of(tmp_path, robot, text) for robot, text in files.items()])
+    assert findings(swarm)
+    swarm.world.crash('r3')
+    swarm.world.configure('r3', lambda _: config_of(tmp_path, 'r3', FILE))
+    swarm.world.start('r3')
+    swarm.run(2)
+    assert not findings(swarm)
+
+
+def test_what_may_differ_is_neither_reported_nor_sent(tmp_path, sent) -> None:
+    own = 'weight: 0.5, priority: 3, election_ticks: 50, tasks_duty: 9, memory: true, tracks: true'
+    other = FILE.replace('name_probe: 0', f'name_probe: 0, {own}') + 'storage: {folder: here}\n'
+    other = other.replace('copies: 2', 'copies: 2, bytes_max: 5 MB').replace('0.9', '0.90')
+    other = other.replace('  path:', '  way: {}\n  path:')
+    files = {'r1': f'{FILE}  way: {{level: committed}}\n', 'r2': other, 'r3': other}
+    assert not findings(started([config_of(tmp_path, r, text) for r, text in files.items()]))
+    assert not sent[ProfileRequest]
+
+
+@pytest.mark.parametrize(('name', 'entry'), [('eye', 'eye.onnx'), ('new', 'inference[0].model')])
+def test_one_model_with_other_content_is_named(tmp_path, name, entry) -> None:
+    configs = [config_of(tmp_path, robot, WITH_MODEL, eye=b'a') for robot in ('r1', 'r2')]
+    configs.append(config_of(tmp_path, 'r3', WITH_MODEL.replace('eye', name), **{name: b'b'}))
+    (found,) = findings(started(configs))
+    assert found.code == 'models-differ'
+    hashes = 'sha256:3e23e8160039, on r1 sha256:ca978112ca1b'
+    assert found.text == f'the models of r3 differ ({entry} is {hashes})'
+
+
+@pytest.mark.parametrize('content', [b'big', b'other'])
+def test_robots_may_have_other_models_and_lack_those_of_the_others(tmp_path, content) -> None:
+    robots = (
+        'r1, {name: r2, inference: {model: big.onnx}}, {name: r3, inference: {model: big.onnx}}'
+    )
+    text = WITH_MODEL.replace('r1, r2, r3', robots)
+    models = {'r1': {'eye': b'eye'}, 'r2': {'big': b'big'}, 'r3': {'big': content}}
+    found = findings(started([config_of(tmp_path, r, text, **own) for r, own in models.items()]))
+    assert [each.code for each in found] == ([] if content == b'big' else ['models-differ'])
+
+
+@pytest.mark.parametrize(
+    ('version', 'commit', 'differs'),
+    [('1.1.0', '', True), ('1.0.0', '1234567', True), ('1.0.0', '', False)],
+)
+def test_another_version_is_named(version: str, commit: str, differs: bool) -> None:
+    own = {'r2': {'profile': Profile(version, commit)}}
+    swarm = Swarm(3, profile=Profile('1.0.0', 'abcdef0'), own=own)
+    swarm.run(3)
+    release = f'{version} {commit}'.strip()
+    text = f'the version of r2 ({release}) differs from that of r1 (1.0.0 abcdef0)'
+    assert [each.text for each in findings(swarm)] == [text] * differs
+
+
+@pytest.mark.parametrize('format_max', [1, 12, 16])
+def test_a_robot_that_says_nothing_does_not_pass_as_agreeing(format_max: int) -> None:
+    swarm = Swarm(3, own={'r2': {'format_max': format_max}})
+    swarm.run(3)
+    (found,) = swarm.status('r1').status.findings
+    assert found.code == 'settings-not-compared'
+    assert 'r2' in found.text
+
+
+@seeds(8)
+def test_a_large_profile_arrives_despite_loss(seed: int) -> None:
+    settings = {f'subjects.subject_{n}.confidence': 0.5 for n in range(1000)}
+    own = {'r3': {'profile': Profile(settings=settings | {'voters_max': 3})}}
+    usual = Profile(settings=settings | {'voters_max': 5})
+    swarm = Swarm(3, seed, Faults(loss=0.2, duplication=0.1), profile=usual, own=own)
+    swarm.run(15)
+    assert all('voters_max is 3' in swarm.status(r).status.findings[0].text for r in swarm.robots)
+
+
+@pytest.mark.parametrize('size', [8, 16])
+def test_a_large_swarm_finds_a_learner_and_then_sends_only_to_neighbours(size, sent) -> None:
+    own = {f'r{size}': {'profile': Profile(settings={'voters_max': 3})}}
+    swarm = Swarm(size, crowd=True, profile=Profile(settings={'voters_max': 5}), own=own)
+    swarm.run(8)
+    (found,) = findings(swarm)
+    assert f'r{size} differ' in found.text
+    sent.clear()
+    swarm.run(30)
+    assert 0 < sent[ProfileDigest] <= 4 * size
+    assert not sent[ProfileRequest] and not sent[ProfilePart]
+
+
+@seeds(8)
+def test_a_damaged_profile_is_read_or_refused(seed: int) -> None:
+    random = Random(seed)
+    whole = Profile('1.0.0', 'abcdef0', {'robots': ('r1',), 'a': 1.5}, {'m': 'ab'}, (policy(3),))
+    assert decoded(encoded(whole)) == whole
+    refused = 0
+    for _ in range(200):
+        data = bytearray(encoded(whole))
+        data[random.randrange(len(data))] = random.randrange(256)
+        try:
+            decoded(bytes(data))
+        except ValueError:
+            refused += 1
+    assert refused
+
+
+def test_a_peer_with_a_policy_that_cannot_be_applied_is_not_compared() -> None:
+    swarm = Swarm(3, own={'r3': {'policies': (replace(policy(3), fusion='newer'),)}})
+    swarm.run(3)
+    assert [each.code for each in swarm.status('r1').status.findings] == ['settings-not-compared']
