@@ -1,0 +1,101 @@
+"""Verify an archive of `swarm backup`, and restore it into a new swarm."""
+
+from __future__ import annotations
+
+import argparse
+import secrets
+import shlex
+import sys
+
+from swarm_consensus.core.cli.arguments import file_name
+from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.operations.backup.archive import Archive, BackupError
+from swarm_consensus.operations.backup.description import describe
+from swarm_consensus.operations.backup.restore import left_out, restore
+
+GROUP = 'operate'
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the verb."""
+    parser.add_argument('archive', type=file_name, metavar='ARCHIVE', help='the file to read')
+    action = parser.add_mutually_exclusive_group(required=True)
+    action.add_argument(
+        '--describe', action='store_true', help='only verify the archive and show its content'
+    )
+    # Not `swarm_file`, with which `main` would start a station to reach the robots.
+    action.add_argument(
+        '--swarm-file', dest='file', type=file_name, help='the swarm.yaml of the new swarm'
+    )
+    parser.add_argument(
+        '--robots',
+        nargs='+',
+        default=[],
+        metavar='NAME',
+        help='the robots that run on this host (default: all); needs --label',
+    )
+    parser.add_argument(
+        '--label',
+        default='',
+        help='any text that is the same on all hosts and new for each restore, such as the time',
+    )
+    parser.add_argument(
+        '--allow-missing',
+        action='store_true',
+        help='accept an incomplete archive, or one with robots that the file does not name',
+    )
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Run the verb."""
+    if arguments.robots and not arguments.label and not arguments.describe:
+        print(
+            '--robots needs --label: any text that is the same on all hosts and new for each '
+            'restore, such as the date and time',
+            file=sys.stderr,
+        )
+        return 2
+    try:
+        with open(arguments.archive, 'rb') as file:
+            archive = Archive(file)
+            print(*describe(archive), sep='\n', flush=True)
+            if not arguments.describe:
+                _restore(archive, arguments)
+    except BackupError as error:
+        print(f'{arguments.archive} is refused: {error}', file=sys.stderr)
+    except SwarmFileError as error:
+        print(error, file=sys.stderr)
+    except OSError as error:
+        print(f'{arguments.archive} cannot be read: {error.strerror or error}', file=sys.stderr)
+    else:
+        return 0
+    return 1
+
+
+def _restore(archive: Archive, arguments: argparse.Namespace) -> None:
+    swarm = load_swarm(arguments.file, robots=[])
+    lost = [f'{robot}: {reason}' for robot, reason in left_out(archive, swarm).items()]
+    if lost and not arguments.allow_missing:
+        raise BackupError('\n  '.join(['data would be missing (--allow-missing accepts it)', *lost]))
+    everybody = [robot.name for robot in swarm.robots]
+    label = arguments.label or secrets.token_hex(4)
+    result = restore(archive, swarm, arguments.robots or everybody, label)
+    print()
+    for line in lost:
+        print(f'warning: {line}', file=sys.stderr)
+    for robot, folder in result.folders.items():
+        print(f'restored {robot} in {folder}')
+    print(
+        f'the new swarm has generation {result.generation.number} and the voters '
+        f'{", ".join(result.membership.voters)}; it ignores the robots of the old one'
+    )
+    print(
+        'changes after the backup are lost: versions of keys, revisions of subjects and offsets '
+        'of streams continue from the archive, so restart the programs that remember them'
+    )
+    if result.stopped:
+        print('a stop was in force; the robots stay stopped until `swarm stop --release`')
+    given = f'{shlex.quote(arguments.archive)} --swarm-file {shlex.quote(arguments.file)}'
+    given += f' --label={shlex.quote(label)}' + ' --allow-missing' * bool(lost)
+    print(f'for a robot on another host, run there: swarm restore {given} --robots NAME')

@@ -1,0 +1,45 @@
+"""The request for the data that only the runtime can read, and its response."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
+
+
+@value
+class BackupRequest(FeatureInput):
+    """
+    Local request for the robot's records.
+
+    :param replicated_state: also return the replicated state, after a linearizable read.
+    """
+
+    key: int
+    replicated_state: bool
+    timeout_ns: int
+
+    def refused_without_log(self, reason: str) -> BackupResponse | None:
+        """See `FeatureInput`."""
+        return BackupResponse(self.key, Status.REFUSED, reason) if self.replicated_state else None
+
+
+@dataclass(frozen=True)
+class BackupResponse(FeatureOutput):
+    """
+    Response to a `BackupRequest`. The data has no `repr`, which keeps it out of recordings.
+
+    :param robots: all robots that may hold data: those of swarm.yaml and of the log, and live
+        guests.
+    :param state: a snapshot of the replicated state; empty if it was not requested.
+    """
+
+    key: int
+    status: Status
+    reason: str = ''
+    robots: tuple[str, ...] = ()
+    state: bytes = field(default=b'', repr=False)
+    records: tuple[Record, ...] = field(default=(), repr=False)

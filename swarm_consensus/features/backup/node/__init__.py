@@ -1,0 +1,1 @@
+"""The service `backup` of consensus_node."""

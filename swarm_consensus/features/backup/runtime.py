@@ -1,0 +1,78 @@
+"""Reads the replicated state and the records for a backup, between two steps of the loop."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.features import NEVER, Feature
+from swarm_consensus.core.state.snapshots import encode_state
+from swarm_consensus.features.backup.messages import BackupRequest, BackupResponse
+
+
+@dataclass(slots=True)
+class _Barrier:
+    """A pending linearizable read; `index`, once known, must be applied first."""
+
+    request: BackupRequest
+    deadline_ns: int
+    index: int | None = None
+
+
+class BackupFeature(Feature):
+    """Runtime feature that answers `BackupRequest`."""
+
+    def __init__(self, core: Core) -> None:
+        self._core = core
+        self._barriers: dict[str, _Barrier] = {}
+
+    def handle(self, request: BackupRequest, now_ns: int, outputs: list[Output]) -> None:
+        """Respond at once, or start the linearizable read."""
+        core = self._core
+        if not request.replicated_state:
+            outputs.append(self._response(request, now_ns))
+        elif reason := core.log_members.guest_reason:
+            outputs.append(BackupResponse(request.key, Status.REFUSED, reason))
+        else:
+            request_id = core.request_ids.new_read()
+            self._barriers[request_id] = _Barrier(request, now_ns + request.timeout_ns)
+            core.raft.read(request_id, max(1, request.timeout_ns // core.config.tick_ns))
+
+    def read_confirmed(self, request_id: str, index: int) -> None:
+        """Record the index that must be applied."""
+        if request_id in self._barriers:
+            self._barriers[request_id].index = index
+
+    def read_failed(
+        self, request_id: str, status: Status, reason: str, outputs: list[Output]
+    ) -> None:
+        """Fail a request whose read could not be confirmed."""
+        if (barrier := self._barriers.pop(request_id, None)) is not None:
+            outputs.append(BackupResponse(barrier.request.key, status, reason))
+
+    def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+        """Answer the requests whose index is applied, or whose deadline has passed."""
+        for request_id, barrier in tuple(self._barriers.items()):
+            if barrier.index is not None and barrier.index <= self._core.state.index:
+                del self._barriers[request_id]
+                outputs.append(self._response(barrier.request, now_ns))
+            elif barrier.deadline_ns <= now_ns:
+                reason = 'it has no contact with a quorum, or has not caught up with the leader'
+                self.read_failed(request_id, Status.NO_QUORUM, reason, outputs)
+
+    def idle_ticks(self, now_ns: int) -> int:
+        """Return 1 while a read is pending."""
+        return 1 if self._barriers else NEVER
+
+    def _response(self, request: BackupRequest, now_ns: int) -> BackupResponse:
+        core = self._core
+        robots = {*core.config.robots, *core.raft.membership.robots, *core.members.alive(now_ns)}
+        return BackupResponse(
+            request.key,
+            Status.DECIDED,
+            robots=tuple(sorted(robots)),
+            state=encode_state(core.state) if request.replicated_state else b'',
+            records=core.storage.read_records(),
+        )

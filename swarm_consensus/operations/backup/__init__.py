@@ -1,0 +1,1 @@
+"""The archive of a swarm: `swarm backup` writes it, and `swarm restore` reads it."""

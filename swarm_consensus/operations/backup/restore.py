@@ -1,0 +1,159 @@
+"""
+Restores an archive into the empty directories of a new swarm.
+
+The result depends only on the archive, the members in swarm.yaml and the label, so the robots can
+be restored on their own hosts. A directory appears complete or not at all.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import closing
+from pathlib import Path
+import shutil
+import tempfile
+import time
+
+from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.core.membership.voter_changes import first_membership
+from swarm_consensus.core.raft.entry import Membership
+from swarm_consensus.core.recovery.founding import found_generation
+from swarm_consensus.core.recovery.generation import (
+    GENERATION_FORMAT,
+    Generation,
+    restored_generation,
+)
+from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.storage.errors import StorageError
+from swarm_consensus.core.storage.folder import (
+    default_folder,
+    make_folder,
+    robot_folder,
+    sync_folder,
+)
+from swarm_consensus.core.storage.sqlite import SqliteStorage
+from swarm_consensus.core.transport.errors import EncodeError, MalformedError
+from swarm_consensus.operations.backup.archive import Archive, BackupError
+from swarm_consensus.operations.backup.records import MergedRecords
+
+
+@value
+class RestoredSwarm:
+    """
+    The result of a restore.
+
+    :param folders: the directory of each robot that was restored here.
+    :param stopped: whether any robot had a stop in force.
+    """
+
+    folders: dict[str, Path]
+    membership: Membership
+    generation: Generation
+    stopped: bool
+
+
+def left_out(archive: Archive, swarm: Swarm) -> dict[str, str]:
+    """Return, by robot, why data of the old swarm will not be in the new one."""
+    named = {robot.name for robot in swarm.robots}
+    lost = {robot: 'the archive lacks all its data' for robot in archive.index.missing}
+    for robot in archive.robots:
+        if robot not in named and (files := sorted(archive.files(robot))):
+            lost[robot] = f'{swarm.file} does not name it, so its {", ".join(files)} are left out'
+    return lost
+
+
+def restore(archive: Archive, swarm: Swarm, robots: Sequence[str], label: str) -> RestoredSwarm:
+    """
+    Write the directories of some robots of a swarm.
+
+    :param label: distinguishes this restore from others of the same archive.
+    :raises BackupError: the archive does not fit the swarm, a directory is not empty, or writing
+        failed.
+    """
+    try:
+        folders = {robot: _empty_folder(swarm, robot) for robot in robots}
+        merged = MergedRecords(map(archive.records, archive.robots))
+        _check_settings(archive, swarm, merged)
+        membership = _membership(swarm)
+        members = ' '.join([*membership.voters, '/', *membership.learners])
+        generation = restored_generation(f'{archive.checksum}\n{members}\n{label}'.encode())
+        drafts: dict[str, Path] = {}
+        try:
+            for robot, folder in folders.items():
+                make_folder(folder.parent)
+                drafts[robot] = Path(tempfile.mkdtemp('.part', f'.{robot}.', folder.parent))
+                _write(archive, merged, drafts[robot], swarm.name, robot, generation, membership)
+            for robot, folder in folders.items():
+                # This fails if a robot has started in the directory meanwhile.
+                drafts[robot].rename(folder)
+                del drafts[robot]
+                sync_folder(folder.parent)
+        finally:
+            for draft in drafts.values():
+                shutil.rmtree(draft)
+    except (MalformedError, EncodeError, ValueError) as error:
+        raise BackupError(f'the archive has invalid content: {error}') from None
+    except (OSError, StorageError) as error:
+        raise BackupError(str(error)) from None
+    return RestoredSwarm(folders, membership, generation, bool(merged.stops))
+
+
+def _empty_folder(swarm: Swarm, robot: str) -> Path:
+    names = [each.name for each in swarm.robots]
+    if robot not in names:
+        raise BackupError(f'{swarm.file} has no robot {robot}; there are {", ".join(names)}')
+    if swarm.storage_folder:
+        folder = robot_folder(Path(swarm.storage_folder), swarm.name, robot).resolve()
+    else:
+        folder = default_folder(swarm.name, robot).resolve()
+    if folder.exists() and any(folder.iterdir()):
+        raise BackupError(
+            f'{folder} is not empty; stop {robot} and move that directory away, or set another '
+            '`storage: {folder: ...}`'
+        )
+    return folder
+
+
+def _check_settings(archive: Archive, swarm: Swarm, merged: MergedRecords) -> None:
+    if merged.key_changes and swarm.name != archive.index.swarm:
+        raise BackupError(
+            f'the archive has admitted or revoked keys, which are signed for the swarm '
+            f'{archive.index.swarm}; keep that name, or revoked keys would be valid again'
+        )
+    for robot in swarm.robots:
+        if robot.consensus.get('format_max', 0) in range(1, GENERATION_FORMAT):
+            raise BackupError(
+                f'a restored swarm needs format {GENERATION_FORMAT}; remove `format_max` from '
+                f'{swarm.file}'
+            )
+
+
+def _membership(swarm: Swarm) -> Membership:
+    """Return the voters and learners with which a new swarm of this file would start."""
+    first = swarm.robots[0]
+    config = RuntimeConfig(
+        swarm=swarm.name, robot=first.name, robots=tuple(each.name for each in swarm.robots)
+    )
+    voters_max = first.consensus.get('voters_max', config.voters_max)
+    return first_membership(replace(config, voters_max=voters_max))
+
+
+def _write(
+    archive: Archive,
+    merged: MergedRecords,
+    folder: Path,
+    swarm: str,
+    robot: str,
+    generation: Generation,
+    membership: Membership,
+) -> None:
+    archive.extract(robot, folder)
+    state = archive.state()
+    merged.align(state)
+    # The clock may be wrong, and stops and request ids are ordered by the number of the boot.
+    before = [part.incarnation for part in archive.index.parts if part.robot == robot]
+    with closing(SqliteStorage(folder, swarm=swarm, robot=robot)) as storage:
+        incarnation = storage.boot(max([time.time_ns() // 1_000_000, *before]) + 1)
+        records = list(merged.of(robot, archive.records(robot), incarnation))
+        found_generation(storage, state, generation, membership, records)
