@@ -11,10 +11,9 @@ import sys
 from swarm_consensus.cli.asking import add_file_arguments
 from swarm_consensus.core.cli.arguments import file_name, seconds
 from swarm_consensus.operations.backup.archive import Archive, BackupError
-from swarm_consensus.operations.backup.description import describe
+from swarm_consensus.operations.backup.description import INCOMPLETE, describe
 
 GROUP = 'operate'
-INCOMPLETE = 3
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

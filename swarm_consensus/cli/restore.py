@@ -11,7 +11,7 @@ from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.operations.backup.archive import Archive, BackupError
-from swarm_consensus.operations.backup.description import describe
+from swarm_consensus.operations.backup.description import INCOMPLETE, describe
 from swarm_consensus.operations.backup.restore import left_out, restore
 
 GROUP = 'operate'
@@ -26,14 +26,16 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     # Not `swarm_file`, with which `main` would start a station to reach the robots.
     action.add_argument(
-        '--swarm-file', dest='file', type=file_name, help='the swarm.yaml of the new swarm'
+        '--swarm-file',
+        dest='file',
+        type=file_name,
+        metavar='FILE',
+        help='the swarm.yaml of the new swarm',
     )
     parser.add_argument(
         '--robots',
-        nargs='+',
-        default=[],
-        metavar='NAME',
-        help='the robots that run on this host (default: all); needs --label',
+        default='',
+        help='comma-separated list of the robots on this host (default: all); needs --label',
     )
     parser.add_argument(
         '--label',
@@ -69,7 +71,7 @@ def run(arguments: argparse.Namespace) -> int:
     except OSError as error:
         print(f'{arguments.archive} cannot be read: {error.strerror or error}', file=sys.stderr)
     else:
-        return 0
+        return INCOMPLETE if arguments.describe and archive.index.missing else 0
     return 1
 
 
@@ -77,10 +79,14 @@ def _restore(archive: Archive, arguments: argparse.Namespace) -> None:
     swarm = load_swarm(arguments.file, robots=[])
     lost = [f'{robot}: {reason}' for robot, reason in left_out(archive, swarm).items()]
     if lost and not arguments.allow_missing:
-        raise BackupError('\n  '.join(['data would be missing (--allow-missing accepts it)', *lost]))
-    everybody = [robot.name for robot in swarm.robots]
+        raise BackupError(
+            '\n  '.join(['data would be missing (--allow-missing accepts it)', *lost])
+        )
+    robots = [robot.name for robot in swarm.robots]
+    if arguments.robots:
+        robots = [name.strip() for name in arguments.robots.split(',')]
     label = arguments.label or secrets.token_hex(4)
-    result = restore(archive, swarm, arguments.robots or everybody, label)
+    result = restore(archive, swarm, robots, label)
     print()
     for line in lost:
         print(f'warning: {line}', file=sys.stderr)

@@ -85,6 +85,12 @@ def _checksum(file: IO[bytes], size: int) -> str:
     return digest.hexdigest()
 
 
+def finish_archive(file: IO[bytes], index: ArchiveIndex) -> None:
+    """Append the index and the checksum to a file that has all parts."""
+    file.write(tar_member(INDEX_NAME, msgspec.json.format(msgspec.json.encode(index)) + b'\n'))
+    seal(file)
+
+
 def seal(file: IO[bytes]) -> None:
     """Append the checksum to a file that has all other members."""
     size = file.seek(0, os.SEEK_END)

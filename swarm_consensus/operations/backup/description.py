@@ -6,6 +6,9 @@ from collections.abc import Iterator
 
 from swarm_consensus.operations.backup.archive import Archive
 
+# Exit code for a sound archive that lacks robots.
+INCOMPLETE = 3
+
 
 def describe(archive: Archive) -> Iterator[str]:
     """Yield the lines of the description."""
@@ -15,7 +18,7 @@ def describe(archive: Archive) -> Iterator[str]:
     yield (
         f'replicated state up to log entry {state.index}, from {archive.robots[0]}: '
         f'{len(state.keyvalue)} keys, {len(state.keyvalue.leases)} leases, '
-        f'{len(state.ledger.in_force)} subjects, {len(state.tasks)} tasks, '
+        f'{len(state.ledger.in_force)} subjects, {len(state.tasks.records())} tasks, '
         f'{len(state.missions)} missions'
     )
     for robot in sorted(archive.robots):

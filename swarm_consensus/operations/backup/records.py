@@ -7,7 +7,7 @@ restored. So each robot gets the union of what all robots knew, and none of thei
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from random import SystemRandom
 
 from swarm_consensus.core.base.records import Record
@@ -30,11 +30,7 @@ from swarm_consensus.features.shared_state.protocol.effects import (
 from swarm_consensus.features.shared_state.protocol.ids import replica_id
 from swarm_consensus.features.shared_state.protocol.messages import tabled
 from swarm_consensus.features.shared_state.protocol.state import ReplicaState
-from swarm_consensus.features.shared_state.runtime.records import (
-    SETTLEMENTS,
-    records_of,
-    restored,
-)
+from swarm_consensus.features.shared_state.runtime.records import SETTLEMENTS, records_of, restored
 from swarm_consensus.features.shared_state.runtime.standby import SETTLED_KEY
 from swarm_consensus.features.stop.protocol.messages import STOPS_MAX, Stop
 from swarm_consensus.features.stop.runtime.records import kept_stops, stops_record

@@ -27,13 +27,11 @@ from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.features.backup.part import PartSummary
 from swarm_consensus.operations.backup.archive import (
-    INDEX_NAME,
     Archive,
     ArchiveIndex,
     BackupError,
+    finish_archive,
     new_archive,
-    seal,
-    tar_member,
 )
 from swarm_consensus.srv import Backup
 
@@ -110,7 +108,9 @@ class _Robots:
         try:
             response = answer.result()
         except RobotNotFoundError as error:
-            raise BackupError(f'it is not reachable, or its release has no backups ({error})') from None
+            raise BackupError(
+                f'it is not reachable, or its release has no backups ({error})'
+            ) from None
         if response.status != Status.DECIDED:
             raise BackupError(response.reason)
         return response
@@ -196,9 +196,7 @@ def save(
                 file.truncate(file.seek(start))
                 missing[part.robot] = str(error)
                 check_missing()
-        index = msgspec.json.encode(ArchiveIndex(first.swarm, created, tuple(parts), missing))
-        file.write(tar_member(INDEX_NAME, msgspec.json.format(index) + b'\n'))
-        seal(file)
+        finish_archive(file, ArchiveIndex(first.swarm, created, tuple(parts), missing))
         Archive(file)
 
 
@@ -246,7 +244,9 @@ def _download(
             raise BackupError(f'its part does not have the announced size of {part.size} bytes')
         offset += file.write(data)
         fast = time.monotonic() - asked_s < PIECE_S
-        size_max = min(max(size_max * 2 if fast else size_max // 2, PIECE_BYTES_MIN), PIECE_BYTES_MAX)
+        size_max = min(
+            max(size_max * 2 if fast else size_max // 2, PIECE_BYTES_MIN), PIECE_BYTES_MAX
+        )
 
 
 def _listed(title: str, reasons: Mapping[str, str], advice: str) -> str:

@@ -1,0 +1,35 @@
+"""The replicated state of a backup follows a linearizable read."""
+
+from swarm_testing.archives import backup_response
+from swarm_testing.virtual_swarm import Swarm
+
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.snapshots import restore_state
+from swarm_consensus.features.keyvalue.protocol.operations import Put
+
+
+def test_a_robot_that_is_behind_catches_up_first():
+    swarm = Swarm()
+    leader = swarm.elect()
+    behind = min(set(swarm.robots) - {leader})
+    swarm.world.crash(behind)
+    key = swarm.change(leader, Put('goal', b'dock'))
+    swarm.run(0.5)
+    assert swarm.changed(key).status is Status.DECIDED
+    swarm.world.start(behind)
+    response, state = backup_response(swarm, behind, with_state=True), ReplicatedState()
+    restore_state(state, response.state)
+    assert state.keyvalue.get('goal').value == b'dock'
+    assert response.robots == swarm.robots
+    assert 'dock' not in repr(response), 'a recording stores the repr of each output'
+
+
+def test_without_a_quorum_a_robot_gives_only_its_records():
+    swarm = Swarm()
+    leader = swarm.elect()
+    for robot in set(swarm.robots) - {leader}:
+        swarm.world.crash(robot)
+    response = backup_response(swarm, leader, with_state=True)
+    assert (response.status, response.state) == (Status.NO_QUORUM, b'')
+    assert backup_response(swarm, leader, with_state=False).status is Status.DECIDED
