@@ -100,6 +100,7 @@ def _restore(archive: Archive, arguments: argparse.Namespace) -> None:
         'changes after the backup are lost: versions of keys, revisions of subjects and offsets '
         'of streams continue from the archive, so restart the programs that remember them'
     )
+    print('missions and tasks continue from the archive, and repeat what they did after it')
     if result.stopped:
         print('a stop was in force; the robots stay stopped until `swarm stop --release`')
     given = f'{shlex.quote(arguments.archive)} --swarm-file {shlex.quote(arguments.file)}'

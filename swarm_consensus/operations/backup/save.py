@@ -86,7 +86,9 @@ class _Robots:
     def by_discovery(self, robots: Sequence[str]) -> list[str]:
         """Wait until one of the robots is found, and return them with the found ones first."""
         deadline_s = time.monotonic() + max(self._timeout_s, DISCOVERY_TIMEOUT_S)
-        while not any([self.is_found(each) for each in robots]) and time.monotonic() < deadline_s:
+        for robot in robots:
+            self.connect(robot)
+        while not any(map(self.is_found, robots)) and time.monotonic() < deadline_s:
             self._executor.spin_once(timeout_sec=POLL_S)
         return sorted(robots, key=self.is_found, reverse=True)
 

@@ -17,7 +17,7 @@ from swarm_consensus.core.storage.files import Folder
 from swarm_consensus.features.backup import files
 from swarm_consensus.features.backup.files import capture_files
 from swarm_consensus.features.backup.part import PartReader
-from swarm_consensus.features.event_log.protocol.records import NewRecord, RecordAppend
+from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend
 from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store.stream import Stream
 
@@ -36,7 +36,7 @@ def test_a_stream_that_grows_and_is_compacted_meanwhile_keeps_every_key(tmp_path
 
     def write():
         key = f'key{random.randrange(12)}'
-        record = NewRecord(random.randbytes(2000), key=key)
+        record = NewRecord(random.randbytes(2000), Channel('/orders', ''), key)
         newest[key] = stream.append([RecordAppend((record,))], 1)[0].offset
 
     for _ in range(random.randrange(20, 60)):

@@ -54,6 +54,7 @@ def started_from(archive, directory, robots=3, *words, **settings) -> Swarm:
     assert code == 0, errors
     new = Swarm(robots, **settings)
     boot_from(new, directory)
+    new.run(1.0)
     new.elect()
     return new
 
