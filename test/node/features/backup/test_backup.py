@@ -41,8 +41,7 @@ consensus:
   missions: ['swarm_testing.mission_code:until_told']
   activities: ['swarm_testing.mission_code:step']
   mission_lease: 3.0
-  models: [net]
-  model_files: [{model}]
+inference: [{{subject: mode, model: {model}, input: tensor, exchange: net}}]
 """
 # Distance in front of the robot, in m.
 PLACES = {'cup': 2.0, 'jug': 4.0}
@@ -134,7 +133,9 @@ async def back_up_under_load(group, directory: Path) -> tuple[set[tuple[str, str
 
         async def is_busy():
             history = (await one.mission('order')).history
-            return len(acknowledged) > 300 and 'ActivityCompleted' in str(history)
+            return len(acknowledged) > 300 and any(
+                each.kind == 'ActivityCompleted' for each in history
+            )
 
         await until(is_busy)
         model = (await one.read_model('net')).parameters_hash
@@ -177,7 +178,7 @@ async def check_restored(acknowledged: set[tuple[str, str]], model: str) -> None
 
 
 def test_a_backup_under_load_has_every_acknowledged_write(tmp_path):
-    model = linear_model(tmp_path / 'net.onnx', [1, 6], np.ones((6, 3), np.float32))
+    model = linear_model(tmp_path / 'net.onnx', [1, 6], np.ones((6, 2), np.float32))
     content, archive = EVERYTHING.format(model=model), tmp_path / 'backup.tar'
     with shared_processes(tmp_path) as group:
         old = SwarmProcesses(group, tmp_path / 'old', content)
@@ -210,7 +211,7 @@ def test_a_backup_under_load_has_every_acknowledged_write(tmp_path):
 
 
 def test_a_robot_that_is_away_makes_the_backup_fail_or_incomplete(tmp_path):
-    content = f'robots: [r1, r2, r3]\nconsensus: {{record: {tmp_path}/recordings}}'
+    content = f'swarm: depot\nrobots: [r1, r2, r3]\nconsensus: {{record: {tmp_path}/recordings}}'
     archive = tmp_path / 'archives/backup.tar'
     archive.parent.mkdir()
     with shared_processes(tmp_path) as group:
@@ -238,7 +239,7 @@ def test_a_robot_that_is_away_makes_the_backup_fail_or_incomplete(tmp_path):
 
 
 def test_robots_of_the_old_swarm_do_not_mix_with_the_restored_ones(tmp_path):
-    content, archive = 'robots: [r1, r2, r3]', str(tmp_path / 'backup.tar')
+    content, archive = 'swarm: depot\nrobots: [r1, r2, r3]', str(tmp_path / 'backup.tar')
 
     def ask(robot: str, *words: str) -> tuple[int, str, str]:
         return swarm(*words, '--robot', robot, '--timeout', str(WAIT_S))
