@@ -230,6 +230,8 @@ topics:
   #change_keys: change_keys
   # Service. Read the public keys and their changes. Only with keys.
   #list_keys: list_keys
+  # Service. Read the data for a backup.
+  #backup: backup
   # Action. Wait for the decision on a subject.
   #decide: decide
   # Action. Drive this robot to a place; Nav2 offers it.

@@ -14,6 +14,7 @@ FEATURES = (
     'agents',
     'stations',
     'access',
+    'backup',
     'metrics',
 )
 
