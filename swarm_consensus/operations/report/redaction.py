@@ -24,6 +24,7 @@ REMOVED = '[removed]'
 SECRET_CHARACTERS_MIN = 6
 _FILE_BYTES_MAX = 1_000_000
 _NAMES = r'token|secret|password|passwd|passphrase|credentials?|api[_-]?key|access[_-]?key'
+_KEYS = r'signing_key|coin_share|"key(?=")'
 _SECRET_VARIABLE = re.compile(rf'(?:{_NAMES}|(?:^|_)key)(?:_|$)', re.IGNORECASE)
 # A public key is no secret, but a signing key that was pasted there by mistake is. An area that is
 # private must not be published either.
@@ -37,7 +38,7 @@ _FORMS = tuple(
         r'(://)[^\s/]+(?=@)',
         r'(://[^\s?#]{1,2000}[?#])[^\s"\'<>`]+',
         r'(\bbearer +|\bauthorization["\']?: *["\']?basic +)[\w.~+/=-]+',
-        rf'((?:{_NAMES}|signing_key|coin_share)["\']? *[=:] *)(?:"[^"\n]*"|\'[^\'\n]*\'|[^\s$]\S*)',
+        rf'((?:{_NAMES}|{_KEYS})["\']? *[=:] *)(?:"[^"\n]*"|\'[^\'\n]*\'|[^\s$]\S*)',
         r'()\b(?:sk-|hf_|gh[pousr]_)[\w-]{16,}',
     )
 )

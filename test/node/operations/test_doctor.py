@@ -1,0 +1,377 @@
+"""Each test breaks a real swarm in one way; `swarm doctor` reports that finding and no other."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+import subprocess
+import time
+from typing import Any
+
+from geometry_msgs.msg import TransformStamped
+import numpy as np
+import pytest
+from rclpy.qos import qos_profile_sensor_data
+from rosgraph_msgs.msg import Clock
+from sensor_msgs.msg import CompressedImage, Image
+from swarm_testing.commands import swarm
+from swarm_testing.doctor import DoctorOutput, doctor
+from swarm_testing.node_probe import NodeProbe
+from swarm_testing.onnx_models import linear_model
+from swarm_testing.patience import WAIT_S
+from swarm_testing.processes import Process, ProcessGroup
+from swarm_testing.released import SECOND_RELEASE, sources_of
+from swarm_testing.swarm_processes import IN_CONTACT
+from tf2_msgs.msg import TFMessage
+from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithPose
+
+from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.ros.qos import latched_qos
+from swarm_consensus.core.settings.compose import compose
+from swarm_consensus.core.settings.swarm_file import load_swarm
+
+SUBJECTS = 'subjects: {sign: {labels: [stop, go]}}\n'
+CAMERA = 'inference: [{subject: sign, model: m.onnx, topic: camera/image, input_timeout: 1 s}]\n'
+CLOCK_AHEAD = 'import time; now = time.time_ns; time.time_ns = lambda: now() + 30 * 10**9'
+WRITES = """
+import os, time
+from swarm_consensus.core.storage.errors import StorageFull
+from swarm_consensus.core.storage.sqlite import SqliteStorage
+write = SqliteStorage.write
+def faulty(*arguments):
+    {}
+    write(*arguments)
+SqliteStorage.write = faulty
+"""
+
+
+class Fleet:
+    """Robots of a swarm.yaml, each of which may have a fault."""
+
+    def __init__(self, processes: ProcessGroup, directory: Path) -> None:
+        self._processes, self.directory = processes, directory
+        self.file = directory / 'swarm.yaml'
+        self.storage = directory / 'storage'
+        self.nodes: dict[str, Process] = {}
+
+    def write(self, robots: int, more: str = SUBJECTS, network: str = 'transport: udp') -> None:
+        self.storage.mkdir(exist_ok=True)
+        self.file.write_text(
+            f'swarm: ward\nrobots: {robots}\nstorage: {{folder: storage}}\n'
+            f'network: {{{network}}}\n{more}'
+        )
+
+    def model(self, weight: float = 1.0) -> None:
+        weights = np.full((12, 2), weight, np.float32)
+        linear_model(self.directory / 'm.onnx', [1, 3, 2, 2], weights)
+
+    def start(
+        self,
+        *numbers: int,
+        patch: str = '',
+        mount: str = '',
+        environment: dict[str, str] | None = None,
+        use_sim_time: bool = False,
+    ) -> None:
+        """
+        Start robots with the current file.
+
+        :param patch: Python code to run in each node first.
+        :param mount: arguments of a `mount` that only the nodes see.
+        """
+        for robot in (f'robot_{number}' for number in numbers):
+            specs = compose(load_swarm(self.file), robot, use_sim_time=use_sim_time)
+            for command in node_commands(specs, self.directory):
+                python, _, module, *rest = words = list(command.arguments)
+                if patch:
+                    run = f'import runpy; runpy.run_module({module!r}, run_name="__main__")'
+                    words = [python, '-c', f'{patch}\n{run}', *rest]
+                if mount:
+                    words = [*_mounted(mount), *words]
+                variables = {**(self._processes.environment or {}), **command.environment}
+                self.nodes[command.label] = self._processes.start(
+                    words, command.label, variables | (environment or {})
+                )
+
+    def wait(self) -> None:
+        for label, process in self.nodes.items():
+            if label.endswith('/consensus_node'):
+                process.wait_for_output(IN_CONTACT)
+
+    def put(self) -> None:
+        words = ('kv', 'put', 'goal', 'dock', '--robot', 'robot_1', '--timeout', str(WAIT_S))
+        assert swarm(*words)[0] == 0
+
+    def only(self, code: str, holds: Callable[[Finding], object] = bool) -> Finding:
+        """Return the one finding of the doctor, once the fault has shown."""
+        result = until(lambda x: x.codes == [code] and holds(x.findings[0]), self.file)
+        return result.findings[0]
+
+
+def _mounted(arguments: str) -> list[str]:
+    prefix = ['unshare', '--mount', 'sh', '-c', f'mount {arguments} && exec "$@"', 'sh']
+    if subprocess.run([*prefix, 'true'], capture_output=True).returncode:
+        pytest.skip('a mount namespace needs root')
+    return prefix
+
+
+def until(holds: Callable[[DoctorOutput], object], *words: Any, **options: Any) -> DoctorOutput:
+    """Repeat the doctor: on a loaded machine, nodes start late and elections happen."""
+    deadline = time.monotonic() + WAIT_S
+    while not holds(result := doctor(*words, **options)):
+        assert time.monotonic() < deadline, result
+    return result
+
+
+def meanwhile(probe: NodeProbe, publish: Callable[[], object], work: Callable[[], Any]) -> Any:
+    """Return the result of `work`, and publish ten times a second until then."""
+    with ThreadPoolExecutor(1) as pool:
+        result = pool.submit(work)
+        while not result.done():
+            publish()
+            probe.turn(0.1)
+        return result.result()
+
+
+def healthy(robots: int) -> Callable[[DoctorOutput], bool]:
+    def holds(result: DoctorOutput) -> bool:
+        gaps = [line for line in result.unexamined if line.startswith(('the clock', 'the sensors'))]
+        return len(result.heard) == robots and not result.findings and not gaps
+
+    return holds
+
+
+@pytest.fixture
+def fleet(processes: ProcessGroup, tmp_path: Path) -> Fleet:
+    return Fleet(processes, tmp_path)
+
+
+@pytest.fixture
+def probe(ros_environment: dict[str, str]) -> Iterator[NodeProbe]:
+    with NodeProbe('/robot_1') as it:
+        yield it
+
+
+# -- the swarm -------------------------------------------------------------------------------------
+
+
+def test_a_healthy_swarm_has_no_finding(fleet: Fleet) -> None:
+    fleet.write(3)
+    fleet.start(1, 2, 3)
+    fleet.wait()
+    until(healthy(3), fleet.file, ignore=())
+
+
+def test_voters_that_cannot_lose_one_more_and_then_do(fleet: Fleet) -> None:
+    fleet.write(3)
+    fleet.start(1, 2, 3)
+    fleet.wait()
+    fleet.nodes['robot_3/consensus_node'].kill()
+    found = fleet.only('robot-absent', lambda x: 'the loss of one more voter' in x.text)
+    assert (found.robots, found.severity) == (('robot_3',), Severity.WARNING)
+    fleet.nodes['robot_2/consensus_node'].kill()
+    found = fleet.only('robot-absent', lambda x: 'as a result, no quorum' in x.text)
+    assert (found.robots, found.severity) == (('robot_2', 'robot_3'), Severity.ERROR)
+
+
+def test_a_lagging_robot(fleet: Fleet) -> None:
+    fleet.write(3)
+    fleet.start(1, 2)
+    fleet.wait()
+    flag = fleet.directory / 'refuse'
+    fleet.start(3, patch=WRITES.format(f'if os.path.exists("{flag}"): raise StorageFull("", "")'))
+    fleet.wait()
+    flag.touch()
+    fleet.put()
+    assert fleet.only('no-progress').robots == ('robot_3',)
+
+
+def test_a_fleet_too_large_for_its_budget(fleet: Fleet) -> None:
+    fleet.write(3, SUBJECTS + 'consensus: {radio_bytes_per_second: 10000}\n')
+    fleet.start(1, 2, 3)
+    fleet.wait()
+    found = fleet.only('fleet-too-large')
+    assert str(found) in swarm('check', str(fleet.file))[2]
+
+
+# -- settings, models and versions -----------------------------------------------------------------
+
+
+def test_settings_that_differ(fleet: Fleet) -> None:
+    fleet.write(3)
+    fleet.start(1, 2)
+    fleet.write(3, SUBJECTS.replace(']}', '], confidence: 0.51}'))
+    fleet.start(3)
+    fleet.wait()
+    found = fleet.only('settings-differ')
+    assert 'confidence' in found.text and 'robot_3' in f'{found.robots} {found.text}'
+
+
+def test_models_that_differ(fleet: Fleet, probe: NodeProbe) -> None:
+    fleet.write(2, SUBJECTS + CAMERA.replace('camera/image', '/camera'))
+    for number in (1, 2):
+        fleet.model(number)
+        fleet.start(number)
+        fleet.nodes[f'robot_{number}/inference_node'].wait_for_output('m.onnx')
+    fleet.wait()
+    camera = probe.publisher(Image, '/camera')
+    meanwhile(probe, lambda: camera.publish(image(probe)), lambda: fleet.only('models-differ'))
+
+
+def test_versions_that_differ(fleet: Fleet, repository: Path) -> None:
+    fleet.write(2)
+    fleet.start(1)
+    fleet.start(2, environment=sources_of(SECOND_RELEASE, repository, fleet.directory / 'old'))
+    fleet.wait()
+    result = until(lambda x: x.codes == ['versions-differ'], fleet.file)
+    for what in ('the findings of robot_2', 'the clock of robot_2'):
+        assert any(line.startswith(what) for line in result.unexamined)
+
+
+# -- machines --------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize('link', ['shared', 'private', 'zenoh'])
+def test_clocks_apart(fleet: Fleet, link: str) -> None:
+    with reserve_domain_id() as domain:
+        other = f'link: {link}, link_domain_id: {domain}'
+        fleet.write(2, network='transport: udp' if link == 'shared' else other)
+        fleet.start(1)
+        fleet.start(2, patch=CLOCK_AHEAD)
+        fleet.wait()
+        found = fleet.only('clocks-apart')
+    assert found.robots == ('robot_2',) and 's ahead of the others' in found.text
+
+
+def test_simulated_time_is_no_clock_apart(fleet: Fleet, probe: NodeProbe) -> None:
+    fleet.write(1)
+    fleet.start(1, use_sim_time=True)
+    clock, start_ns = probe.publisher(Clock, '/clock'), time.monotonic_ns()
+
+    def tick() -> None:
+        message = Clock()
+        message.clock.sec, message.clock.nanosec = divmod(time.monotonic_ns() - start_ns, 10**9)
+        clock.publish(message)
+
+    meanwhile(probe, tick, lambda: until(healthy(1), fleet.file))
+    assert 'use_sim_time' in fleet.only('robot-absent').fix
+
+
+def test_a_slow_disk(fleet: Fleet) -> None:
+    fleet.write(1)
+    fleet.start(1, patch=WRITES.format('time.sleep(0.3)'))
+    fleet.wait()
+    assert fleet.only('disk-slow').robots == ('robot_1',)
+    for _ in range(7):
+        fleet.put()
+    fleet.nodes['robot_1/consensus_node'].wait_for_output('disk writes take up to')
+    fleet.only('disk-slow')
+
+
+def test_a_full_disk_explains_that_its_robot_lags(fleet: Fleet) -> None:
+    fleet.write(3)
+    fleet.start(1, 2)
+    fleet.wait()
+    fleet.start(3, mount=f'-t tmpfs -o size=12m tmpfs {fleet.storage}')
+    fleet.wait()
+    found = fleet.only('disk-full')
+    assert (found.robots, found.severity) == (('robot_3',), Severity.WARNING)
+    robot = fleet.nodes['robot_3/consensus_node']
+    with pytest.raises(OSError, match='No space left'):
+        Path(f'/proc/{robot.pid}/root{fleet.storage}/filler').write_bytes(bytes(12 << 20))
+    deadline = time.monotonic() + WAIT_S
+    while 'the log has stopped' not in robot.output:
+        assert time.monotonic() < deadline
+        assert swarm('kv', 'put', 'goal', 'x' * 30_000, '--robot', 'robot_1')[0] in (0, 1)
+    robot.wait_for_output('makes no progress')
+    assert fleet.only('disk-full').severity is Severity.ERROR
+
+
+def test_a_temporary_disk(fleet: Fleet) -> None:
+    fleet.write(1)
+    fleet.start(1, mount=f'-t tmpfs -o size=1g tmpfs {fleet.storage}')
+    fleet.wait()
+    result = until(lambda x: x.codes == ['disk-temporary'], ignore=())
+    assert 'tmpfs' in result.findings[0].text
+
+
+@pytest.mark.parametrize(
+    ('limit', 'code'), [('wmem_max', 'send-buffer-small'), ('rmem_max', 'receive-buffer-small')]
+)
+def test_small_kernel_buffers(fleet: Fleet, limit: str, code: str) -> None:
+    fleet.write(2, network='static_peers: [127.0.0.1]')
+    sysctl = fleet.directory / 'net'
+    for name in ('core/wmem_max', 'core/rmem_max', 'ipv4/neigh/default/unres_qlen_bytes'):
+        (sysctl / name).parent.mkdir(parents=True, exist_ok=True)
+        (sysctl / name).write_text('2000' if name.endswith(limit) else '212992')
+    fleet.start(1)
+    # The limits hold for the whole machine, so only their files are replaced.
+    fleet.start(2, mount=f'--bind {sysctl} /proc/sys/net')
+    fleet.wait()
+    found = fleet.only(code)
+    assert found.robots == ('robot_2',) and f'sysctl -w net.core.{limit}=' in found.fix
+
+
+# -- sensors ---------------------------------------------------------------------------------------
+
+
+def image(probe: NodeProbe) -> Image:
+    message = Image(height=2, width=2, encoding='rgb8', step=6, data=bytes(12))
+    message.header.stamp = probe.node.get_clock().now().to_msg()
+    return message
+
+
+@pytest.mark.parametrize(
+    ('code', 'kind', 'topic', 'words'),
+    [
+        ('topic-no-publisher', Image, 'camera/image_raw', ['are /robot_1/camera/image_raw']),
+        ('topic-type', CompressedImage, 'camera/image', ['as sensor_msgs/msg/CompressedImage']),
+        ('topic-qos', Image, 'camera/image', ['Best effort publisher', '/robot_1/probe']),
+        ('topic-silent', Image, 'camera/image', ['has a publisher']),
+    ],
+    ids=['publisher', 'type', 'qos', 'silent'],
+)
+def test_a_camera_topic(
+    fleet: Fleet, probe: NodeProbe, code: str, kind: type, topic: str, words: Sequence[str]
+) -> None:
+    fleet.model()
+    reliable = ', reliability: reliable}' if code == 'topic-qos' else '}'
+    fleet.write(1, SUBJECTS + CAMERA.replace('}', reliable))
+    probe.publisher(kind, topic, qos_profile_sensor_data)
+    fleet.start(1)
+    fleet.wait()
+    found = fleet.only(code, lambda x: all(each in x.text for each in words))
+    assert found.robots == ('robot_1',) and found.text.startswith('/robot_1/camera/image: ')
+
+
+def test_a_working_camera_and_then_a_node_that_has_ended(fleet: Fleet, probe: NodeProbe) -> None:
+    fleet.model()
+    fleet.write(1, SUBJECTS + CAMERA)
+    fleet.start(1)
+    camera = probe.publisher(Image, 'camera/image')
+    meanwhile(probe, lambda: camera.publish(image(probe)), lambda: until(healthy(1), fleet.file))
+    fleet.nodes['robot_1/inference_node'].kill()
+    assert 'inference_node' in fleet.only('node-silent').text
+
+
+def test_a_missing_transform(fleet: Fleet, probe: NodeProbe) -> None:
+    fleet.write(1, SUBJECTS + 'consensus: {tracks: true, tracks_frame: map}\n')
+    fleet.start(1)
+    step = TransformStamped(child_frame_id='camera_link')
+    step.header.frame_id = 'map'
+    probe.publisher(TFMessage, '/tf_static', latched_qos(1)).publish(TFMessage(transforms=[step]))
+    detections = probe.publisher(Detection3DArray, 'detections_3d', qos_profile_sensor_data)
+    cup = ObjectHypothesisWithPose()
+    cup.hypothesis.class_id, cup.hypothesis.score, cup.pose.pose.position.z = 'cup', 0.9, 2.0
+
+    def detect() -> None:
+        message = Detection3DArray(detections=[Detection3D(results=[cup])])
+        message.header.frame_id = 'camera_lnk'
+        message.header.stamp = probe.node.get_clock().now().to_msg()
+        detections.publish(message)
+
+    found = meanwhile(probe, detect, lambda: fleet.only('transform-missing'))
+    assert 'camera_lnk' in found.text and 'the nearest frames are camera_link' in found.text
