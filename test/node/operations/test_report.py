@@ -36,7 +36,9 @@ storage: {folder: storage}
 keys: {folder: keys}
 consensus: {memory: true, voters_max: 1}
 memories: {note: {shared: false, private_area: [71.256789, 2, 73, 4]}}
-subjects: {door: {labels: [open, closed]}, gate: {labels: [open, closed]}}
+subjects:
+  door: {labels: [open, closed], deadline: 60 s, evidence_age_max: 30 s}
+  gate: {labels: [open, closed], deadline: 60 s, evidence_age_max: 30 s}
 """
 LOG = """\
 an ordinary line
