@@ -13,7 +13,6 @@ SYMPTOMS_OF_ABSENCE = frozenset({'no-quorum', 'no-leader', 'no-spare-voter'})
 _WITHOUT_EVIDENCE = ('detector-failed', 'beliefs-unused')
 # The symptoms that a cause has on the same robot.
 _SYMPTOMS = {
-    'robot-absent': ('no-progress',),
     'disk-full': ('no-progress',),
     'disk-slow': ('no-progress',),
     'fleet-too-large': ('budget-exceeded',),
@@ -41,6 +40,9 @@ def causes(
     """
     found = [*network.findings, *_unexplained(network.findings, absent, view)]
     codes = network.symptoms | (SYMPTOMS_OF_ABSENCE if absent else frozenset())
+    if all(each.robots and set(each.robots) <= set(absent) for each in found):
+        # An absent robot does not make another one lag.
+        codes -= {'no-progress'}
     if found and (symptoms := merged(each for each in findings if each.code in codes)):
         # The worst symptom says enough.
         worst = symptoms[0]
@@ -51,6 +53,8 @@ def causes(
             severity=Severity.ERROR if worst.severity is Severity.ERROR else cause.severity,
         )
         findings = [each for each in findings if each.code not in codes]
+    # The absence of a robot says more than that it does not answer.
+    findings = [x for x in findings if x.code != 'no-progress' or not set(x.robots) <= set(absent)]
     return merged(_without_symptoms([*found, *findings]))
 
 

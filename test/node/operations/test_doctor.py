@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -26,6 +27,7 @@ from swarm_testing.swarm_processes import IN_CONTACT
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithPose
 
+from swarm_consensus.client import SwarmClient
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.processes.domains import reserve_domain_id
 from swarm_consensus.core.processes.node_commands import node_commands
@@ -36,6 +38,10 @@ from swarm_consensus.core.settings.swarm_file import load_swarm
 SUBJECTS = 'subjects: {sign: {labels: [stop, go]}}\n'
 CAMERA = 'inference: [{subject: sign, model: m.onnx, topic: camera/image, input_timeout: 1 s}]\n'
 CLOCK_AHEAD = 'import time; now = time.time_ns; time.time_ns = lambda: now() + 30 * 10**9'
+OTHER_VERSION = """
+from swarm_consensus.core.settings import version
+version.package_version = lambda: '0.0.1'
+"""
 WRITES = """
 import os, time
 from swarm_consensus.core.storage.errors import StorageFull
@@ -221,12 +227,20 @@ def test_models_that_differ(fleet: Fleet, probe: NodeProbe) -> None:
     meanwhile(probe, lambda: camera.publish(image(probe)), lambda: fleet.only('models-differ'))
 
 
-def test_versions_that_differ(fleet: Fleet, repository: Path) -> None:
+def test_versions_that_differ(fleet: Fleet) -> None:
+    fleet.write(2)
+    fleet.start(1)
+    fleet.start(2, patch=OTHER_VERSION)
+    fleet.wait()
+    assert 'the version of robot_2 (0.0.1' in fleet.only('versions-differ').text
+
+
+def test_an_earlier_release_is_not_passed_as_healthy(fleet: Fleet, repository: Path) -> None:
     fleet.write(2)
     fleet.start(1)
     fleet.start(2, environment=sources_of(SECOND_RELEASE, repository, fleet.directory / 'old'))
     fleet.wait()
-    result = until(lambda x: x.codes == ['versions-differ'], fleet.file)
+    result = until(lambda x: x.codes == ['settings-not-compared'], fleet.file)
     for what in ('the findings of robot_2', 'the clock of robot_2'):
         assert any(line.startswith(what) for line in result.unexamined)
 
@@ -282,10 +296,17 @@ def test_a_full_disk_explains_that_its_robot_lags(fleet: Fleet) -> None:
     robot = fleet.nodes['robot_3/consensus_node']
     with pytest.raises(OSError, match='No space left'):
         Path(f'/proc/{robot.pid}/root{fleet.storage}/filler').write_bytes(bytes(12 << 20))
-    deadline = time.monotonic() + WAIT_S
-    while 'the log has stopped' not in robot.output:
-        assert time.monotonic() < deadline
-        assert swarm('kv', 'put', 'goal', 'x' * 30_000, '--robot', 'robot_1')[0] in (0, 1)
+
+    async def write() -> None:
+        # The database reuses the space that it has, so it fails only when it must grow.
+        async with (
+            asyncio.timeout(WAIT_S),
+            SwarmClient.connect('robot_1', timeout=WAIT_S) as client,
+        ):
+            while 'the log has stopped' not in robot.output:
+                await client.put('goal', bytes(30_000))
+
+    asyncio.run(write())
     robot.wait_for_output('makes no progress')
     assert fleet.only('disk-full').severity is Severity.ERROR
 

@@ -92,6 +92,14 @@ def test_a_fault_of_the_network_replaces_the_absence_and_takes_in_its_symptoms()
     assert (absent.code, absent.robots) == ('robot-absent', ('c',))
 
 
+def test_an_absent_robot_does_not_explain_that_another_one_lags() -> None:
+    network = Examination(
+        (Finding('blocked', 'blocked', robots=('b',)),), (), frozenset({'no-progress'})
+    )
+    lags = [Finding('no-progress', f'{name} lags', robots=(name,)) for name in 'ab']
+    assert [each.text for each in causes(lags, network, ('b',), EMPTY)] == ['blocked', 'a lags']
+
+
 def test_a_cause_hides_only_the_symptoms_of_its_own_robot_and_topic() -> None:
     findings = [
         Finding('disk-full', 'the disk is full', robots=('a',)),
