@@ -22,7 +22,7 @@ ASK_TIMEOUT_S = 1.0
 NO_PACKAGE = 'the metrics endpoint needs a package that is missing: pip install prometheus-client'
 
 
-class EndpointError(Exception):
+class ListenError(Exception):
     """The endpoint cannot be served; the message says why, and what to do."""
 
 
@@ -58,7 +58,7 @@ def listen(settings: MetricsSettings) -> socket.socket:
     """
     Return the listening socket of the endpoint.
 
-    :raises EndpointError: the address or the port is not available.
+    :raises ListenError: the address or the port is not available.
     """
     address, port = settings.metrics_address, settings.metrics_port
     family = socket.AF_INET6 if ':' in address else socket.AF_INET
@@ -72,7 +72,7 @@ def listen(settings: MetricsSettings) -> socket.socket:
             errno.EADDRNOTAVAIL: 'this machine has no such address; change metrics.address',
             errno.EACCES: 'this user may not open the port; choose one above 1023',
         }.get(number, os.strerror(number) if number > 0 else str(error))
-        raise EndpointError(
+        raise ListenError(
             f'the metrics endpoint cannot listen on {host_and_port(address, port)}: {reason}'
         ) from error
 
@@ -84,7 +84,7 @@ def machine_problem(values: Mapping[str, Any]) -> str:
     settings = MetricsSettings.from_values(values)
     try:
         listen(settings).close()
-    except EndpointError as error:
+    except ListenError as error:
         in_use = getattr(error.__cause__, 'errno', None) == errno.EADDRINUSE
         if not (in_use and _served_by(settings) == robot_header(values['swarm'], values['robot'])):
             return str(error)

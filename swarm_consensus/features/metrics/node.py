@@ -21,7 +21,7 @@ from swarm_consensus.core.runtime.events import RobotStatus
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.features.metrics.listener import (
     NO_PACKAGE,
-    EndpointError,
+    ListenError,
     host_and_port,
     listen,
     robot_header,
@@ -108,7 +108,7 @@ class MetricsEndpoint(NodePart):
         assert metrics is not None
         try:
             listener = listen(settings)
-        except EndpointError as error:
+        except ListenError as error:
             self._problem = str(error)
             return
         pages: dict[str, Page] = {

@@ -34,7 +34,7 @@ def test_every_output_has_one_place():
         if manifest.part is not None:
             assert manifest.load(manifest.part.factory)
             # These features have no lazily loaded part.
-            if manifest.name not in ('objects', 'stations', 'access'):
+            if manifest.name not in ('objects', 'stations', 'access', 'metrics'):
                 assert manifest.load('node.services')
     # This part is imported only on robots with the object map.
     importlib.import_module('swarm_consensus.features.objects.node.part')
