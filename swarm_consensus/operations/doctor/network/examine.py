@@ -1,10 +1,180 @@
-"""The examination of the network."""
+"""The examination of the network: assigns the evidence of a survey to the robots."""
 
 from __future__ import annotations
 
-from swarm_consensus.operations.doctor.examination import Examination, Scope
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+import os
+
+from swarm_consensus.core.decisions.belief_health import listed
+from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.processes import cyclone
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.operations.doctor.examination import Examination, Scope, absent_robots
+from swarm_consensus.operations.doctor.network import host_causes
+from swarm_consensus.operations.doctor.network.between_robots import link_findings
+from swarm_consensus.operations.doctor.network.ports import (
+    Channel,
+    channel_of,
+    configured_elsewhere,
+    uses_multicast,
+)
+from swarm_consensus.operations.doctor.network.survey import Survey, survey_network
+
+# Robots announce themselves within this time, and the kernel gives up on a neighbour.
+SURVEY_S_MIN = 4.0
+_CLUES_MAX = 3
+_RUN_THERE = 'start it with `swarm up`; if it runs, run `swarm doctor FILE` on its machine too'
+# A robot reports these about a peer that it hears badly or not at all.
+_SYMPTOMS = frozenset({'link-problem', 'no-progress', 'no-quorum', 'no-leader', 'no-spare-voter'})
 
 
 def examine_network(scope: Scope) -> Examination:
     """Examine the network. It runs in a thread of its own, and returns by `scope.deadline_s`."""
-    return Examination(unexamined=('the network',))
+    swarm = scope.swarm
+    network = swarm.network if swarm else NetworkSettings()
+    if swarm and (setting := configured_elsewhere(network)):
+        return Examination(unexamined=(f'the network: {setting} determines its hosts and ports',))
+    if swarm and not _reaches_out(network) and not any(robot.host for robot in swarm.robots):
+        return Examination()
+    survey = survey_network(scope, network)
+    view = scope.look()
+    # The probes do not explain why a robot has fallen silent meanwhile.
+    reported = {row.robot for row in view.robots if row.age_s >= 0}
+    absent = [robot for robot in absent_robots(swarm, view) if robot not in reported]
+    unexamined = list(survey.unexamined)
+    if swarm is None:
+        found = [] if reported else [_without_file(survey, channel_of(network))]
+    elif absent and survey.seconds < SURVEY_S_MIN:
+        found = []
+        unexamined.append('why robots are not heard: it takes a longer --timeout')
+    else:
+        found = _merged(findings_of_hosts(swarm, survey, absent))
+        if not network.routers and (unnamed := [x.name for x in swarm.robots if not x.host]):
+            unexamined.append(f'the way to {listed(unnamed)}: swarm.yaml names no `host`')
+    if not any(row.heard for row in view.robots):
+        if view.other_swarms:
+            # The names of these swarms are the better clue, which `causes` gives.
+            found = [each for each in found if each.code != 'robot-absent']
+        found = [replace(each, severity=Severity.ERROR) for each in found]
+    found += link_findings(view, {robot for each in found for robot in each.robots})
+    return Examination(tuple(found), tuple(unexamined), _SYMPTOMS if found else frozenset())
+
+
+def _reaches_out(network: NetworkSettings) -> bool:
+    return uses_multicast(network) or bool(network.static_peers or network.routers)
+
+
+def findings_of_hosts(swarm: Swarm, survey: Survey, absent: Sequence[str]) -> Iterator[Finding]:
+    """Yield the causes for which robots are absent, and the faults on the way to the others."""
+    network = swarm.network
+    if not survey.addresses and _reaches_out(network):
+        if absent:
+            yield _no_network(network, absent)
+        return
+    if network.routers:
+        yield from _of_routers(survey, absent) if absent else ()
+        return
+    hosts = {x.name: survey.hosts[x.host] for x in swarm.robots if x.host in survey.hosts}
+    for robot, host in hosts.items():
+        if robot not in absent:
+            if finding := host_causes.quality_finding(host):
+                yield _about('its host', finding, [robot])
+        elif not _reaches_out(network):
+            text = f'`discovery: {network.discovery}` does not reach its host'
+            yield Finding('discovery-range', text, 'set `discovery: subnet`', robots=(robot,))
+        else:
+            finding = host_causes.absence_finding(host, network) or Finding(
+                'robot-absent',
+                f'answers in {channel_of(network)}',
+                'check that the robot runs there, with the same `swarm`, keys and middleware',
+            )
+            yield _about('not heard; its host', finding, [robot])
+    if _reaches_out(network) and (unnamed := [x for x in absent if x not in hosts]):
+        peers: dict[Finding, list[str]] = {}
+        for name, host in survey.hosts.items():
+            if host not in hosts.values() and (x := host_causes.absence_finding(host, network)):
+                peers.setdefault(x, []).append(name)
+        for finding, names in peers.items():
+            yield _about(f'not heard; the static peer {listed(names)}', finding, unnamed)
+        if not peers:
+            yield _without_host(survey, network, unnamed)
+
+
+def _about(subject: str, finding: Finding, robots: Iterable[str]) -> Finding:
+    return replace(finding, text=f'{subject} {finding.text}', robots=tuple(robots))
+
+
+def _merged(findings: Iterable[Finding]) -> list[Finding]:
+    """Join the findings that differ only in their robots."""
+    robots: dict[Finding, tuple[str, ...]] = {}
+    for each in findings:
+        key = replace(each, robots=())
+        robots[key] = robots.get(key, ()) + each.robots
+    return [replace(key, robots=names) for key, names in robots.items()]
+
+
+def _no_network(network: NetworkSettings, absent: Iterable[str]) -> Finding:
+    which = f'the interface {network.interface}' if network.interface else 'any network'
+    fix = 'connect it' + (', or correct `network.interface`' if network.interface else '')
+    text = f'not heard; this machine has no IPv4 address on {which}'
+    return Finding('no-network', text, fix, robots=tuple(absent))
+
+
+def _of_routers(survey: Survey, absent: Iterable[str]) -> list[Finding]:
+    """Return the fault of each router, unless one of them answers."""
+    found = []
+    for router, host in survey.routers.items():
+        if (finding := host_causes.router_finding(host, router)) is None:
+            return []
+        found.append(_about(f'not heard; the router {router.host}', finding, absent))
+    return found
+
+
+def _without_host(survey: Survey, network: NetworkSettings, robots: Sequence[str]) -> Finding:
+    """Return the clues for robots whose host is unknown. Any ROS program may cause them."""
+    channel = channel_of(network)
+    clues = [
+        f'{address} announces itself in {channel} but does not answer, as behind a firewall'
+        for address in sorted(survey.deaf)
+    ]
+    clues += _other_channels(survey, channel)
+    if not clues and uses_multicast(network) and survey.announced.keys() <= survey.addresses:
+        clues = ['no multicast of another machine arrives']
+    fix = f'{_RUN_THERE}, or name its `host` in swarm.yaml to have it probed'
+    return Finding('robot-absent', _with_clues('not heard', clues), fix, robots=tuple(robots))
+
+
+def _without_file(survey: Survey, channel: Channel) -> Finding:
+    others = sorted(
+        address
+        for address, channels in survey.announced.items()
+        if channel in channels and address not in survey.addresses
+    )
+    if others and cyclone.stays_here(os.environ):
+        return Finding(
+            'discovery-range',
+            'no robot is heard; ROS_AUTOMATIC_DISCOVERY_RANGE is LOCALHOST, which hides the '
+            f'programs in {channel} on {listed(others)}',
+            'give the swarm.yaml of the robots, or set it to SUBNET',
+        )
+    return Finding(
+        'robot-absent',
+        _with_clues(f'no robot is heard in {channel}', _other_channels(survey, channel)),
+        'start the robots with `swarm up`; if they run, give their swarm.yaml',
+    )
+
+
+def _other_channels(survey: Survey, channel: Channel) -> list[str]:
+    return [
+        f'{address} uses {host_causes.listed_channels(channels - {channel})}'
+        for address, channels in sorted(survey.announced.items())
+        # The doctor itself announces this machine on the channel.
+        if channel not in channels or (address in survey.addresses and len(channels) > 1)
+    ]
+
+
+def _with_clues(text: str, clues: Sequence[str]) -> str:
+    more = [f'and {len(clues) - _CLUES_MAX} more'] if len(clues) > _CLUES_MAX else []
+    return '; '.join([text, *clues[:_CLUES_MAX], *more])
