@@ -46,7 +46,7 @@ def quality_finding(host: HostEvidence) -> Finding | None:
     if lost_large == sent_large >= _TRIALS_MIN:
         return Finding(
             'mtu-mismatch',
-            f'answers small probes, but none of {host.large_bytes} bytes, which takes two fragments',
+            f'answers small probes, but none of {host.large_bytes} bytes (two fragments)',
             'give all machines the smallest MTU of the network (`ip link set DEVICE mtu BYTES`), '
             'and let IP fragments pass',
         )
