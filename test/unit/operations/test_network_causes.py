@@ -1,0 +1,119 @@
+"""Which finding follows from which evidence, and the ports of each link."""
+
+from __future__ import annotations
+
+import socket
+import sys
+
+import pytest
+from swarm_testing.fleet import on_hosts
+from swarm_testing.namespaces import Namespaces
+from swarm_testing.patience import WAIT_S
+
+from swarm_consensus.core.processes.domains import reserve_domain_id
+from swarm_consensus.core.settings.network_parameters import NetworkSettings
+from swarm_consensus.operations.doctor.network.evidence import HostEvidence, Trial
+from swarm_consensus.operations.doctor.network.host_causes import absence_finding
+from swarm_consensus.operations.doctor.network.packets import dds_announcement
+from swarm_consensus.operations.doctor.network.ports import Channel, ports_to_open
+from swarm_consensus.operations.doctor.network.probes import Prober
+from swarm_consensus.operations.doctor.network.sockets import Sockets
+
+NETWORK = NetworkSettings(domain_id=0, discovery='subnet', middleware='rmw_fastrtps_cpp')
+OURS = Channel('DDS', 0)
+# The ports of the own link, then one of the private link.
+PROBED = [*OURS.probed_ports, 19900]
+CYCLONE = """
+import os, signal
+os.environ.pop('CYCLONEDDS_URI', None)
+from cyclonedds.domain import DomainParticipant
+participant = DomainParticipant(0)
+print('started', flush=True)
+signal.pause()
+"""
+
+
+def trials(small, large):
+    """Return 30 small and 15 large trials, of which so many were answered."""
+    return [Trial(False, 0, n < small) for n in range(30)] + [
+        Trial(True, 0, n < large) for n in range(15)
+    ]
+
+
+@pytest.mark.parametrize(
+    ('evidence', 'code'),
+    [
+        ({}, 'host-unreachable'),
+        ({'problem': 'has no route'}, 'host-unreachable'),
+        ({'tcp': False}, 'firewall'),
+        # The rate limit of ICMP leaves later ports silent.
+        ({'refused': {7400}}, 'nothing-listens'),
+        ({'refused': {7410}}, 'firewall'),
+        ({'refused': {19900}}, 'firewall'),
+        ({'refused': set(PROBED), 'announced': {OURS}}, 'firewall'),
+        ({'prohibited': {7400}}, 'firewall'),
+        # A firewall that rejects only other ports is not the cause.
+        ({'refused': {7400}, 'prohibited': {19900}}, 'nothing-listens'),
+        ({'announced': {OURS}}, 'one-way'),
+        ({'announced': {Channel('DDS', 7)}}, 'other-domain'),
+        ({'announced': {Channel('Zenoh', 7)}}, 'other-link'),
+        ({'refused': set(OURS.probed_ports), 'answered': {19900}}, 'other-link'),
+        ({'answered': {7400, 7410}}, 'multicast-blocked'),
+        ({'answered': {7410}, 'refused': {7400}}, 'discovery-range'),
+        ({'answered': {7400}, 'announced': {OURS, Channel('DDS', 7)}}, None),
+        ({'answered': {7400}, 'announced': {OURS}, 'trials': trials(28, 1)}, None),
+        ({'answered': {7400}, 'trials': trials(30, 0)}, 'mtu-mismatch'),
+        # At a high loss, missing multicast and large probes show nothing more.
+        ({'answered': {7400}, 'trials': trials(9, 0)}, 'packet-loss'),
+    ],
+)
+def test_a_finding_names_only_what_the_evidence_shows(evidence, code):
+    finding = absence_finding(HostEvidence(probed=PROBED, **evidence), NETWORK)
+    assert (finding and finding.code) == code
+
+
+@pytest.mark.parametrize(
+    ('network', 'ports'),
+    [
+        ({'discovery': 'localhost'}, ''),
+        ({}, 'UDP 17900-18149'),
+        ({'link': 'private'}, 'UDP 30400-30649'),
+        ({'link': 'private', 'link_domain_id': 1}, 'UDP 7650-7899'),
+        (
+            {'middleware': 'rmw_cyclonedds_cpp', 'discovery': 'system_default'},
+            'UDP 17900-18149, UDP 32768-60999',
+        ),
+        ({'link': 'zenoh'}, 'UDP 6892, UDP 7192, UDP 32768-60999'),
+        ({'link': 'zenoh', 'discovery': 'localhost', 'static_peers': ('a',)}, 'UDP 7192'),
+        ({'link': 'zenoh', 'routers': ('a',)}, ''),
+    ],
+)
+def test_the_ports_follow_from_the_file(network, ports):
+    settings = NetworkSettings(**{'domain_id': 42, 'discovery': 'subnet', **network})
+    assert ', '.join(map(str, ports_to_open(settings))) == ports
+
+
+def test_ports_that_the_file_does_not_determine_are_not_guessed():
+    with pytest.raises(ValueError, match='zenoh_config'):
+        ports_to_open(NetworkSettings(link='zenoh', zenoh_config='link.json5'))
+
+
+def test_a_station_can_start_while_the_doctor_listens_on_all_domains(processes):
+    with on_hosts(processes, Namespaces(2)) as hosts, hosts.entered(0), Sockets() as sockets:
+        prober = Prober(sockets, [hosts.address(0)])
+        prober.listen(Channel('DDS', domain) for domain in range(102))
+        assert not prober.unheard
+        with reserve_domain_id():
+            pass
+
+
+def test_cyclone_dds_answers_a_large_probe(processes):
+    pytest.importorskip('cyclonedds')
+    with on_hosts(processes, Namespaces(2)) as hosts:
+        with hosts.entered(1):
+            processes.start([sys.executable, '-c', CYCLONE], 'dds').wait_for_output('started')
+        with hosts.entered(0), socket.socket(type=socket.SOCK_DGRAM) as udp:
+            udp.bind((hosts.address(0), 0))
+            udp.settimeout(WAIT_S)
+            udp.sendto(dds_announcement(0, udp.getsockname(), 1500), (hosts.address(1), 7400))
+            assert udp.recv(4) == b'RTPS'
