@@ -16,7 +16,6 @@ from swarm_testing.namespaces import Namespaces, ip
 from swarm_testing.packet_filter import lose
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
 from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
@@ -41,8 +40,10 @@ class Field:
 
     def __init__(self, processes, hosts, folder):
         self.processes, self.hosts, self._folder = processes, hosts, folder
-        ours = (*UNWANTED, *FASTDDS_PROFILES, 'CYCLONEDDS_URI', 'ROS_AUTOMATIC_DISCOVERY_RANGE')
-        self.environment = {key: text for key, text in os.environ.items() if key not in ours}
+        # Only swarm.yaml configures DDS. `on_hosts` restores the environment.
+        for name in (*UNWANTED, 'CYCLONEDDS_URI', 'ROS_AUTOMATIC_DISCOVERY_RANGE'):
+            os.environ.pop(name, None)
+        self.environment = dict(os.environ)
         self.network = {'discovery': 'subnet', 'domain_id': 42}
         self.named = dict(zip(BOTH, PEERS, strict=True))
 
@@ -86,7 +87,7 @@ class Field:
         deadline = time.monotonic() + WAIT_S
         while True:
             result = doctor(*words, prefix=prefix, environment=self.environment | variables)
-            print(*result.findings, *result.unexamined, sep='\n')
+            print(result.heard, *result.findings, sep='\n')
             if set(heard) <= set(result.heard):
                 return result
             assert time.monotonic() < deadline, result
