@@ -79,7 +79,7 @@ class Fleet:
         *numbers: int,
         patch: str = '',
         mount: str = '',
-        environment: dict[str, str] | None = None,
+        release: dict[str, str] | None = None,
         use_sim_time: bool = False,
     ) -> None:
         """
@@ -87,11 +87,14 @@ class Fleet:
 
         :param patch: Python code to run in each node first.
         :param mount: arguments of a `mount` that only the nodes see.
+        :param release: the environment of an earlier release.
         """
         for robot in (f'robot_{number}' for number in numbers):
             specs = compose(load_swarm(self.file), robot, use_sim_time=use_sim_time)
             for command in node_commands(specs, self.directory):
                 python, _, module, *rest = words = list(command.arguments)
+                if release:
+                    words[2] = 'swarm_consensus.nodes.consensus_node'
                 if patch:
                     run = f'import runpy; runpy.run_module({module!r}, run_name="__main__")'
                     words = [python, '-c', f'{patch}\n{run}', *rest]
@@ -99,7 +102,7 @@ class Fleet:
                     words = [*_mounted(mount), *words]
                 variables = {**(self._processes.environment or {}), **command.environment}
                 self.nodes[command.label] = self._processes.start(
-                    words, command.label, variables | (environment or {})
+                    words, command.label, variables | (release or {})
                 )
 
     def wait(self) -> None:
@@ -238,7 +241,7 @@ def test_versions_that_differ(fleet: Fleet) -> None:
 def test_an_earlier_release_is_not_passed_as_healthy(fleet: Fleet, repository: Path) -> None:
     fleet.write(2)
     fleet.start(1)
-    fleet.start(2, environment=sources_of(SECOND_RELEASE, repository, fleet.directory / 'old'))
+    fleet.start(2, release=sources_of(SECOND_RELEASE, repository, fleet.directory / 'old'))
     fleet.wait()
     result = until(lambda x: x.codes == ['settings-not-compared'], fleet.file)
     for what in ('the findings of robot_2', 'the clock of robot_2'):
