@@ -15,6 +15,8 @@ if TYPE_CHECKING:
 
 # With the start and the end of the process, a command takes at most 15 s.
 TIMEOUT_S = 11.0
+# A busy machine starts slowly. It gets this share of the timeout to listen, even if that is late.
+LISTEN_SHARE = 0.75
 
 
 def add_examining_arguments(parser: argparse.ArgumentParser) -> None:
@@ -39,5 +41,6 @@ def examine(arguments: argparse.Namespace) -> Diagnosis:
     # Imported late, so that `--help` does not wait for ROS.
     from swarm_consensus.operations.doctor.diagnosis import diagnose
 
-    deadline_s = arguments.began_s + arguments.timeout
+    timeout_s = arguments.timeout
+    deadline_s = max(arguments.began_s + timeout_s, time.monotonic() + LISTEN_SHARE * timeout_s)
     return diagnose(arguments.described, arguments.swarm, deadline_s, arguments.shell)

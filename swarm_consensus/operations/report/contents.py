@@ -37,6 +37,12 @@ _OF_VIEW = (
 _DETECTIONS = 'last_detections'
 
 
+class _PlainDumper(yaml.SafeDumper):
+    """Does not quote a text that looks like a number."""
+
+    yaml_implicit_resolvers: dict[Any, Any] = {}  # noqa: RUF012 -- as PyYAML declares it
+
+
 @dataclass(frozen=True, slots=True)
 class ReportFile:
     """One file of the archive; `description` says what it contains."""
@@ -81,7 +87,9 @@ def report_files(
     if swarm is None:
         missing.append('the settings: no swarm.yaml was given')
     else:
-        dumped = yaml.safe_dump(redactor.data(settings), sort_keys=False, allow_unicode=True)
+        dumped = yaml.dump(
+            redactor.data(settings), Dumper=_PlainDumper, sort_keys=False, allow_unicode=True
+        )
         files.append(ReportFile('swarm.yaml', 'the settings, without comments', dumped))
     if diagnosis.statuses:
         view = {name: getattr(diagnosis.view, name) for name in _OF_VIEW}

@@ -81,6 +81,7 @@ def test_a_swarm_that_is_down(file: Path) -> None:
     assert 'an ordinary line' in files['logs/1-own.log']
     assert 'swarm_consensus ' in files['versions.txt']
     assert 'ROS_DOMAIN_ID=' in files['environment.txt']
+    assert 'voters_max: 1\n' in files['swarm.yaml']
     assert yaml.safe_load(files['swarm.yaml'])['robots'][1]['judges'][1]['key_file'] == 'api.txt'
     assert json.loads(files['findings.json'])['findings']
 
