@@ -79,7 +79,7 @@ class Capture:
                     (directory / name).write_bytes(data)
             capture_files(self._folder, directory / FILES)
             self._reader = PartReader(directory, self._robot)
-        except (OSError, sqlite3.Error) as error:
+        except (OSError, UnicodeError, sqlite3.Error) as error:
             self._remove()
             self.outcome = CaptureFailure(Status.REFUSED, f'its files cannot be captured: {error}')
             return

@@ -137,7 +137,7 @@ class Archive:
         file.seek(0)
         try:
             self._tar = tarfile.TarFile(fileobj=file)
-            _, *members, index, _ = self._tar.getmembers()
+            _, *members, index, _ = _members(self._tar)
             if index.name != INDEX_NAME:
                 raise ValueError(f'it has no {INDEX_NAME}')
             self.index = msgspec.json.decode(self._read(index), type=ArchiveIndex)
@@ -200,9 +200,8 @@ class Archive:
                 yield name.removeprefix(f'{FILES}/'), member
 
     def _open(self, member: tarfile.TarInfo) -> IO[bytes]:
-        opened = self._tar.extractfile(member) if member.type == tarfile.REGTYPE else None
-        if opened is None:
-            raise ValueError(f'{member.name!r} is not a regular file')
+        opened = self._tar.extractfile(member)
+        assert opened is not None, 'all members are regular files'
         return opened
 
     def _read(self, member: tarfile.TarInfo) -> bytes:
@@ -226,6 +225,15 @@ def _check_format(file: IO[bytes]) -> None:
     raise BackupError('this is not an archive of `swarm backup`, or its beginning is damaged')
 
 
+def _members(tar: tarfile.TarFile) -> Iterator[tarfile.TarInfo]:
+    """Yield all members; raise ValueError for one that is not a regular file."""
+    for member in tar:
+        # A negative size sends `tarfile` into an endless loop.
+        if member.type != tarfile.REGTYPE or member.issparse() or member.size < 0:
+            raise ValueError(f'{member.name!r} does not belong here: it is not a regular file')
+        yield member
+
+
 def _members_by_robot(
     index: ArchiveIndex, members: list[tarfile.TarInfo]
 ) -> dict[str, dict[str, tarfile.TarInfo]]:
@@ -245,8 +253,7 @@ def _members_by_robot(
             name = member.name.removeprefix(prefix)
             directory, _, path = name.partition('/')
             known = name in required or (directory == FILES and content_of(path))
-            regular = member.type == tarfile.REGTYPE and not member.issparse()
-            if not (member.name.startswith(prefix) and known and regular) or name in found:
+            if not (member.name.startswith(prefix) and known) or name in found:
                 raise ValueError(f'{member.name!r} does not belong in the part of {part.robot}')
             found[name] = member
         if absent := required - found.keys():

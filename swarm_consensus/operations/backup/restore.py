@@ -26,16 +26,12 @@ from swarm_consensus.core.recovery.generation import (
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.errors import StorageError
-from swarm_consensus.core.storage.folder import (
-    default_folder,
-    make_folder,
-    robot_folder,
-    sync_folder,
-)
+from swarm_consensus.core.storage.folder import make_folder, sync_folder
 from swarm_consensus.core.storage.sqlite import SqliteStorage
 from swarm_consensus.core.transport.errors import EncodeError, MalformedError
 from swarm_consensus.operations.backup.archive import Archive, BackupError
 from swarm_consensus.operations.backup.records import MergedRecords
+from swarm_consensus.operations.recovery.machine import place_of
 
 
 @value
@@ -103,10 +99,7 @@ def _empty_folder(swarm: Swarm, robot: str) -> Path:
     names = [each.name for each in swarm.robots]
     if robot not in names:
         raise BackupError(f'{swarm.file} has no robot {robot}; there are {", ".join(names)}')
-    if swarm.storage_folder:
-        folder = robot_folder(Path(swarm.storage_folder), swarm.name, robot).resolve()
-    else:
-        folder = default_folder(swarm.name, robot).resolve()
+    folder = place_of(swarm, robot).folder.resolve()
     if folder.exists() and any(folder.iterdir()):
         raise BackupError(
             f'{folder} is not empty; stop {robot} and move that directory away, or set another '
@@ -136,6 +129,7 @@ def _membership(swarm: Swarm) -> Membership:
         swarm=swarm.name, robot=first.name, robots=tuple(each.name for each in swarm.robots)
     )
     voters_max = first.consensus.get('voters_max', config.voters_max)
+    assert isinstance(voters_max, int), 'the parameter is an integer'
     return first_membership(replace(config, voters_max=voters_max))
 
 

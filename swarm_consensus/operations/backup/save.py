@@ -2,12 +2,12 @@
 Takes a backup of a running swarm.
 
 One robot captures the replicated state first, and then all others capture their data at once. In
-this order, the state never refers to a record of a stream or to a model that the parts lack.
+this order, the state refers to no record of a stream that the parts lack.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from datetime import UTC, datetime
 from pathlib import Path
@@ -36,12 +36,13 @@ from swarm_consensus.operations.backup.archive import (
 from swarm_consensus.srv import Backup
 
 POLL_S = 0.05
-# Interval of the requests that keep the captures of waiting robots.
-KEEP_ALIVE_S = 10.0
+KEEP_ALIVE_S = 20.0
 END_TIMEOUT_S = 1.0
 # The size of a piece follows the link, so that it arrives long before its request is repeated.
 PIECE_BYTES_MIN, PIECE_BYTES_MAX = 4 << 10, 512 << 10
 PIECE_S = 0.25
+
+_NOT_FOUND = 'it is not reachable, or its release has no backups'
 
 Answer = PollingFuture[Backup.Response]
 
@@ -65,6 +66,8 @@ class _Robots:
         self._executor.add_node(self._node)
         stack.callback(self._close)
         self._namespaces, self._timeout_s = namespaces, timeout_s
+        self._discovery_s = max(timeout_s, DISCOVERY_TIMEOUT_S)
+        self._keep_alive_s = time.monotonic() + KEEP_ALIVE_S
         self._connections: dict[str, RobotConnection] = {}
 
     def connect(self, robot: str) -> RobotConnection:
@@ -74,7 +77,7 @@ class _Robots:
                 self._node,
                 robot='',
                 namespace=self._namespaces.get(robot, f'/{robot}'),
-                discovery_timeout=max(self._timeout_s, DISCOVERY_TIMEOUT_S),
+                discovery_timeout=self._discovery_s,
             )
             self._connections[robot].clients(Backup, 'backup')
         return self._connections[robot]
@@ -83,14 +86,17 @@ class _Robots:
         """Return whether a robot's service has been discovered."""
         return bool(self.connect(robot).clients(Backup, 'backup')[0].service_is_ready())
 
-    def by_discovery(self, robots: Sequence[str]) -> list[str]:
-        """Wait until one of the robots is found, and return them with the found ones first."""
-        deadline_s = time.monotonic() + max(self._timeout_s, DISCOVERY_TIMEOUT_S)
-        for robot in robots:
-            self.connect(robot)
-        while not any(map(self.is_found, robots)) and time.monotonic() < deadline_s:
-            self._executor.spin_once(timeout_sec=POLL_S)
-        return sorted(robots, key=self.is_found, reverse=True)
+    def as_found(self, robots: Sequence[str]) -> Iterator[str]:
+        """Yield each of the robots that is discovered in time."""
+        left, deadline_s = list(robots), time.monotonic() + self._discovery_s
+        while left:
+            if found := list(filter(self.is_found, left)):
+                left.remove(found[0])
+                yield found[0]
+            elif time.monotonic() < deadline_s:
+                self._executor.spin_once(timeout_sec=POLL_S)
+            else:
+                return
 
     def ask(self, robot: str, operation: int, timeout_s: float = 0.0, **fields: object) -> Answer:
         """Send a request."""
@@ -107,12 +113,11 @@ class _Robots:
         """Return a successful response; raise BackupError otherwise."""
         while not answer.done():
             self._executor.spin_once(timeout_sec=POLL_S)
+            self._keep_alive()
         try:
             response = answer.result()
         except RobotNotFoundError as error:
-            raise BackupError(
-                f'it is not reachable, or its release has no backups ({error})'
-            ) from None
+            raise BackupError(f'{_NOT_FOUND} ({error})') from None
         if response.status != Status.DECIDED:
             raise BackupError(response.reason)
         return response
@@ -129,6 +134,13 @@ class _Robots:
         if summary.robot != robot:
             raise BackupError(f'{summary.robot} answers in its namespace')
         return summary
+
+    def _keep_alive(self) -> None:
+        """Keep the robots from removing their captures while they wait for their turn."""
+        if time.monotonic() >= self._keep_alive_s:
+            self._keep_alive_s = time.monotonic() + KEEP_ALIVE_S
+            for robot in filter(self.is_found, self._connections):
+                self.ask(robot, Backup.Request.READ, size_max=1)
 
     def _close(self) -> None:
         found = list(filter(self.is_found, self._connections))
@@ -178,19 +190,19 @@ def save(
         first = _capture_state(robots, sources, swarm)
         others = sorted({*first.robots, *namespaces} - {first.robot})
         answers = {robot: robots.ask(robot, Backup.Request.BEGIN) for robot in others}
-        waiting = [first]
+        captured = [first]
         for robot, answer in answers.items():
             try:
-                waiting.append(_of_same_swarm(robots.captured(robot, answer), first))
+                captured.append(_of_same_swarm(robots.captured(robot, answer), first))
             except BackupError as error:
                 missing[robot] = str(error)
         check_missing()
         parts = []
-        while waiting:
-            part, start = waiting.pop(0), file.tell()
+        for part in captured:
+            start = file.tell()
             report(f'reading {part.size:,} bytes of {part.robot}')
             try:
-                _download(robots, part, file, waiting)
+                _download(robots, part, file)
                 parts.append(part)
             except BackupError as error:
                 if part is first:
@@ -203,11 +215,8 @@ def save(
 
 
 def _capture_state(robots: _Robots, sources: Sequence[str], swarm: str) -> PartSummary:
-    failures = {}
-    for robot in robots.by_discovery(sources):
-        if not robots.is_found(robot):
-            failures[robot] = 'it is not reachable, or its release has no backups'
-            continue
+    failures = dict.fromkeys(sources, _NOT_FOUND)
+    for robot in robots.as_found(sources):
         try:
             answer = robots.ask(robot, Backup.Request.BEGIN, replicated_state=True)
             summary = robots.captured(robot, answer, with_state=True)
@@ -229,17 +238,10 @@ def _of_same_swarm(part: PartSummary, first: PartSummary) -> PartSummary:
     return part
 
 
-def _download(
-    robots: _Robots, part: PartSummary, file: IO[bytes], waiting: Iterable[PartSummary]
-) -> None:
-    offset, size_max, keep_alive_s = 0, 4 * PIECE_BYTES_MIN, 0.0
+def _download(robots: _Robots, part: PartSummary, file: IO[bytes]) -> None:
+    offset, size_max = 0, 4 * PIECE_BYTES_MIN
     while offset < part.size:
         asked_s = time.monotonic()
-        if asked_s >= keep_alive_s:
-            keep_alive_s = asked_s + KEEP_ALIVE_S
-            for each in waiting:
-                if robots.is_found(each.robot):
-                    robots.ask(each.robot, Backup.Request.READ, offset=each.size)
         answer = robots.ask(part.robot, Backup.Request.READ, offset=offset, size_max=size_max)
         data = robots.wait(answer).data
         if not 0 < len(data) <= part.size - offset:

@@ -157,6 +157,12 @@ def test_the_refusal_of_another_file_names_the_cause(tmp_path, data, cause):
     assert cause in refusal(data, tmp_path)
 
 
+def test_a_negative_size_is_refused(tmp_path):
+    member = tarfile.TarInfo('robots/r1/records')
+    member.size = -512
+    assert 'invalid content' in refusal(sealed(HEAD + member.tobuf(tarfile.GNU_FORMAT)), tmp_path)
+
+
 def test_a_failed_backup_leaves_the_earlier_archive_and_nothing_else(tmp_path):
     path = tmp_path / 'backup.tar'
     with new_archive(path):

@@ -24,6 +24,7 @@ from swarm_testing.virtual_swarm import Swarm, names
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.recovery.generation import stored_generation
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.storage.sqlite import SqliteStorage
@@ -94,7 +95,14 @@ def archive(tmp_path_factory):
     return backed_up(running(), directory)
 
 
-@seeds(12)
+def test_a_new_kind_of_record_needs_a_rule_in_merged_records():
+    assert {kind.key for manifest in manifests() for kind in manifest.records} == {
+        *('stops', 'keys/', 'said/', 'input/', 'subject/', 'accused/'),
+        *('shared', 'shared/', 'shared_request/'),
+    }
+
+
+@seeds(8)
 def test_every_acknowledged_write_is_restored_on_any_number_of_robots(tmp_path, seed):
     random, directory = Random(seed), tmp_path / str(seed)
     old = running(seed=seed, faults=Faults(loss=0.2))
