@@ -58,10 +58,10 @@ class Fleet:
     def __getitem__(self, robot):
         return self._machines[robot].consensus(robot)
 
-    def start(self, robots, until):
+    def start(self, robots, until=None):
         for robot in robots:
             self._machines[robot].start([robot])
-        for robot in robots:
+        for robot in robots if until else ():
             self[robot].wait_for_output(until)
 
     def kill(self, robots):
@@ -102,7 +102,7 @@ def test_a_swarm_is_recovered_and_its_old_voters_are_fenced(processes, tmp_path,
     if others:
         # It has run longer, so its log is at least as advanced.
         first, *others = reversed(survivors)
-        fleet.start(others, '')
+        fleet.start(others)
         listening = ('--listen', 5, '--survivor', *others)
         repeated(lambda: fleet.recover(first, '--dry-run'), 'running, log ends in term')
     code, text = fleet.recover(first, '--yes', *listening)
@@ -155,8 +155,7 @@ def test_voters_of_an_older_release_are_ignored_and_named(processes, repository,
     assert code == 0, text
 
     robots.start(first, environment=release)
-    robots[first].wait_for_output('the swarm uses format 17')
-    robots[first].kill()
+    assert robots[first].wait() == 1, 'the older release must not run on the recovered log'
     robots.start(first)
     for robot in old:
         (tmp_path / 'all' / robot).rename(folder / robot)

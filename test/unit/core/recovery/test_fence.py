@@ -314,6 +314,21 @@ def test_learners_and_new_disks_follow_but_found_no_log_of_their_own():
     until(swarm, lambda: all(keys_of(swarm, r) == {'before', 'after'} for r in swarm.robots))
 
 
+def test_without_automatic_voters_a_robot_that_joined_is_promoted_by_hand():
+    swarm = recovered(voters_max=0)
+    for robot in ('r2', 'r3'):
+        join(swarm.world.disk(robot), robot, stored(swarm, robot), Generation(NUMBER), 0)
+        start(swarm, robot)
+    for voters, learners in ((['r1'], []), (['r1'], ['r2', 'r3']), (swarm.robots, [])):
+        swarm.run(3)
+        key = swarm.change_members('r1', voters, learners)
+        until(swarm, lambda key=key: swarm.was_changed(key))
+        assert swarm.was_changed(key).status is Status.DECIDED, swarm.was_changed(key)
+    until(swarm, lambda: all_vote(swarm))
+    crash(swarm, 'r1')
+    put(swarm, 'r2', 'key')
+
+
 def test_of_two_recoveries_the_later_fences_the_earlier_and_its_sole_voter_stops():
     swarm = recovered()
     recover_from(swarm, 'r2', number=NUMBER + 1)
