@@ -7,7 +7,7 @@ In both cases a robot has no leader for a moment. A handover is recognized in tw
   which a robot answers only after it has lost its leader (core/raft/election.py).
 - The leader has announced that it leaves.
 
-It becomes a loss if the live voters are no quorum, or if no leader follows in time.
+It becomes a loss if no leader follows in time.
 """
 
 from __future__ import annotations
@@ -32,21 +32,25 @@ class HandoverWatch:
 
     def __init__(self, raft: Raft, election_ns: int) -> None:
         self._raft = raft
-        self._patience_ns = ELECTION_TIMEOUTS * election_ns
+        self._election_ns = election_ns
         # The term and its leader, if the robot had a quorum at the previous call.
         self._contact: tuple[int, str] | None = None
-        self._until_ns = 0
+        self._began_ns: int | None = None
 
     def under_way(self, alive: Collection[str], left: Collection[str], now_ns: int) -> bool:
         """Return whether a handover is under way; call it at every tick and change of the term."""
         raft = self._raft
         if raft.has_quorum:
-            self._contact, self._until_ns = (raft.term, raft.leader), 0
+            self._contact, self._began_ns = (raft.term, raft.leader), None
             return False
         if self._contact is not None:
             (term, leader), self._contact = self._contact, None
             if raft.term > term or leader in left:
-                self._until_ns = now_ns + self._patience_ns
-        if self._until_ns and not has_quorum(raft.membership, set(alive)):
-            self._until_ns = 0
-        return bool(self._until_ns) and now_ns < self._until_ns
+                self._began_ns = now_ns
+        if self._began_ns is not None:
+            # Even with too few voters, wait as long as for a silent leader: when a whole swarm
+            # shuts down, its robots leave within that time.
+            timeouts = ELECTION_TIMEOUTS if has_quorum(raft.membership, set(alive)) else 1
+            if now_ns - self._began_ns >= timeouts * self._election_ns:
+                self._began_ns = None
+        return self._began_ns is not None

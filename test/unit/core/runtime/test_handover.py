@@ -86,10 +86,12 @@ def test_a_crash_of_the_leader_is_reported(seed):
     assert all(lost_quorum(swarm, robot) for robot in others)
 
 
-def test_a_leader_that_leaves_no_quorum_behind_is_reported_at_once():
+def test_a_leader_that_leaves_no_quorum_behind_is_reported_after_one_election_timeout():
     swarm, leader, (other,) = settled(2)
     swarm.world.leave(leader)
-    swarm.run(0.2)
+    swarm.run(0.4)
+    assert not complaints(swarm, other)
+    swarm.run(0.8)
     assert lost_quorum(swarm, other)
 
 
