@@ -88,7 +88,8 @@ class Field:
         while True:
             result = doctor(*words, prefix=prefix, environment=self.environment | variables)
             print(result.heard, *result.findings, sep='\n')
-            if set(heard) <= set(result.heard):
+            hurried = any('--timeout' in line for line in result.unexamined)
+            if set(heard) <= set(result.heard) and not hurried:
                 return result
             assert time.monotonic() < deadline, result
 
@@ -153,8 +154,9 @@ def test_a_robot_has_a_firewall(field, link, rule, ports):
     assert found.robots == ('robot_2',) and ports in found.fix
 
 
-def test_the_laptop_has_a_firewall(field):
-    field.filter(LAPTOP, 'input', 'ct state established,related accept', 'drop')
+@pytest.mark.parametrize('opened', [[], ['udp dport 17900-18149 accept']], ids=['closed', 'domain'])
+def test_the_laptop_has_a_firewall(field, opened):
+    field.filter(LAPTOP, 'input', 'ct state established,related accept', *opened, 'drop')
     field.start(FIRST, SECOND)
     found = field.finding('firewall', heard=())
     assert (found.robots, found.severity) == (BOTH, 'error')

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 import socket
 import sys
 
@@ -76,9 +77,10 @@ def test_a_finding_names_only_what_the_evidence_shows(evidence, code):
     ('network', 'ports'),
     [
         ({'discovery': 'localhost'}, ''),
-        ({}, 'UDP 17900-18149'),
-        ({'link': 'private'}, 'UDP 30400-30649'),
-        ({'link': 'private', 'link_domain_id': 1}, 'UDP 7650-7899'),
+        ({'middleware': 'rmw_cyclonedds_cpp'}, 'UDP 17900-18149'),
+        ({}, 'UDP 7000-7399, UDP 17900-18149'),
+        ({'link': 'private'}, 'UDP 7000-7399, UDP 30400-30649'),
+        ({'link': 'private', 'link_domain_id': 1}, 'UDP 7000-7399, UDP 7650-7899'),
         (
             {'middleware': 'rmw_cyclonedds_cpp', 'discovery': 'system_default'},
             'UDP 17900-18149, UDP 32768-60999',
@@ -89,7 +91,7 @@ def test_a_finding_names_only_what_the_evidence_shows(evidence, code):
     ],
 )
 def test_the_ports_follow_from_the_file(network, ports):
-    settings = NetworkSettings(**{'domain_id': 42, 'discovery': 'subnet', **network})
+    settings = replace(NETWORK, domain_id=42, **network)
     assert ', '.join(map(str, ports_to_open(settings))) == ports
 
 

@@ -12,6 +12,7 @@ from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.operations.doctor.network.evidence import HostEvidence
 from swarm_consensus.operations.doctor.network.ports import (
+    GRAPH_PORTS,
     Channel,
     Router,
     channel_of,
@@ -61,7 +62,11 @@ def absence_finding(host: HostEvidence, network: NetworkSettings) -> Finding | N
         )
     channel = channel_of(network)
     if host.answers_on(channel):
-        return quality_finding(host) or _discovery_finding(host, network)
+        return (
+            quality_finding(host)
+            or _discovery_finding(host, network)
+            or _graph_blocked(host, network)
+        )
     return _blocked(host, network) or _elsewhere(host, network) or _silent(host, network)
 
 
@@ -86,6 +91,16 @@ def _discovery_finding(host: HostEvidence, network: NetworkSettings) -> Finding 
         f'list the hosts in `network.static_peers`, or let multicast to {group}, UDP {port}, and '
         'IGMP pass the access point and the firewalls',
     )
+
+
+def _graph_blocked(host: HostEvidence, network: NetworkSettings) -> Finding | None:
+    """Return the evidence that a firewall opens only the ports of the domain."""
+    port = GRAPH_PORTS.first
+    needed = network.link == 'shared' and GRAPH_PORTS in ports_to_open(network)
+    if not needed or port not in host.probed or port in host.answered | host.refused:
+        return None
+    text = f'answers in {channel_of(network)}, but not on {GRAPH_PORTS}, which Fast DDS uses too'
+    return Finding('firewall', text, open_ports(network))
 
 
 def _blocked(host: HostEvidence, network: NetworkSettings) -> Finding | None:

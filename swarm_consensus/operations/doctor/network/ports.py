@@ -30,6 +30,10 @@ class PortRange(NamedTuple):
         return f'{self.protocol.upper()} {self.first}{last}'
 
 
+# Fast DDS receives the names of ROS nodes here, in any domain: one port for each process.
+GRAPH_PORTS = PortRange('udp', 7000, 7399)
+
+
 class Channel(NamedTuple):
     """A protocol and a domain. Members find each other only on the same channel."""
 
@@ -128,8 +132,11 @@ def ports_to_open(network: NetworkSettings) -> tuple[PortRange, ...]:
         # A peer answers a multicast search from another port, so it does not count as a reply.
         _, port = channel.group
         return PortRange('udp', port, port), channel.ports, PortRange('udp', *_EPHEMERAL)
-    cyclone = channel.protocol == 'DDS' and middleware.in_use(network) == 'rmw_cyclonedds_cpp'
-    if cyclone and network.discovery == 'system_default':
+    if channel.protocol == 'Zenoh':
+        return (channel.ports,)
+    if middleware.in_use(network) != 'rmw_cyclonedds_cpp':
+        return GRAPH_PORTS, channel.ports
+    if network.discovery == 'system_default':
         # ROS then sets no participant index, and Cyclone DDS takes any port.
         return channel.ports, PortRange('udp', *_EPHEMERAL)
     return (channel.ports,)

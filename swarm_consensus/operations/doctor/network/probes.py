@@ -18,7 +18,7 @@ import time
 
 from swarm_consensus.operations.doctor.network import packets
 from swarm_consensus.operations.doctor.network.evidence import HostEvidence, Trial
-from swarm_consensus.operations.doctor.network.ports import Channel, Router
+from swarm_consensus.operations.doctor.network.ports import GRAPH_PORTS, Channel, PortRange, Router
 from swarm_consensus.operations.doctor.network.sockets import (
     IP_RECVERR,
     Route,
@@ -30,7 +30,7 @@ from swarm_consensus.operations.doctor.network.sockets import (
 
 Probe = Iterator[float]
 
-ROUND_S = 0.5
+ROUND_S, _FURTHER_ROUNDS = 0.5, 4
 # A probe counts as lost after this time.
 ANSWER_S = 1.0
 # Each trial makes a robot discover a participant, so the long series follows only after a loss.
@@ -89,7 +89,7 @@ class Prober:
                 # The answer of Zenoh shows multicast sooner than its rare announcements.
                 self.announced[source].add(channel)
 
-        udp = self._bound(channel, read)
+        udp = self._bound(channel.ports, read)
         while True:
             for address in self._addresses:
                 data = packets.ZENOH_SCOUT
@@ -121,12 +121,14 @@ class Prober:
             if not evidence.answers_on(channel):
                 host.knock(self._sockets, group_port)
             wanted = [port for port in ports if port not in evidence.answered]
-        yield from self._measure(host, channel)
         # Only a member that uses multicast listens on the first port.
-        for _ in range(TRIALS_FIRST):
-            if group_port not in evidence.answered | evidence.refused:
-                self._ask(host, channel, group_port)
+        further = {group_port, GRAPH_PORTS.first} if channel.protocol == 'DDS' else set()
+        for _ in range(_FURTHER_ROUNDS):
+            if unknown := further - evidence.answered - evidence.refused - evidence.prohibited:
+                for port in unknown:
+                    self._ask(host, channel, port)
                 yield ROUND_S
+        yield from self._measure(host, channel)
 
     def probe_router(self, address: str, evidence: HostEvidence, router: Router) -> Probe:
         """Probe the port of a router until it answers."""
@@ -183,7 +185,8 @@ class Prober:
             host.ask_quic(port, answered)
             return
         if (channel, key) not in self._reply_ports:
-            udp = self._bound(channel, self._read_reply)
+            ports = GRAPH_PORTS if port == GRAPH_PORTS.first else channel.ports
+            udp = self._bound(ports, self._read_reply)
             self._reply_ports[channel, key] = udp.getsockname()[1]
         reply_port = self._reply_ports[channel, key]
         self._awaited[reply_port, host.address] = answered
@@ -196,10 +199,10 @@ class Prober:
             if answered is not None and data.startswith(packets.RTPS):
                 answered()
 
-    def _bound(self, channel: Channel, read: Callable[[socket.socket], None]) -> socket.socket:
+    def _bound(self, ports: PortRange, read: Callable[[socket.socket], None]) -> socket.socket:
         """Return a socket on a port that this machine's firewall treats like those of a member."""
-        udp, ports = self._sockets.udp(read), channel.ports
-        # DDS takes the ports of a domain from the lowest up.
+        udp = self._sockets.udp(read)
+        # DDS takes the ports of a range from the lowest up.
         for port in range(ports.last, ports.first, -1):
             with suppress(OSError):
                 udp.bind(('', port))

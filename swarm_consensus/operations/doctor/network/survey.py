@@ -74,7 +74,7 @@ def survey_network(scope: Scope, network: NetworkSettings) -> Survey:
                 look_s = now_s + _LOOK_S
                 if scope.heard() and not scope.absent():
                     # A host that has not answered by now cannot be measured.
-                    if not any(x.trials and probe in due for probe, x in probes.items()):
+                    if not any(x.answered and probe in due for probe, x in probes.items()):
                         break
                 elif not searches:
                     searches = True
