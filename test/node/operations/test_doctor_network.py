@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+from pathlib import Path
 import subprocess
 import sys
 import time
@@ -19,7 +20,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.operations.doctor.network.ports import ports_to_open
+from swarm_consensus.operations.doctor.network.ports import channel_of, ports_to_open
 
 FIRST, SECOND, LAPTOP = range(3)
 BOTH, ONLY_FIRST = ('robot_1', 'robot_2'), ('robot_1',)
@@ -60,8 +61,8 @@ class Field:
         path.write_text(json.dumps(content))
         return path
 
-    def start(self, *hosts, until='consensus_node', **network):
-        """Start the robots of some hosts, and wait for a text in their logs."""
+    def start(self, *hosts, until='', **network):
+        """Start the robots of some hosts, and wait for a text in their logs, or their ports."""
         started = []
         for host in hosts:
             swarm = load_swarm(self.file(host, **network))
@@ -70,7 +71,14 @@ class Field:
             with self.hosts.entered(host):
                 started.append(self.processes.start(command.arguments, command.robot, variables))
         for robot in started:
-            robot.wait_for_output(until)
+            if until:
+                robot.wait_for_output(until)
+                continue
+            ports, deadline = channel_of(swarm.network).probed_ports, time.monotonic() + WAIT_S
+            bound = Path(f'/proc/{robot.pid}/net/udp')
+            while not any(f':{port:04X} ' in bound.read_text() for port in ports):
+                assert time.monotonic() < deadline, robot.output
+                time.sleep(0.1)
 
     def filter(self, host, hook, *rules):
         """Add rules of nftables for the packets of a host's radio."""
