@@ -79,7 +79,7 @@ class ProfileExchange(Feature):
         self._raft = core.raft
         self._members = core.members
         self._sender = core.sender
-        self._dropped = core.deciding.dropped
+        self._deciding = core.deciding
         self._formats = formats
         self._swim = swim
         policies = tuple(sorted(config.policies, key=lambda policy: policy.name))
@@ -159,7 +159,7 @@ class ProfileExchange(Feature):
             return
         data, peer.data = bytes(peer.data), bytearray()
         if profile_digest(data) != peer.digest.profile:
-            self._dropped['WRONG_PROFILE'] += 1
+            self._deciding.dropped['WRONG_PROFILE'] += 1
             return
         try:
             self._learn(self._having(peer.digest), decoded(data))
@@ -174,6 +174,7 @@ class ProfileExchange(Feature):
 
     def _learn(self, peers: Collection[_Peer], profile: Profile) -> None:
         same = profile.policies == self._profile.policies
+        self._deciding.policies_differ |= not same
         policies = self._policies if same else Policies(profile.policies)
         for peer in peers:
             peer.profile, peer.policies = profile, policies

@@ -72,6 +72,7 @@ class DecisionCoordinator:
     :ivar partial: whether this robot receives only part of the evidence on committed subjects
         (evidence_routes.py) and therefore lets the voters propose.
     :ivar electorate: returns the policies of the voters, given a level and the time.
+    :ivar policies_differ: whether any peer has had other policies since this robot started.
     """
 
     def __init__(
@@ -99,6 +100,7 @@ class DecisionCoordinator:
         self.sight = BeliefHealth(config)
         self.on_evidence: EvidenceListener | None = None
         self.electorate: Callable[[Level, int], Electorate] = lambda level, now_ns: ALONE
+        self.policies_differ = False
 
     # -- evidence ---------------------------------------------------------------------------
 

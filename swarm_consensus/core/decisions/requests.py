@@ -224,7 +224,7 @@ class SubjectRequests(Feature):
         """Validate a proposal and submit it to the log."""
         reason = self._refusal_reason(asked)
         level = self._deciding.level(asked.subject)
-        if not reason and level is Level.COMMITTED:
+        if not reason and self._deciding.policies_differ and level is Level.COMMITTED:
             reason = self._voters_objection(asked, now_ns)
         if reason:
             answer = no_answer(asked.subject, level, Status.REFUSED, reason)
@@ -275,8 +275,6 @@ class SubjectRequests(Feature):
     def _voters_objection(self, request: ProposeRequest, now_ns: int) -> str:
         """Return why the voters would refuse a proposal that this robot accepts, or ''."""
         voters = self._deciding.electorate(Level.COMMITTED, now_ns)
-        if not voters.others:
-            return ''
         support = sum(
             count
             for policy, count in voters.tally(

@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+
+import msgspec
 
 from swarm_consensus.core.comparison.installed import INSTALLED
 from swarm_consensus.core.comparison.profile import Profile
@@ -71,7 +74,7 @@ def _profile_from(values: Mapping[str, Any], policies: tuple[Policy, ...]) -> Pr
     if not any(policy.level is Level.AGREED for policy in policies):
         # The other levels take a weight from the robot that has it.
         settings.pop('weights', None)
-    return Profile(settings=settings, **values.get(INSTALLED, {}))
+    return replace(msgspec.convert(values.get(INSTALLED, {}), Profile), settings=settings)
 
 
 def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:

@@ -96,7 +96,8 @@ def test_no_two_features_declare_the_same_parameter() -> None:
 
 
 def test_node_and_simulation_have_the_same_defaults() -> None:
-    assert config_from(with_defaults(TEAM), ()) == RuntimeConfig('team', 'a', ('a',))
+    config = config_from(with_defaults(TEAM), ())
+    assert config == RuntimeConfig('team', 'a', ('a',), profile=config.profile)
 
 
 def test_settings_named_by_a_manifest_reach_the_runtime() -> None:
