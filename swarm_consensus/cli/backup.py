@@ -8,6 +8,7 @@ import os
 from pathlib import Path
 import sys
 
+from swarm_consensus.cli._support.termination import termination_as_interrupt
 from swarm_consensus.cli.asking import add_file_arguments
 from swarm_consensus.core.cli.arguments import file_name, seconds
 from swarm_consensus.operations.backup.archive import Archive, BackupError
@@ -37,6 +38,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
 
 
+@termination_as_interrupt()
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
     path, swarm = Path(arguments.archive), arguments.described

@@ -7,6 +7,7 @@ import secrets
 import shlex
 import sys
 
+from swarm_consensus.cli._support.termination import termination_as_interrupt
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
@@ -49,6 +50,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
 
 
+@termination_as_interrupt()
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
     if arguments.robots and not arguments.label and not arguments.describe:

@@ -26,7 +26,7 @@ from swarm_consensus.core.recording.recorder import FORMAT, VALUES, Make, Record
 from swarm_consensus.core.recording.tape import Sent, sent
 from swarm_consensus.core.runtime.events import Input, Output
 from swarm_consensus.core.storage.errors import StorageFull
-from swarm_consensus.core.storage.port import Recovered
+from swarm_consensus.core.storage.port import RecordsCopy, Recovered
 from swarm_consensus.core.transport.frame import Frame
 
 # Matches a string literal, which is left unchanged, or an Enum member with its number.
@@ -188,9 +188,9 @@ class _World:
     def load(self) -> Recovered:
         raise AssertionError('a replay begins after the storage was read')
 
-    def read_records(self) -> tuple[Record, ...]:
+    def copy_records(self) -> RecordsCopy:
         # Only backups read them, and a recording leaves out their data.
-        return ()
+        return tuple
 
     def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:
         self._writes += 1

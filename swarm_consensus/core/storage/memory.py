@@ -17,7 +17,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Entry, HardState, Snapshot, SnapshotMark
 from swarm_consensus.core.storage.errors import StorageDamaged, StorageError, StorageFull
-from swarm_consensus.core.storage.port import Recovered, require_joined
+from swarm_consensus.core.storage.port import RecordsCopy, Recovered, require_joined
 
 PLACE = Path('memory')
 
@@ -433,9 +433,10 @@ class MemoryStorage:
             image.committed,
         )
 
-    def read_records(self) -> tuple[Record, ...]:
-        """Return the durable records; see `Storage`."""
-        return self.load().records
+    def copy_records(self) -> RecordsCopy:
+        """Copy the durable records; see `Storage`."""
+        records = self.load().records
+        return lambda: records
 
     def write_records(self, records: Sequence[Record]) -> None:
         """Write and remove records only; see `Storage`."""

@@ -11,6 +11,9 @@ from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Entry, HardState, Restored, Snapshot, SnapshotMark
 from swarm_consensus.core.raft.errors import InvariantError
 
+# Returns records as in `Recovered`, or raises StorageDamaged. Any thread may call it.
+RecordsCopy = Callable[[], tuple[Record, ...]]
+
 
 def require_joined(
     persist: Persist,
@@ -119,11 +122,11 @@ class Storage(Protocol):
         :raises StorageDamaged: the stored data is corrupt.
         """
 
-    def read_records(self) -> tuple[Record, ...]:
+    def copy_records(self) -> RecordsCopy:
         """
-        Return the durable records, as `load` does, without reading the log.
+        Copy the durable records, and leave the slow check of the copy to its reader.
 
-        :raises StorageDamaged: the stored data is corrupt.
+        :raises StorageError: the records cannot be read.
         """
 
     def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:

@@ -46,7 +46,7 @@ from swarm_consensus.core.storage.errors import (
     StorageVersionError,
 )
 from swarm_consensus.core.storage.folder import FolderLock, make_folder, sync_folder
-from swarm_consensus.core.storage.port import Recovered, require_joined
+from swarm_consensus.core.storage.port import RecordsCopy, Recovered, require_joined
 from swarm_consensus.core.storage.record_rows import RecordRows, read_records
 from swarm_consensus.core.storage.rows import (
     COMMITTED_TABLE,
@@ -148,11 +148,18 @@ class SqliteStorage:
                 self._read_committed(),
             )
 
-    def read_records(self) -> tuple[Record, ...]:
-        """Return the durable records; see `Storage`."""
+    def copy_records(self) -> RecordsCopy:
+        """Copy the durable records; see `Storage`."""
         with self._typed_errors():
-            _, records = self._read_records()
-        return tuple(record for record in records if record.key != RECORDS_LOST_KEY)
+            rows = self._alive().execute('SELECT * FROM record').fetchall()
+        checksum = self._state.records
+
+        def checked() -> tuple[Record, ...]:
+            with self._damage_in('table record'):
+                _, records = read_records(rows, checksum)
+            return tuple(record for record in records if record.key != RECORDS_LOST_KEY)
+
+        return checked
 
     def note_committed(self, index: int) -> None:
         """Record the commit index; see `Storage`."""

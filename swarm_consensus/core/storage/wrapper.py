@@ -8,7 +8,7 @@ from typing import TypeVarTuple
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.storage.port import Recovered, Storage
+from swarm_consensus.core.storage.port import RecordsCopy, Recovered, Storage
 
 Arguments = TypeVarTuple('Arguments')
 
@@ -36,9 +36,9 @@ class StorageWrapper(ABC):
         """See the port."""
         return self._storage.load()
 
-    def read_records(self) -> tuple[Record, ...]:
+    def copy_records(self) -> RecordsCopy:
         """See the port."""
-        return self._storage.read_records()
+        return self._storage.copy_records()
 
     def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:
         """See the port."""

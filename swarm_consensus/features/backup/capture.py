@@ -12,6 +12,7 @@ import tempfile
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.recovery.generation import stored_generation
+from swarm_consensus.core.storage.errors import StorageError
 from swarm_consensus.features.backup.files import capture_files, require_space
 from swarm_consensus.features.backup.messages import BackupResponse
 from swarm_consensus.features.backup.part import (
@@ -71,15 +72,16 @@ class Capture:
             self.outcome = CaptureFailure(response.status, response.reason)
             return
         try:
+            records = response.records()
             self._staging.mkdir(mode=0o700, exist_ok=True)
             self._directory = directory = Path(tempfile.mkdtemp(dir=self._staging))
-            for name, data in (STATE, response.state), (RECORDS, encode_records(response.records)):
+            for name, data in (STATE, response.state), (RECORDS, encode_records(records)):
                 if data:
                     require_space(directory, len(data))
                     (directory / name).write_bytes(data)
             capture_files(self._folder, directory / FILES)
             self._reader = PartReader(directory, self._robot)
-        except (OSError, UnicodeError, sqlite3.Error) as error:
+        except (OSError, StorageError, UnicodeError, sqlite3.Error) as error:
             self._remove()
             self.outcome = CaptureFailure(Status.REFUSED, f'its files cannot be captured: {error}')
             return
@@ -87,7 +89,7 @@ class Capture:
             self._swarm,
             self._robot,
             self._incarnation,
-            stored_generation(response.records).generation.number,
+            stored_generation(records).generation.number,
             response.robots,
             self._reader.size,
         )

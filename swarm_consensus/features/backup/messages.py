@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.storage.port import RecordsCopy
 
 
 @value
@@ -42,4 +42,4 @@ class BackupResponse(FeatureOutput):
     reason: str = ''
     robots: tuple[str, ...] = ()
     state: bytes = field(default=b'', repr=False)
-    records: tuple[Record, ...] = field(default=(), repr=False)
+    records: RecordsCopy = field(default_factory=lambda: tuple, repr=False)

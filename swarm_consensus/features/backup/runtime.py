@@ -74,5 +74,5 @@ class BackupFeature(Feature):
             Status.DECIDED,
             robots=tuple(sorted(robots)),
             state=encode_state(core.state) if request.replicated_state else b'',
-            records=core.storage.read_records(),
+            records=core.storage.copy_records(),
         )

@@ -8,6 +8,7 @@ import itertools
 import os
 from pathlib import Path
 import re
+import signal
 import sys
 import time
 
@@ -29,6 +30,7 @@ from swarm_consensus.client import MissionStatus, Status, SwarmClient
 ROBOTS = ('r1', 'r2', 'r3')
 SWARM = [sys.executable, '-m', 'swarm_consensus.cli.main']
 PATIENT = ('--timeout', str(WAIT_S))
+CAPTURES = 'storage/*/*/.backup/*'
 EVERYTHING = """
 swarm: depot
 robots: [r1, r2, r3]
@@ -45,6 +47,13 @@ inference: [{{subject: mode, model: {model}, input: tensor, exchange: net}}]
 """
 # Distance in front of the robot, in m.
 PLACES = {'cup': 2.0, 'jug': 4.0}
+
+
+def wait_until(condition) -> None:
+    deadline_s = time.monotonic() + WAIT_S
+    while not condition():
+        assert time.monotonic() < deadline_s
+        time.sleep(0.1)
 
 
 async def until(condition):
@@ -219,16 +228,17 @@ def test_a_robot_that_is_away_makes_the_backup_fail_or_incomplete(tmp_path):
         robots.start(['r2', 'r3'])
         robots.wait_for_quorum()
         words = ('backup', str(archive), '--swarm-file', str(tmp_path / 'swarm.yaml'))
+        waiting = group.start([*SWARM, *words, *PATIENT])
+        wait_until(lambda: list(tmp_path.glob(CAPTURES)))
+        os.kill(waiting.pid, signal.SIGTERM)
+        assert waiting.wait() == 130 and not list(archive.parent.iterdir())
         code, _, errors = swarm(*words)
         assert code == 1 and 'r1: it is not reachable' in errors and '--allow-missing' in errors
         assert not list(archive.parent.iterdir())
         code, output, _ = swarm(*words, '--allow-missing')
         assert code == 3 and 'r1: MISSING' in output and 'INCOMPLETE' in output
         assert swarm(*words)[0] == 2, 'an archive is not replaced without --force'
-        deadline_s = time.monotonic() + WAIT_S
-        while list(tmp_path.glob('storage/*/*/.backup/*')):
-            assert time.monotonic() < deadline_s, 'the robots remove their captures'
-            time.sleep(0.1)
+        wait_until(lambda: not list(tmp_path.glob(CAPTURES)))
 
         assert robots.consensus('r3').interrupt() == 0
         kept = archive.read_bytes()

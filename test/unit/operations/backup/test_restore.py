@@ -289,6 +289,6 @@ def test_missing_data_must_be_accepted_explicitly(archive, tmp_path):
 
 def test_an_invalid_record_is_refused(tmp_path):
     response = backup_response(running(), 'r1', with_state=True)
-    invalid = replace(response, records=(Record('stops', b'junk'),))
+    invalid = replace(response, records=lambda: (Record('stops', b'junk'),))
     code, _, errors = restore(write_archive(tmp_path, {'r1': invalid}), tmp_path)
     assert code == 1 and 'invalid content' in errors and not (tmp_path / 'new').exists()
