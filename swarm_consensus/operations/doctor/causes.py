@@ -53,9 +53,14 @@ def causes(
             severity=Severity.ERROR if worst.severity is Severity.ERROR else cause.severity,
         )
         findings = [each for each in findings if each.code not in codes]
-    # The absence of a robot says more than that it does not answer.
-    findings = [x for x in findings if x.code != 'no-progress' or not set(x.robots) <= set(absent)]
+    findings = [each for each in findings if not _restates_absence(each, absent)]
     return merged(_without_symptoms([*found, *findings]))
+
+
+def _restates_absence(finding: Finding, absent: Collection[str]) -> bool:
+    if finding.code == 'link-problem':
+        return bool(absent) and finding.text.startswith('no robot is heard')
+    return finding.code == 'no-progress' and set(finding.robots) <= set(absent)
 
 
 def _unexplained(

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 import time
 from typing import Any
 
@@ -33,6 +33,8 @@ from swarm_consensus.views.live.listener import Listener
 from swarm_consensus.views.values import SwarmView
 
 _POLL_S = 0.2
+# The subjects of the statuses of station_node, and of a robot whose link is not shared.
+_STATION, _GATEWAY = 'station', 'stations'
 # Within this many reports of consensus_node, the slowest status of a robot has arrived too.
 _REPORTS_MIN = 4
 # An election may end these within the time of the doctor.
@@ -81,9 +83,11 @@ def diagnose(
         def look() -> tuple[SwarmView, dict[str, list[NodeStatus]]]:
             view = listener.look()
             heard = (row.robot for row in view.robots if row.heard)
-            return view, collector.by_robot({x: listener.namespace_of(x) for x in heard})
+            statuses = collector.by_robot({x: listener.namespace_of(x) for x in heard})
+            on_robot = collector.subjects() & {_STATION, _GATEWAY} == {_GATEWAY}
+            return _with_live_peers(view) if on_robot else view, statuses
 
-        probing = pool.submit(examine_network, Scope(swarm, listener.look, deadline_s))
+        probing = pool.submit(examine_network, Scope(swarm, lambda: look()[0], deadline_s))
         time.sleep(LISTEN_MIN_S)
         while time.monotonic() < deadline_s and not _is_complete(swarm, *look()):
             time.sleep(_POLL_S)
@@ -91,7 +95,8 @@ def diagnose(
         view, statuses = look()
     absent = absent_robots(swarm, view)
     results = (
-        Examination(view.findings, tuple(_unheard(absent, view))),
+        Examination(view.findings, tuple(_unheard(absent, view, statuses))),
+        _examine_station(swarm, bool(statuses) or _STATION in collector.subjects()),
         examine_machines(swarm, view, statuses),
         examine_nodes(swarm, view, statuses),
         _examine_file(swarm, view, shell),
@@ -103,6 +108,12 @@ def diagnose(
         causes([x for each in results for x in each.findings], network, absent, view),
         tuple(x for each in (network, *results) for x in each.unexamined),
     )
+
+
+def _with_live_peers(view: SwarmView) -> SwarmView:
+    """Count live peers as heard: their status never reaches the graph of another robot."""
+    rows = (replace(row, heard=True) if row.state == 'alive' else row for row in view.robots)
+    return replace(view, robots=tuple(rows))
 
 
 def _is_complete(
@@ -120,9 +131,22 @@ def _is_complete(
     return bool(statuses) and reported and not pending and not passing
 
 
-def _unheard(absent: Sequence[str], view: SwarmView) -> Iterator[str]:
+def _unheard(absent: Sequence[str], view: SwarmView, examined: Collection[str]) -> Iterator[str]:
+    if peers := [row.robot for row in view.robots if row.heard and row.robot not in examined]:
+        yield (
+            f'the state and the sensors of {listed(peers)}: alive, but only a station sees them; '
+            "give the swarm.yaml on a machine with a person's key"
+        )
     if absent or not any(row.heard for row in view.robots):
         yield f'the state and the sensors of {listed(absent) or "the robots"}: not heard'
+
+
+def _examine_station(swarm: Swarm | None, answered: bool) -> Examination:
+    if swarm is None or swarm.network.link == 'shared' or answered:
+        return Examination()
+    return Examination(
+        unexamined=('the link: no station has started; if it is late, raise --timeout',)
+    )
 
 
 def _examine_file(swarm: Swarm | None, view: SwarmView, shell: Mapping[str, str]) -> Examination:

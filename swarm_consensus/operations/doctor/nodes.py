@@ -61,7 +61,7 @@ def examine_nodes(
         findings += [replace(x, robots=(robot,)) for each in found for x in _findings(each)]
     gaps = {
         'the findings of {}: its release is older, or its diagnostics do not arrive': [
-            row.robot for row in view.robots if row.heard and not row.diagnosed
+            row.robot for row in view.robots if row.robot in statuses and not row.diagnosed
         ],
         'the sensors of {}: a node still waits for its first input': waiting_robots(statuses),
     }

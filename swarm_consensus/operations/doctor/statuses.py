@@ -84,6 +84,11 @@ class StatusCollector:
                     max(clocks_s, default=None),
                 )
 
+    def subjects(self) -> set[str]:
+        """Return the subjects of all statuses that have arrived."""
+        with self._lock:
+            return {each.subject for each in self._statuses.values()}
+
     def by_robot(self, namespaces: Mapping[str, str]) -> dict[str, list[NodeStatus]]:
         """Return the fresh statuses of the nodes in each robot's namespace."""
         with self._lock:

@@ -79,7 +79,7 @@ class Fleet:
         *numbers: int,
         patch: str = '',
         mount: str = '',
-        release: dict[str, str] | None = None,
+        environment: dict[str, str] | None = None,
         use_sim_time: bool = False,
     ) -> None:
         """
@@ -87,13 +87,13 @@ class Fleet:
 
         :param patch: Python code to run in each node first.
         :param mount: arguments of a `mount` that only the nodes see.
-        :param release: the environment of an earlier release.
         """
         for robot in (f'robot_{number}' for number in numbers):
             specs = compose(load_swarm(self.file), robot, use_sim_time=use_sim_time)
             for command in node_commands(specs, self.directory):
                 python, _, module, *rest = words = list(command.arguments)
-                if release:
+                if module.endswith('.consensus_node'):
+                    # All releases have this module.
                     words[2] = 'swarm_consensus.nodes.consensus_node'
                 if patch:
                     run = f'import runpy; runpy.run_module({module!r}, run_name="__main__")'
@@ -102,7 +102,7 @@ class Fleet:
                     words = [*_mounted(mount), *words]
                 variables = {**(self._processes.environment or {}), **command.environment}
                 self.nodes[command.label] = self._processes.start(
-                    words, command.label, variables | (release or {})
+                    words, command.label, variables | (environment or {})
                 )
 
     def wait(self) -> None:
@@ -129,9 +129,10 @@ def _mounted(arguments: str) -> list[str]:
 
 def until(holds: Callable[[DoctorOutput], object], *words: Any, **options: Any) -> DoctorOutput:
     """Repeat the doctor: on a loaded machine, nodes start late and elections happen."""
-    deadline = time.monotonic() + WAIT_S
-    while not holds(result := doctor(*words, **options)):
-        assert time.monotonic() < deadline, result
+    deadline, timeout_s = time.monotonic() + WAIT_S, 11.0
+    while not holds(result := doctor(*words, f'--timeout={timeout_s}', **options)):
+        assert time.monotonic() < deadline, (result.findings, result.unexamined)
+        timeout_s = min(2 * timeout_s, WAIT_S / 4)
     return result
 
 
@@ -172,6 +173,21 @@ def test_a_healthy_swarm_has_no_finding(fleet: Fleet) -> None:
     fleet.start(1, 2, 3)
     fleet.wait()
     until(healthy(3), fleet.file, ignore=())
+
+
+def test_on_a_robot_without_a_station_its_live_peers_are_not_absent(fleet: Fleet) -> None:
+    with reserve_domain_id() as link, reserve_domain_id() as graph:
+        network = f'link: private, link_domain_id: {link}'
+        fleet.write(2, SUBJECTS + 'keys: {folder: keys}\n', network)
+        assert swarm('keys', str(fleet.file))[0] == 0
+        fleet.start(1)
+        fleet.start(2, environment={'ROS_DOMAIN_ID': str(graph)})
+        fleet.wait()
+        for words in ([fleet.file], []):
+            result = until(healthy(1), *words)
+            assert any('of robot_2: alive, but only a station' in x for x in result.unexamined)
+        fleet.nodes['robot_2/consensus_node'].kill()
+        assert fleet.only('robot-absent').robots == ('robot_2',)
 
 
 def test_voters_that_cannot_lose_one_more_and_then_do(fleet: Fleet) -> None:
@@ -241,7 +257,7 @@ def test_versions_that_differ(fleet: Fleet) -> None:
 def test_an_earlier_release_is_not_passed_as_healthy(fleet: Fleet, repository: Path) -> None:
     fleet.write(2)
     fleet.start(1)
-    fleet.start(2, release=sources_of(SECOND_RELEASE, repository, fleet.directory / 'old'))
+    fleet.start(2, environment=sources_of(SECOND_RELEASE, repository, fleet.directory / 'old'))
     fleet.wait()
     result = until(lambda x: x.codes == ['settings-not-compared'], fleet.file)
     for what in ('the findings of robot_2', 'the clock of robot_2'):
