@@ -33,7 +33,7 @@ class CaptureFailure:
     reason: str
 
 
-class Capture:
+class PartCapture:
     """
     A part from its capture to its removal. No method blocks.
 

@@ -14,7 +14,7 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.storage.sqlite import SqliteStorage
-from swarm_consensus.features.backup.capture import Capture
+from swarm_consensus.features.backup.capture import PartCapture
 from swarm_consensus.features.backup.messages import BackupRequest, BackupResponse
 from swarm_consensus.features.backup.part import PartSummary
 from swarm_consensus.operations.backup.archive import ArchiveIndex, finish_archive, new_archive
@@ -44,7 +44,7 @@ def write_part(file: IO[bytes], folder: Path, robot: str, response: BackupRespon
     """Append the part of a robot whose files are in `folder`."""
     assert response.status is Status.DECIDED, response
     folder.mkdir(parents=True, exist_ok=True)
-    capture = Capture(folder, folder / '.backup', 'zoo', robot, 1)
+    capture = PartCapture(folder, folder / '.backup', 'zoo', robot, 1)
     capture.stage(response).result()
     summary = capture.outcome
     assert isinstance(summary, PartSummary), summary

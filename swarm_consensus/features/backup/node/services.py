@@ -17,7 +17,7 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.ros.parking import YieldingFuture
-from swarm_consensus.features.backup.capture import Capture, CaptureFailure
+from swarm_consensus.features.backup.capture import CaptureFailure, PartCapture
 from swarm_consensus.features.backup.messages import BackupRequest, BackupResponse
 from swarm_consensus.features.backup.part import PartSummary
 from swarm_consensus.srv import Backup
@@ -39,7 +39,7 @@ class BackupServices(NodePart):
         super().__init__(context)
         self._config, self._failed, self._staging = context.config, context.failed, staging
         self._boot: tuple[Path, int] | None = None
-        self._captures: dict[str, Capture] = {}
+        self._captures: dict[str, PartCapture] = {}
         self._used_s: dict[str, float] = {}
         self._timer: Timer | None = None
 
@@ -92,7 +92,9 @@ class BackupServices(NodePart):
             reason = f'{CAPTURES_MAX} backups are in progress; try again in {IDLE_S:g} s'
             return CaptureFailure(Status.REFUSED, reason)
         folder, incarnation = self._boot
-        capture = Capture(folder, folder / self._staging, config.swarm, config.robot, incarnation)
+        capture = PartCapture(
+            folder, folder / self._staging, config.swarm, config.robot, incarnation
+        )
         self._captures[backup_id], self._used_s[backup_id] = capture, time.monotonic()
         if self._timer is None:
             clock = Clock(clock_type=ClockType.STEADY_TIME)
