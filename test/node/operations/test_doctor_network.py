@@ -184,7 +184,7 @@ def test_a_robot_is_on_another_link(field, ours, theirs):
     field.network['link'] = ours
     field.start(FIRST)
     field.start(SECOND, link=theirs)
-    assert f'as with `link: {theirs}`' in field.finding('other-link').text
+    assert f'`link: {theirs}`' in field.finding('other-link').text
 
 
 def test_a_robot_has_another_discovery_range(field):
@@ -261,6 +261,7 @@ def test_a_host_that_the_file_does_not_name_gives_only_a_clue(field):
     field.start(FIRST, SECOND)
     found = field.finding('robot-absent', host=FIRST)
     assert f'{PEERS[1]} announces itself in DDS domain 42 but does not answer' in found.text
+    assert found.text.count('announces') == 1
 
 
 def test_the_laptop_has_no_address(field):

@@ -59,6 +59,8 @@ def trials(small, large):
         ({'announced': {Channel('DDS', 7)}}, 'other-domain'),
         ({'announced': {Channel('Zenoh', 7)}}, 'other-link'),
         ({'refused': set(OURS.probed_ports), 'answered': {19900}}, 'other-link'),
+        # A robot on another link has searched this one for a moment.
+        ({'answered': {7410, 19900}, 'refused': {7410}, 'trials': trials(5, 2)}, 'other-link'),
         ({'answered': {7400, 7410}}, 'multicast-blocked'),
         ({'answered': {7410}, 'refused': {7400}}, 'discovery-range'),
         ({'answered': {7400}, 'announced': {OURS, Channel('DDS', 7)}}, None),

@@ -28,6 +28,7 @@ class HostEvidence:
     :param refused: ports for which ICMP has reported that nothing listens.
     :param prohibited: ports for which a firewall has reported that it rejects them.
     :param announced: channels on which multicast of the host has arrived.
+    :param reaches_graph: whether its answers arrive on `GRAPH_PORTS` here; None if unknown.
     :param large_bytes: size of the large trials.
     """
 
@@ -40,6 +41,7 @@ class HostEvidence:
     prohibited: set[int] = field(default_factory=set)
     announced: set[Channel] = field(default_factory=set)
     trials: list[Trial] = field(default_factory=list)
+    reaches_graph: bool | None = None
     large_bytes: int = 0
 
     @property

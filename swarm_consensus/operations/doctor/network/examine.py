@@ -88,7 +88,8 @@ def findings_of_hosts(swarm: Swarm, survey: Survey, absent: Sequence[str]) -> It
             finding = host_causes.absence_finding(host, network) or Finding(
                 'robot-absent',
                 f'answers in {channel_of(network)}',
-                'check that the robot runs there, with the same `swarm`, keys and middleware',
+                'check that the robot runs there, with the same `swarm`, keys and middleware; on '
+                'a busy machine, raise --timeout',
             )
             yield _about('not heard; its host', finding, [robot])
     if _reaches_out(network) and (unnamed := [x for x in absent if x not in hosts]):

@@ -61,6 +61,9 @@ def absence_finding(host: HostEvidence, network: NetworkSettings) -> Finding | N
             'host-unreachable', host.problem, 'correct the name in swarm.yaml, or join its network'
         )
     channel = channel_of(network)
+    if host.answered & host.refused & set(channel.probed_ports):
+        # A member came or went. A robot on another link does that to search for its peers.
+        return _elsewhere(host, network)
     if host.answers_on(channel):
         return (
             quality_finding(host)
@@ -95,11 +98,10 @@ def _discovery_finding(host: HostEvidence, network: NetworkSettings) -> Finding 
 
 def _graph_blocked(host: HostEvidence, network: NetworkSettings) -> Finding | None:
     """Return the evidence that a firewall opens only the ports of the domain."""
-    port = GRAPH_PORTS.first
     needed = network.link == 'shared' and GRAPH_PORTS in ports_to_open(network)
-    if not needed or port not in host.probed or port in host.answered | host.refused:
+    if not needed or host.reaches_graph is not False:
         return None
-    text = f'answers in {channel_of(network)}, but not on {GRAPH_PORTS}, which Fast DDS uses too'
+    text = f'answers, but cannot reach {GRAPH_PORTS} on this machine, which Fast DDS uses too'
     return Finding('firewall', text, open_ports(network))
 
 
@@ -127,12 +129,12 @@ def _blocked(host: HostEvidence, network: NetworkSettings) -> Finding | None:
 def _elsewhere(host: HostEvidence, network: NetworkSettings) -> Finding | None:
     """Return the evidence that a host uses another link or domain."""
     channel, links = channel_of(network), other_channels(network)
-    used = host.announced | {each for each in links if host.answers_on(each)}
-    if not used or channel in used:
+    used = {*host.announced, *filter(host.answers_on, links)} - {channel}
+    if not used:
         return None
     text = f'uses {listed_channels(used)}, and not {channel}'
-    if same := sorted(links[each] for each in used if each in links):
-        text += f', as with `link: {same[0]}`'
+    if same := sorted(f'`link: {links[each]}`' for each in used if each in links):
+        text += f', as with {" or ".join(same)}'
     elif any(each.protocol == channel.protocol for each in used):
         fix = f'{SAME_FILE}; without `domain_id` there, ROS_DOMAIN_ID decides'
         return Finding('other-domain', text, fix)

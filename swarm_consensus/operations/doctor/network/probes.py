@@ -37,6 +37,7 @@ ANSWER_S = 1.0
 TRIALS_FIRST, TRIALS_MAX, _TRIAL_S = 6, 30, 0.1
 _LARGE_EVERY = 2
 _JUMBO_MTU = 9000
+_LOOPBACK = '127.0.0.1'
 # Codes of ICMP's `destination unreachable`.
 _UNREACHABLE, _REFUSED, _PROHIBITED = (0, 1), 3, (9, 10, 13)
 
@@ -77,7 +78,8 @@ class Prober:
 
     def _read_group(self, channel: Channel, udp: socket.socket) -> None:
         for data, source in datagrams(udp):
-            if channel.protocol == 'Zenoh' or data.startswith(packets.RTPS):
+            # The kernel also delivers what other programs have joined on loopback.
+            if source != _LOOPBACK and (channel.protocol == 'Zenoh' or data[:4] == packets.RTPS):
                 self.announced[source].add(channel)
 
     def probe_group(self, channel: Channel) -> Probe:
@@ -111,7 +113,6 @@ class Prober:
         if (host := self._host(address, evidence)) is None:
             return
         ports = {port: each for each in (channel, *others) for port in each.probed_ports}
-        group_port = channel.probed_ports[0]
         wanted: Iterable[int] = channel.probed_ports
         while not evidence.answers_on(channel):
             # The limited ICMP errors of the host are for the ports that are still unknown.
@@ -119,16 +120,26 @@ class Prober:
                 self._ask(host, ports[port], port)
             yield ROUND_S
             if not evidence.answers_on(channel):
-                host.knock(self._sockets, group_port)
+                host.knock(self._sockets, channel.ports.first)
             wanted = [port for port in ports if port not in evidence.answered]
-        # Only a member that uses multicast listens on the first port.
-        further = {group_port, GRAPH_PORTS.first} if channel.protocol == 'DDS' else set()
+        port = max(evidence.answered.intersection(channel.probed_ports))
+        if channel.protocol == 'DDS':
+            yield from self._probe_further_ports(host, channel, port)
+        yield from self._measure(host, channel, port)
+
+    def _probe_further_ports(self, host: _Host, channel: Channel, port: int) -> Probe:
+        """Find out whether a host uses multicast, and reaches `GRAPH_PORTS` of this machine."""
+        evidence, group_port = host.evidence, channel.group[1]
+        answered = partial(setattr, evidence, 'reaches_graph', True)
         for _ in range(_FURTHER_ROUNDS):
-            if unknown := further - evidence.answered - evidence.refused - evidence.prohibited:
-                for port in unknown:
-                    self._ask(host, channel, port)
-                yield ROUND_S
-        yield from self._measure(host, channel)
+            known = group_port in evidence.answered | evidence.refused
+            if known and evidence.reaches_graph:
+                return
+            if not known:
+                self._ask(host, channel, group_port)
+            self._send(host, channel, port, GRAPH_PORTS, answered)
+            yield ROUND_S
+        evidence.reaches_graph = bool(evidence.reaches_graph)
 
     def probe_router(self, address: str, evidence: HostEvidence, router: Router) -> Probe:
         """Probe the port of a router until it answers."""
@@ -147,9 +158,8 @@ class Prober:
             return None
         return _Host(self._sockets, address, route, evidence)
 
-    def _measure(self, host: _Host, channel: Channel) -> Probe:
+    def _measure(self, host: _Host, channel: Channel, port: int) -> Probe:
         evidence = host.evidence
-        port = max(evidence.answered.intersection(channel.probed_ports))
         if channel.protocol == 'DDS':
             # DDS sends datagrams of several fragments. QUIC adapts to the MTU by itself.
             evidence.large_bytes = min(host.route.mtu, _JUMBO_MTU)
@@ -185,7 +195,7 @@ class Prober:
             host.ask_quic(port, answered)
             return
         if (channel, key) not in self._reply_ports:
-            ports = GRAPH_PORTS if port == GRAPH_PORTS.first else channel.ports
+            ports = GRAPH_PORTS if key == GRAPH_PORTS else channel.ports
             udp = self._bound(ports, self._read_reply)
             self._reply_ports[channel, key] = udp.getsockname()[1]
         reply_port = self._reply_ports[channel, key]
