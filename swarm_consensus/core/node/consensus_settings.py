@@ -68,8 +68,8 @@ def config_from(
 
 
 def _profile_from(values: Mapping[str, Any], policies: tuple[Policy, ...]) -> Profile:
-    settings: dict[str, Any] = {}
-    for group in (ConsensusSettings, *feature_groups().values()):
+    settings = ConsensusSettings.compared_values(values)
+    for group in feature_groups().values():
         settings |= group.compared_values(values)
     if not any(policy.level is Level.AGREED for policy in policies):
         # The other levels take a weight from the robot that has it.
