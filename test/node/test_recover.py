@@ -71,9 +71,9 @@ class Fleet:
     def recover(self, robot, *words):
         return command(self._processes, 'recover', self._folder / robot / 'swarm.yaml', *words)
 
-    def ask(self, robot, *words):
+    def ask(self, robot, *words, timeout=30):
         file = self._folder / robot / 'swarm.yaml'
-        options = ('--swarm-file', file, '--robot', robot, '--timeout', 30, *self._station)
+        options = ('--swarm-file', file, '--robot', robot, '--timeout', timeout, *self._station)
         return command(self._processes, *words, *options)
 
     def put(self, robot, key):
@@ -119,8 +119,7 @@ def test_a_swarm_is_recovered_and_its_old_voters_are_fenced(processes, tmp_path,
     for words in (('kv', 'put', 'late', 'value'), ('state', 'get', 'old')):
         code, text = fleet.ask(old[0], *words)
         assert code == 1 and FENCED in text, text
-    fleet.ask(old[0], 'stop', '--timeout', 1)
-    fleet[old[0]].wait_for_output('stopping all robots')
+    repeated(lambda: fleet.ask(old[0], 'stop', timeout=5), f'stops in force: {old[0]}')
 
     fleet.start(survivors, 'in contact with a quorum')
     fleet.kill(old)
