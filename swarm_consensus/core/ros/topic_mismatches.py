@@ -24,7 +24,6 @@ from rclpy.qos import QoSCompatibility, qos_check_compatible
 from rclpy.subscription import Subscription
 
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.ros.silent_topics import findings_value
 
 PERIOD_S = 2.0
 # Average CPU time for graph queries in one period.
@@ -111,6 +110,9 @@ class TopicMismatches:
             values=[KeyValue(key=f'mismatch {n}', value=text) for n, text in enumerate(texts, 1)],
         )
         if texts:
+            # Imported late, since most nodes have no mismatch.
+            from swarm_consensus.core.ros.silent_topics import findings_value
+
             status.values.append(findings_value(map(_finding, texts)))
         array = DiagnosticArray(status=[status])
         array.header.stamp = node.get_clock().now().to_msg()

@@ -289,6 +289,20 @@ def test_an_assumed_floor_is_a_warning(probe: NodeProbe) -> None:
     host.end()
 
 
+def test_a_depth_topic_without_a_publisher_is_a_finding(probe: NodeProbe) -> None:
+    camera = Camera(probe)
+    host = Host(probe, places='depth', places_wait=0.1, places_topic='other/depth')
+
+    def findings() -> Any:
+        host.detect(camera.take(), BOX)
+        probe.turn(0.1)
+        values = camera.diagnostics[-1].status[0].values if camera.diagnostics else ()
+        return [each.value for each in values if 'topic-no-publisher' in each.value]
+
+    assert '/robot_1/other/depth: has no publisher; the nearest' in probe.wait_for(findings)[0]
+    host.end()
+
+
 def test_what_has_no_place_is_said_with_its_reason(probe: NodeProbe) -> None:
     host, camera = Host(probe, places='depth', places_wait=0.1), Camera(probe)
 

@@ -196,6 +196,8 @@ def test_a_robot_takes_tasks_only_where_it_is_located_and_charged(scene: Scene) 
     scene.body.located = False
     scene.probe.wait_for(lambda: not scene.orders.on_duty)
     assert is_pause(scene.orders.states[-1])
+    diagnostics = scene.probe.collect(DiagnosticArray, '/diagnostics')
+    scene.probe.wait_for(lambda: any('transform-missing' in str(each) for each in diagnostics))
     scene.body.located = True
     scene.probe.wait_for(lambda: scene.orders.on_duty)
     assert math.isclose(scene.orders.states[-1].x, scene.body.x_m)
