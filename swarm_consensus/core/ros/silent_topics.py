@@ -38,7 +38,7 @@ class SilentTopics:
         self._found: dict[str, tuple[Finding, float]] = {}
 
     def finding(self, topic: str) -> Finding:
-        """Return why nothing arrives on a subscribed topic, given its resolved name."""
+        """Return why nothing arrives on a topic, given its resolved name."""
         now_s = time.monotonic()
         if topic not in self._found or now_s - self._found[topic][1] >= REFRESH_S:
             self._found[topic] = self._examine(topic), now_s
@@ -69,7 +69,7 @@ def nearest_topics(
     """
     Return the topics that may be meant, best first: each name, and a text that describes it.
 
-    :param graph: names and types of all topics, including `topic`.
+    :param graph: names and types of all topics.
     :param namespace: of the robot; its own topics come first.
     """
     prefix = namespace.rstrip('/') + '/'
@@ -84,9 +84,9 @@ def nearest_topics(
             continue
         one, other = topic.removeprefix(prefix), name.removeprefix(prefix)
         similarity = SequenceMatcher(None, one, other).ratio()
-        if similarity >= SIMILARITY_MIN or any(
-            x.replace('Compressed', '') in related for x in kinds
-        ):
+        # A node that adapts to the publisher's type has no subscription yet, so any sensor may fit.
+        fits = not own or any(kind.replace('Compressed', '') in related for kind in kinds)
+        if fits or similarity >= SIMILARITY_MIN:
             text = name if own.intersection(kinds) else f'{name} ({kinds[0]})'
             ranked.append((not name.startswith(prefix), -similarity, name, text))
     return [(name, text) for *_, name, text in sorted(ranked)]
