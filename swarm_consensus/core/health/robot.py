@@ -104,3 +104,9 @@ def _of_voters(status: RobotStatus) -> Iterator[Finding]:
             f'without {", ".join(away)}, the loss of one more voter ends the quorum',
             'bring the voters back, or replace them with `swarm members`',
         )
+    elif status.has_quorum and len(status.voters) == 2 and status.learners:
+        yield Finding(
+            'no-spare-voter',
+            'there are two voters, so the loss of either ends the quorum',
+            'promote a learner with `swarm members --promote`',
+        )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+from dataclasses import replace
 from pathlib import Path
 import re
 
@@ -33,6 +34,12 @@ def test_findings_follow_the_loss_of_voters():
         swarm.run(20)
         found.append([each.code for each in robot_findings(swarm.status(leader).status)])
     assert found == [[], ['no-spare-voter'], ['no-quorum']]
+
+
+def test_two_voters_beside_a_learner_have_no_spare():
+    swarm = Swarm(3)
+    status = replace(swarm.status(swarm.elect()).status, voters=('r1', 'r2'), learners=('r3',))
+    assert [each.code for each in robot_findings(status)] == ['no-spare-voter']
 
 
 @pytest.mark.parametrize(
