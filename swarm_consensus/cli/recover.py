@@ -99,9 +99,8 @@ def _allowed(swarm: Swarm) -> list[str] | None:
 
 
 def _recover(swarm: Swarm, arguments: argparse.Namespace) -> None:
-    for each in swarm.robots:
-        if each.consensus.get('format_max') in range(1, GENERATION_FORMAT):
-            raise RecoveryError(f'a recovery needs format {GENERATION_FORMAT}: remove `format_max`')
+    if any(x.consensus.get('format_max') in range(1, GENERATION_FORMAT) for x in swarm.robots):
+        raise RecoveryError(f'a recovery needs format {GENERATION_FORMAT}: remove `format_max`')
     stored, running = _read_machine(swarm, arguments.robot)
     local = {robot: stored_survivor(robot, content) for robot, content in stored.items()}
     robot = arguments.robot or max(local, key=lambda name: _rank(local[name]))
