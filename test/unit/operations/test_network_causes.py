@@ -16,12 +16,12 @@ from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.operations.doctor.network.evidence import HostEvidence, Trial
 from swarm_consensus.operations.doctor.network.host_causes import absence_finding
 from swarm_consensus.operations.doctor.network.packets import dds_announcement
-from swarm_consensus.operations.doctor.network.ports import Channel, ports_to_open
+from swarm_consensus.operations.doctor.network.ports import LinkChannel, ports_to_open
 from swarm_consensus.operations.doctor.network.probes import Prober
 from swarm_consensus.operations.doctor.network.sockets import Sockets
 
 NETWORK = NetworkSettings(domain_id=0, discovery='subnet', middleware='rmw_fastrtps_cpp')
-OURS = Channel('DDS', 0)
+OURS = LinkChannel('DDS', 0)
 # The ports of the own link, then one of the private link.
 PROBED = [*OURS.probed_ports, 19900]
 CYCLONE = """
@@ -56,14 +56,14 @@ def trials(small, large):
         # A firewall that rejects only other ports is not the cause.
         ({'refused': {7400}, 'prohibited': {19900}}, 'nothing-listens'),
         ({'announced': {OURS}}, 'one-way'),
-        ({'announced': {Channel('DDS', 7)}}, 'other-domain'),
-        ({'announced': {Channel('Zenoh', 7)}}, 'other-link'),
+        ({'announced': {LinkChannel('DDS', 7)}}, 'other-domain'),
+        ({'announced': {LinkChannel('Zenoh', 7)}}, 'other-link'),
         ({'refused': set(OURS.probed_ports), 'answered': {19900}}, 'other-link'),
         # A robot on another link has searched this one for a moment.
         ({'answered': {7410, 19900}, 'refused': {7410}, 'trials': trials(5, 2)}, 'other-link'),
         ({'answered': {7400, 7410}}, 'multicast-blocked'),
         ({'answered': {7410}, 'refused': {7400}}, 'discovery-range'),
-        ({'answered': {7400}, 'announced': {OURS, Channel('DDS', 7)}}, None),
+        ({'answered': {7400}, 'announced': {OURS, LinkChannel('DDS', 7)}}, None),
         ({'answered': {7400}, 'announced': {OURS}, 'trials': trials(28, 1)}, None),
         ({'answered': {7400}, 'trials': trials(30, 0)}, 'mtu-mismatch'),
         # At a high loss, missing multicast and large probes show nothing more.
@@ -105,7 +105,7 @@ def test_ports_that_the_file_does_not_determine_are_not_guessed():
 def test_a_station_can_start_while_the_doctor_listens_on_all_domains(processes):
     with on_hosts(processes, Namespaces(2)) as hosts, hosts.entered(0), Sockets() as sockets:
         prober = Prober(sockets, [hosts.address(0)])
-        prober.listen(Channel('DDS', domain) for domain in range(102))
+        prober.listen(LinkChannel('DDS', domain) for domain in range(102))
         assert not prober.unheard
         with reserve_domain_id():
             pass

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from swarm_consensus.operations.doctor.network.ports import Channel
+from swarm_consensus.operations.doctor.network.ports import LinkChannel
 
 
 @dataclass(slots=True)
@@ -39,7 +39,7 @@ class HostEvidence:
     answered: set[int] = field(default_factory=set)
     refused: set[int] = field(default_factory=set)
     prohibited: set[int] = field(default_factory=set)
-    announced: set[Channel] = field(default_factory=set)
+    announced: set[LinkChannel] = field(default_factory=set)
     trials: list[Trial] = field(default_factory=list)
     reaches_graph: bool | None = None
     large_bytes: int = 0
@@ -49,11 +49,11 @@ class HostEvidence:
         """Whether packets pass in both directions."""
         return self.tcp is not None or bool(self.answered or self.refused)
 
-    def answers_on(self, channel: Channel) -> bool:
+    def answers_on(self, channel: LinkChannel) -> bool:
         """Return whether a member of a channel has answered a unicast probe."""
         return not self.answered.isdisjoint(channel.probed_ports)
 
-    def swallows(self, channel: Channel) -> bool:
+    def swallows(self, channel: LinkChannel) -> bool:
         """
         Return whether a port of a channel is silent, although a closed one would have been refused.
 

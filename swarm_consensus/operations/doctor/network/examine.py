@@ -15,12 +15,12 @@ from swarm_consensus.operations.doctor.examination import Examination, Scope, ab
 from swarm_consensus.operations.doctor.network import host_causes
 from swarm_consensus.operations.doctor.network.between_robots import link_findings
 from swarm_consensus.operations.doctor.network.ports import (
-    Channel,
+    LinkChannel,
     channel_of,
     configured_elsewhere,
     uses_multicast,
 )
-from swarm_consensus.operations.doctor.network.survey import Survey, survey_network
+from swarm_consensus.operations.doctor.network.survey import NetworkSurvey, survey_network
 
 # Robots announce themselves within this time, and the kernel gives up on a neighbour.
 SURVEY_S_MIN = 4.0
@@ -66,7 +66,9 @@ def _reaches_out(network: NetworkSettings) -> bool:
     return uses_multicast(network) or bool(network.static_peers or network.routers)
 
 
-def findings_of_hosts(swarm: Swarm, survey: Survey, absent: Sequence[str]) -> Iterator[Finding]:
+def findings_of_hosts(
+    swarm: Swarm, survey: NetworkSurvey, absent: Sequence[str]
+) -> Iterator[Finding]:
     """Yield the causes for which robots are absent, and the faults on the way to the others."""
     network = swarm.network
     if not survey.addresses and _reaches_out(network):
@@ -123,7 +125,7 @@ def _no_network(network: NetworkSettings, absent: Iterable[str]) -> Finding:
     return Finding('no-network', text, fix, robots=tuple(absent))
 
 
-def _of_routers(survey: Survey, absent: Iterable[str]) -> list[Finding]:
+def _of_routers(survey: NetworkSurvey, absent: Iterable[str]) -> list[Finding]:
     """Return the fault of each router, unless one of them answers."""
     found = []
     for router, host in survey.routers.items():
@@ -133,7 +135,9 @@ def _of_routers(survey: Survey, absent: Iterable[str]) -> list[Finding]:
     return found
 
 
-def _without_host(survey: Survey, network: NetworkSettings, robots: Sequence[str]) -> Finding:
+def _without_host(
+    survey: NetworkSurvey, network: NetworkSettings, robots: Sequence[str]
+) -> Finding:
     """Return the clues for robots whose host is unknown. Any ROS program may cause them."""
     channel = channel_of(network)
     clues = [
@@ -147,7 +151,7 @@ def _without_host(survey: Survey, network: NetworkSettings, robots: Sequence[str
     return Finding('robot-absent', _with_clues('not heard', clues), fix, robots=tuple(robots))
 
 
-def _without_file(survey: Survey, channel: Channel) -> Finding:
+def _without_file(survey: NetworkSurvey, channel: LinkChannel) -> Finding:
     others = sorted(
         address
         for address, channels in survey.announced.items()
@@ -167,7 +171,7 @@ def _without_file(survey: Survey, channel: Channel) -> Finding:
     )
 
 
-def _other_channels(survey: Survey, channel: Channel) -> list[str]:
+def _other_channels(survey: NetworkSurvey, channel: LinkChannel) -> list[str]:
     return [
         f'{address} uses {host_causes.listed_channels(channels - {channel})}'
         for address, channels in sorted(survey.announced.items())

@@ -13,7 +13,7 @@ from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.operations.doctor.network.evidence import HostEvidence
 from swarm_consensus.operations.doctor.network.ports import (
     GRAPH_PORTS,
-    Channel,
+    LinkChannel,
     Router,
     channel_of,
     other_channels,
@@ -29,7 +29,7 @@ SAME_FILE = 'start the robot with the same `network` in its swarm.yaml'
 _TRIALS_MIN = 10
 
 
-def listed_channels(channels: Iterable[Channel]) -> str:
+def listed_channels(channels: Iterable[LinkChannel]) -> str:
     """Return channels for a message."""
     return ' and '.join(map(str, sorted(channels)))
 

@@ -34,7 +34,7 @@ class PortRange(NamedTuple):
 GRAPH_PORTS = PortRange('udp', 7000, 7399)
 
 
-class Channel(NamedTuple):
+class LinkChannel(NamedTuple):
     """A protocol and a domain. Members find each other only on the same channel."""
 
     protocol: Literal['DDS', 'Zenoh']
@@ -77,17 +77,17 @@ class Router(NamedTuple):
         return PortRange('tcp' if self.protocol in ('tcp', 'tls') else 'udp', self.port, self.port)
 
 
-def channel_of(network: NetworkSettings) -> Channel:
+def channel_of(network: NetworkSettings) -> LinkChannel:
     """Return the channel on which the frames travel."""
-    return Channel('Zenoh' if network.link == 'zenoh' else 'DDS', link_domain(network))
+    return LinkChannel('Zenoh' if network.link == 'zenoh' else 'DDS', link_domain(network))
 
 
-def other_channels(network: NetworkSettings) -> dict[Channel, str]:
+def other_channels(network: NetworkSettings) -> dict[LinkChannel, str]:
     """Return the channels of robots whose swarm.yaml has another `link`, each with that link."""
     if network.link == 'shared':
         network = replace(network, link_domain_id=-1)
     links: tuple[Literal['shared', 'private', 'zenoh'], ...] = 'shared', 'private', 'zenoh'
-    found: dict[Channel, str] = {channel_of(replace(network, link=x)): x for x in links}
+    found: dict[LinkChannel, str] = {channel_of(replace(network, link=x)): x for x in links}
     del found[channel_of(network)]
     return found
 

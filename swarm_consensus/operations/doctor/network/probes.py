@@ -18,10 +18,15 @@ import time
 
 from swarm_consensus.operations.doctor.network import packets
 from swarm_consensus.operations.doctor.network.evidence import HostEvidence, Trial
-from swarm_consensus.operations.doctor.network.ports import GRAPH_PORTS, Channel, PortRange, Router
+from swarm_consensus.operations.doctor.network.ports import (
+    GRAPH_PORTS,
+    LinkChannel,
+    PortRange,
+    Router,
+)
 from swarm_consensus.operations.doctor.network.sockets import (
     IP_RECVERR,
-    Route,
+    HostRoute,
     Sockets,
     datagrams,
     icmp_errors,
@@ -55,14 +60,14 @@ class Prober:
     def __init__(self, sockets: Sockets, addresses: Collection[str]) -> None:
         self._sockets = sockets
         self._addresses = addresses
-        self._reply_ports: dict[tuple[Channel, Hashable], int] = {}
+        self._reply_ports: dict[tuple[LinkChannel, Hashable], int] = {}
         self._awaited: dict[tuple[int, str], Callable[[], None]] = {}
-        self.announced: defaultdict[str, set[Channel]] = defaultdict(set)
+        self.announced: defaultdict[str, set[LinkChannel]] = defaultdict(set)
         self.group_answers: set[str] = set()
         self.group_probes = 0
-        self.unheard: dict[Channel, str] = {}
+        self.unheard: dict[LinkChannel, str] = {}
 
-    def listen(self, channels: Iterable[Channel]) -> None:
+    def listen(self, channels: Iterable[LinkChannel]) -> None:
         """Join the discovery groups of channels; this sends nothing to them."""
         for channel in channels:
             udp = self._sockets.udp(partial(self._read_group, channel))
@@ -76,13 +81,13 @@ class Prober:
             except OSError as error:
                 self.unheard[channel] = str(error)
 
-    def _read_group(self, channel: Channel, udp: socket.socket) -> None:
+    def _read_group(self, channel: LinkChannel, udp: socket.socket) -> None:
         for data, source in datagrams(udp):
             # The kernel also delivers what other programs have joined on loopback.
             if source != _LOOPBACK and (channel.protocol == 'Zenoh' or data[:4] == packets.RTPS):
                 self.announced[source].add(channel)
 
-    def probe_group(self, channel: Channel) -> Probe:
+    def probe_group(self, channel: LinkChannel) -> Probe:
         """Ask the members of a channel to answer, once a second."""
 
         def read(udp: socket.socket) -> None:
@@ -106,7 +111,11 @@ class Prober:
             self.group_probes += 1
 
     def probe_host(
-        self, address: str, evidence: HostEvidence, channel: Channel, others: Sequence[Channel]
+        self,
+        address: str,
+        evidence: HostEvidence,
+        channel: LinkChannel,
+        others: Sequence[LinkChannel],
     ) -> Probe:
         """Probe a host until it answers on a channel, then measure the loss and the MTU."""
         evidence.announced = self.announced[address]
@@ -127,7 +136,7 @@ class Prober:
             yield from self._probe_further_ports(host, channel, port)
         yield from self._measure(host, channel, port)
 
-    def _probe_further_ports(self, host: _Host, channel: Channel, port: int) -> Probe:
+    def _probe_further_ports(self, host: _Host, channel: LinkChannel, port: int) -> Probe:
         """Find out whether a host uses multicast, and reaches `GRAPH_PORTS` of this machine."""
         evidence, group_port = host.evidence, channel.group[1]
         answered = partial(setattr, evidence, 'reaches_graph', True)
@@ -158,7 +167,7 @@ class Prober:
             return None
         return _Host(self._sockets, address, route, evidence)
 
-    def _measure(self, host: _Host, channel: Channel, port: int) -> Probe:
+    def _measure(self, host: _Host, channel: LinkChannel, port: int) -> Probe:
         evidence = host.evidence
         if channel.protocol == 'DDS':
             # DDS sends datagrams of several fragments. QUIC adapts to the MTU by itself.
@@ -176,7 +185,7 @@ class Prober:
                 return
         yield ANSWER_S
 
-    def _ask(self, host: _Host, channel: Channel, port: int) -> None:
+    def _ask(self, host: _Host, channel: LinkChannel, port: int) -> None:
         if port not in host.evidence.probed:
             host.evidence.probed.append(port)
         self._send(host, channel, port, port, partial(host.evidence.answered.add, port))
@@ -184,7 +193,7 @@ class Prober:
     def _send(
         self,
         host: _Host,
-        channel: Channel,
+        channel: LinkChannel,
         port: int,
         key: Hashable,
         answered: Callable[[], None],
@@ -225,7 +234,7 @@ class _Host:
     """Sends to one host. It has its own socket, since packets to a dead host fill the buffer."""
 
     def __init__(
-        self, sockets: Sockets, address: str, route: Route, evidence: HostEvidence
+        self, sockets: Sockets, address: str, route: HostRoute, evidence: HostEvidence
     ) -> None:
         self.address, self.route, self.evidence = address, route, evidence
         self._udp = sockets.udp(self._read)

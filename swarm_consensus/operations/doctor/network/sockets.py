@@ -23,14 +23,14 @@ _READ_BYTES = 64
 _READS_MAX = 100
 
 
-class Route(NamedTuple):
+class HostRoute(NamedTuple):
     """This machine's address on the way to a host, and the MTU of that way as far as known."""
 
     source: str
     mtu: int
 
 
-def route_to(address: str) -> Route:
+def route_to(address: str) -> HostRoute:
     """
     Look up a route; no packet is sent.
 
@@ -38,7 +38,7 @@ def route_to(address: str) -> Route:
     """
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
         probe.connect((address, 1))
-        return Route(probe.getsockname()[0], probe.getsockopt(socket.IPPROTO_IP, _IP_MTU))
+        return HostRoute(probe.getsockname()[0], probe.getsockopt(socket.IPPROTO_IP, _IP_MTU))
 
 
 def icmp_errors(udp: socket.socket) -> Iterator[tuple[int, int]]:

@@ -13,7 +13,7 @@ from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.operations.doctor.examination import LISTEN_MIN_S, Scope
 from swarm_consensus.operations.doctor.network.evidence import HostEvidence
 from swarm_consensus.operations.doctor.network.ports import (
-    Channel,
+    LinkChannel,
     Router,
     channel_of,
     other_channels,
@@ -31,7 +31,7 @@ _DOMAINS = range(DOMAIN_IDS.stop)
 
 
 @dataclass(slots=True)
-class Survey:
+class NetworkSurvey:
     """
     The evidence of one examination.
 
@@ -45,20 +45,20 @@ class Survey:
     addresses: frozenset[str]
     hosts: dict[str, HostEvidence] = field(default_factory=dict)
     routers: dict[Router, HostEvidence] = field(default_factory=dict)
-    announced: Mapping[str, set[Channel]] = field(default_factory=dict)
+    announced: Mapping[str, set[LinkChannel]] = field(default_factory=dict)
     deaf: frozenset[str] = frozenset()
     unexamined: tuple[str, ...] = ()
     seconds: float = 0.0
 
 
-def survey_network(scope: Scope, network: NetworkSettings) -> Survey:
+def survey_network(scope: Scope, network: NetworkSettings) -> NetworkSurvey:
     """
     Listen and probe until all robots are heard and their hosts measured, or until the deadline.
 
     :param network: the settings of the file; without a file, those of the environment.
     """
     own = interface_addresses().items()
-    survey = Survey(frozenset(x for name, x in own if network.interface in ('', name, x)))
+    survey = NetworkSurvey(frozenset(x for name, x in own if network.interface in ('', name, x)))
     channel, began_s = channel_of(network), time.monotonic()
     with Sockets() as sockets:
         prober = Prober(sockets, survey.addresses)
@@ -66,7 +66,7 @@ def survey_network(scope: Scope, network: NetworkSettings) -> Survey:
         # Probes by the time at which each continues.
         due = dict.fromkeys(probes, 0.0)
         look_s, searches = began_s + LISTEN_MIN_S, False
-        channels = {channel, *(Channel(x, n) for x in ('DDS', 'Zenoh') for n in _DOMAINS)}
+        channels = {channel, *(LinkChannel(x, n) for x in ('DDS', 'Zenoh') for n in _DOMAINS)}
         if scope.swarm is not None:
             prober.listen(channels)
         while (now_s := time.monotonic()) < scope.deadline_s:
@@ -93,7 +93,7 @@ def survey_network(scope: Scope, network: NetworkSettings) -> Survey:
 
 
 def _host_probes(
-    scope: Scope, network: NetworkSettings, prober: Prober, survey: Survey
+    scope: Scope, network: NetworkSettings, prober: Prober, survey: NetworkSurvey
 ) -> dict[Probe, HostEvidence]:
     """Return a probe for each host that the file names, and enter its evidence in the survey."""
     if scope.swarm is None or not survey.addresses:
@@ -140,7 +140,7 @@ def _is_this_machine(address: str) -> bool:
         return False
 
 
-def _conclude(survey: Survey, prober: Prober, channel: Channel, began_s: float) -> None:
+def _conclude(survey: NetworkSurvey, prober: Prober, channel: LinkChannel, began_s: float) -> None:
     now_s = time.monotonic()
     survey.seconds = now_s - began_s
     survey.announced = {address: found for address, found in prober.announced.items() if found}
