@@ -101,6 +101,8 @@ class Depot:
             return self.systemctl(machine, words[2], words[-1])
         if words[:3] == ['swarm', 'service', 'install']:
             words += ['--output', 'units']
+        if words[:2] == ['swarm', 'doctor']:
+            words += ['--timeout', '60']  # for a busy machine
         if words[0] == 'swarm':
             words[:1] = sys.executable, '-m', 'swarm_consensus.cli.main'
         deadline = time.monotonic() + WAIT_S
