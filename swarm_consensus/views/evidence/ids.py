@@ -1,0 +1,50 @@
+"""The id of a decision, which has all that is needed to find it in a robot's event log."""
+
+from __future__ import annotations
+
+import re
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.views.values import DecisionLine
+
+_ID = re.compile(r'(\d{1,14}):([^:]*):(fused|agreed|committed):(\d{1,10}):(.*)', re.DOTALL)
+
+
+@value
+class DecisionId:
+    """
+    The id of a decision; `str()` gives its text.
+
+    :param time_ms: the stamp of the robot's message, or the `published_ns` of its record in the
+        stream `decisions`, in ms. The two differ under simulated time.
+    :param robot: a robot that published the decision.
+    :param level: 'fused', 'agreed' or 'committed'.
+    """
+
+    time_ms: int
+    robot: str
+    level: str
+    revision: int
+    subject: str
+
+    def __str__(self) -> str:
+        return f'{self.time_ms}:{self.robot}:{self.level}:{self.revision}:{self.subject}'
+
+    @classmethod
+    def parse(cls, text: str) -> DecisionId:
+        """
+        Return the id with this text.
+
+        :raises ValueError: the text is not an id.
+        """
+        found = _ID.fullmatch(text)
+        if found is None:
+            raise ValueError('the id of a decision has the form TIME:ROBOT:LEVEL:REVISION:SUBJECT')
+        return cls(int(found[1]), found[2], found[3], int(found[4]), found[5])
+
+
+def decision_id(line: DecisionLine) -> str:
+    """Return the id of a line of the decision log."""
+    robot = line.proposer or line.known_by[0]
+    time_ms = max(0, line.time_ns // 1_000_000)
+    return str(DecisionId(time_ms, robot, line.level, line.revision, line.subject))
