@@ -158,6 +158,7 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
     'sim': ('mujoco >= 4.0',),
     'test': (
         'av >= 18',
+        'axe-playwright-python >= 0.1.8',
         'colcon-bash >= 0.5',
         'colcon-cmake >= 0.2.28',
         'colcon-library-path >= 0.2.1',

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from dataclasses import replace
 import os
-from pathlib import Path
 import stat
 import subprocess
 import sys
@@ -20,11 +19,11 @@ from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 import pytest
 from rclpy.qos import DurabilityPolicy, QoSProfile
 from swarm_testing.browser import browser_page, find_browser, keep_screenshot
+from swarm_testing.dashboard import EVIL, Served
 from swarm_testing.fleet import on_hosts, start_each
 from swarm_testing.namespaces import Namespaces
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
-from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 from swarm_testing.virtual_swarm import Swarm
@@ -32,24 +31,6 @@ from swarm_testing.virtual_swarm import Swarm
 from swarm_consensus import msg
 from swarm_consensus.core.ros.convert import radio_to_message, status_to_message
 from swarm_consensus.core.runtime.events import PeerLink, RadioStatus
-
-EVIL = '<img src=x onerror=alert(1)>'
-
-
-class Served:
-    """A running `swarm dashboard`."""
-
-    def __init__(self, processes: ProcessGroup, token_file: Path | None) -> None:
-        command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'dashboard', '--port', '0']
-        if token_file is not None:
-            command += ['--token-file', str(token_file)]
-        self.process: Process = processes.start(command, 'dashboard')
-        self.url = self.process.wait_for_output('http://127.0.0.1:').strip().rstrip('/')
-        self.token = '' if token_file is None else token_file.read_text().strip()
-
-    @property
-    def headers(self) -> dict[str, str]:
-        return {'Authorization': f'Bearer {self.token}'}
 
 
 async def until(viewer: Any, wanted: Callable[[dict[str, Any]], object]) -> dict[str, Any]:

@@ -17,7 +17,8 @@ from swarm_testing.patience import WAIT_S
 # This environment variable overrides the usual Debian and Ubuntu executable names.
 VARIABLE = 'CHROMIUM'
 NAMES = ('chromium', 'chromium-browser', 'google-chrome')
-SIZE = {'width': 1300, 'height': 1500}
+SIZE = {'width': 1440, 'height': 900}
+PHONE = {'width': 390, 'height': 844}
 
 
 def find_browser() -> str:
@@ -63,6 +64,40 @@ def browser_page() -> Iterator[Any]:
             assert len(refused) <= 1, refused
         finally:
             browser.close()
+
+
+@contextmanager
+def console_page(url: str, route: str = 'map', token: str = '') -> Iterator[Any]:
+    """Open a route of a dashboard, such as 'map/robot/robot_1', and enter the token."""
+    with browser_page() as page:
+        page.goto(f'{url}/#/{route}')
+        page.wait_for_selector('#tabs a')
+        if token:
+            page.fill('#token', token)
+            page.press('#token', 'Enter')
+        yield page
+
+
+def assert_accessible(page: Any) -> None:
+    """Fail if axe-core finds a serious or critical violation, in the light or the dark scheme."""
+    axe = pytest.importorskip('axe_playwright_python.base', reason='axe-core is not installed')
+    if not page.evaluate("'axe' in window"):
+        page.evaluate(axe.AXE_SCRIPT)
+    found = []
+    # Only the colours differ between the schemes.
+    for scheme, rules in (('dark', {'runOnly': ['color-contrast']}), ('light', {})):
+        page.emulate_media(color_scheme=scheme)
+        violations = page.evaluate(
+            'async (options) => (await axe.run(options)).violations',
+            {'resultTypes': ['violations'], **rules},
+        )
+        found += [
+            f'{scheme}: {each["id"]}: {node["html"]}: {node["failureSummary"]}'
+            for each in violations
+            if each['impact'] in ('serious', 'critical')
+            for node in each['nodes']
+        ]
+    assert not found, '\n'.join([page.url, *found])
 
 
 def keep_screenshot(page: Any, name: str) -> Path:

@@ -1,7 +1,104 @@
-// What others wrote only ever becomes text, never markup.
-export function make(name, text = '', kind = '') {
+// Builds and updates elements. Text from the network only ever becomes text, never markup.
+
+/**
+ * Return a new element.
+ * `content` is a string, a node or an array of them; null, undefined and false are left out.
+ * An attribute that is true is set without a value; one that is false or null is not set.
+ */
+export function make(name, content = '', className = '', attributes = {}) {
   const made = document.createElement(name);
-  made.textContent = text;
-  if (kind) made.className = kind;
+  made.append(...present([content]));
+  if (className) made.className = className;
+  for (const [key, value] of Object.entries(attributes)) {
+    if (value === true) made.setAttribute(key, '');
+    else if (value !== false && value != null) made.setAttribute(key, value);
+  }
   return made;
+}
+
+function present(content) {
+  return content.flat(Infinity).filter((each) => each != null && each !== false && each !== '');
+}
+
+export function button(content, onClick, className = '', attributes = {}) {
+  const made = make('button', content, className, { type: 'button', ...attributes });
+  made.onclick = onClick;
+  return made;
+}
+
+/** Return a status label. `tone` is good, warn, bad, busy or unknown; each has its own symbol. */
+export const chip = (text, tone = '') => make('span', text, `chip ${tone}`.trim());
+
+/** Return a list of [name, content] pairs; pairs without content are left out. */
+export function facts(pairs) {
+  const shown = pairs.filter((pair) => pair && present([pair[1]]).length);
+  return make('dl', shown.map(([name, value]) => [make('dt', name), make('dd', value)]), 'facts');
+}
+
+/** Return a table row; a cell is content or a `td`. `key` identifies the row for `update`. */
+export function row(key, cells, className = '') {
+  const made = cells.map((cell) => (cell?.nodeName === 'TD' ? cell : make('td', cell)));
+  return make('tr', made, className, { 'data-key': key });
+}
+
+/** Return a table that scrolls sideways on a narrow screen, also by keyboard. */
+export function table(label, headings, rows) {
+  const head = make('thead', make('tr', headings.map((text) => make('th', text, '', { scope: 'col' }))));
+  return make('div', make('table', [head, make('tbody', rows)]), 'scroll',
+    { role: 'group', 'aria-label': label, tabindex: 0 });
+}
+
+/**
+ * Like `replaceChildren`, but changes only what differs, so that focus, selection, scroll position
+ * and a click in progress survive. Elements are matched by `data-key`, or else by their order.
+ * Of the event handlers only `onclick` is taken over. Keep forms and canvases outside of `parent`.
+ */
+export function update(parent, ...content) {
+  const wanted = present(content).map((each) => (each instanceof Node ? each : new Text(each)));
+  const kept = new Set(wanted);
+  const unused = new Map();
+  for (const old of parent.childNodes) {
+    if (kept.has(old)) continue;
+    if (!unused.has(identity(old))) unused.set(identity(old), []);
+    unused.get(identity(old)).push(old);
+  }
+  const children = wanted.map((fresh) => {
+    const old = fresh.parentNode !== parent && unused.get(identity(fresh))?.shift();
+    return old ? patch(old, fresh) : fresh;
+  });
+  for (const old of [...unused.values()].flat()) old.remove();
+  const focused = document.activeElement;
+  let next = parent.firstChild;
+  for (const child of children) {
+    if (child === next) next = next.nextSibling;
+    else parent.insertBefore(child, next);
+  }
+  // Moving an element takes the focus from it.
+  if (focused !== document.activeElement && focused?.isConnected) focused.focus({ preventScroll: true });
+}
+
+const identity = (node) => `${node.nodeName} ${node.dataset?.key ?? ''}`;
+
+function patch(old, fresh) {
+  if (old instanceof Text) {
+    if (old.data !== fresh.data) old.data = fresh.data;
+    return old;
+  }
+  // The user opens and closes a `details` element.
+  if (old.nodeName === 'DETAILS') fresh.open = old.open;
+  for (const name of old.getAttributeNames()) if (!fresh.hasAttribute(name)) old.removeAttribute(name);
+  for (const { name, value } of fresh.attributes) {
+    if (old.getAttribute(name) === value) continue;
+    // The content security policy forbids the attribute, but allows the CSSOM.
+    if (name === 'style') old.style.cssText = value;
+    else old.setAttribute(name, value);
+  }
+  old.onclick = fresh.onclick;
+  update(old, [...fresh.childNodes]);
+  return old;
+}
+
+/** Set the [value, text] options of a list; the chosen one stays chosen. */
+export function options(select, wanted) {
+  update(select, wanted.map(([value, text]) => make('option', text, '', { value, 'data-key': value })));
 }

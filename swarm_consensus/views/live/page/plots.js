@@ -1,7 +1,7 @@
 // What robots send and believe over time, drawn by plotly.js, which comes with the Python package of
 // plotly and is loaded only where it is there. What is drawn is what this page has seen since it was opened.
 
-import { options } from './lists.js';
+import { options } from './elements.js';
 
 const SAMPLES_MAX = 600;
 const DRAW_MS = 1000;

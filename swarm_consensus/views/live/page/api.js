@@ -1,0 +1,86 @@
+// Requests to the dashboard, with the token that the user has entered.
+
+const TIMEOUT_MS = 30_000;
+
+export class ApiError extends Error {
+  /** `status` is the HTTP status, or 0 if there was no response. */
+  constructor(message, status) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** What `/api/access` reported, and the token. The token is kept in memory only. */
+export const access = { read_only: false, plots: false, token: '' };
+const watchers = new Set();
+
+export function setAccess(fields) {
+  Object.assign(access, fields);
+  for (const callback of [...watchers]) callback();
+}
+
+/** Call back now and whenever `access` changes. Returns a function that ends it. */
+export function watchAccess(callback) {
+  watchers.add(callback);
+  callback();
+  return () => watchers.delete(callback);
+}
+
+export const mayChange = () => !access.read_only && access.token !== '';
+
+/** Return what the user must do before changes are possible, or ''. */
+export function whyReadOnly() {
+  if (access.read_only) return 'Read only: start the dashboard with --token-file to make changes.';
+  return access.token ? '' : 'Enter the token at the top of the page to make changes.';
+}
+
+/** Return the successful `Response`, or throw an `ApiError` whose message is meant for the user. */
+export async function request(path, { headers = {}, ...settings } = {}) {
+  let response;
+  try {
+    response = await fetch(path, {
+      signal: AbortSignal.timeout(TIMEOUT_MS),
+      headers: access.token ? { Authorization: `Bearer ${access.token}`, ...headers } : headers,
+      ...settings,
+    });
+  } catch (error) {
+    throw new ApiError(`no answer from the dashboard: ${error.message}`, 0);
+  }
+  if (response.ok) return response;
+  const json = response.headers.get('Content-Type')?.startsWith('application/json');
+  const reason = json ? (await response.json()).error : '';
+  throw new ApiError(reason || `${response.status} ${response.statusText}`, response.status);
+}
+
+export const get = async (path) => (await request(path)).json();
+
+export async function post(path, body = {}) {
+  const headers = { 'Content-Type': 'application/json' };
+  return (await request(path, { method: 'POST', headers, body: JSON.stringify(body) })).json();
+}
+
+/**
+ * Run `load` now and then `periodMs` after each result, while the browser tab is visible.
+ * Returns a function that ends it; neither callback is called after that.
+ */
+export function poll(load, periodMs, onResult, onError) {
+  let timer;
+  let ended = false;
+  async function run() {
+    try {
+      if (document.hidden) return;
+      const result = await load();
+      if (!ended) onResult(result);
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      if (!ended) onError(error);
+    } finally {
+      if (!ended) timer = setTimeout(run, periodMs);
+    }
+  }
+  run();
+  return () => {
+    ended = true;
+    clearTimeout(timer);
+  };
+}

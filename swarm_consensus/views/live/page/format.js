@@ -1,0 +1,25 @@
+// Numbers and times as text. A missing value becomes '-', never 0.
+
+export const percent = (share) => (share == null ? '-' : `${(100 * share).toFixed(0)} %`);
+
+export function rate(bytesPerSecond) {
+  if (bytesPerSecond >= 1e6) return `${(bytesPerSecond / 1e6).toFixed(1)} MB/s`;
+  if (bytesPerSecond >= 1e3) return `${(bytesPerSecond / 1e3).toFixed(1)} kB/s`;
+  return `${bytesPerSecond.toFixed(0)} B/s`;
+}
+
+export function duration(seconds) {
+  if (seconds == null) return '-';
+  const whole = Math.max(0, Math.round(seconds));
+  if (whole < 60) return `${whole} s`;
+  if (whole < 3600) return `${Math.floor(whole / 60)} min ${whole % 60} s`;
+  return `${Math.floor(whole / 3600)} h ${Math.floor((whole % 3600) / 60)} min`;
+}
+
+// Creating a formatter is slow, and `toLocaleTimeString` creates one for each call.
+const TIME = new Intl.DateTimeFormat([], { timeStyle: 'medium', hourCycle: 'h23' });
+
+/** Return the local time of day of a Unix time in seconds. */
+export const clock = (seconds) => (seconds == null ? '-' : TIME.format(1e3 * seconds));
+
+export const counted = (count, noun) => `${count} ${noun}${count === 1 ? '' : 's'}`;

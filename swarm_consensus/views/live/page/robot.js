@@ -1,0 +1,1 @@
+// The detail sheet of a robot.

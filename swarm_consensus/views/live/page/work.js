@@ -1,0 +1,3 @@
+// Tasks and missions.
+
+export function addTaskAt() {}

@@ -1,0 +1,28 @@
+"""A dashboard process for tests."""
+
+from __future__ import annotations
+
+from pathlib import Path
+import sys
+
+from swarm_testing.processes import Process, ProcessGroup
+
+# Opens a dialog, which fails the test, if a page treats it as markup.
+EVIL = '<img src=x onerror=alert(1)>'
+
+
+class Served:
+    """A running `swarm dashboard`; `words` are further arguments."""
+
+    def __init__(self, processes: ProcessGroup, token_file: Path | None, *words: str) -> None:
+        command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'dashboard', '--port', '0']
+        command += words
+        if token_file is not None:
+            command += ['--token-file', str(token_file)]
+        self.process: Process = processes.start(command, 'dashboard')
+        self.url = self.process.wait_for_output('http://127.0.0.1:').strip().rstrip('/')
+        self.token = '' if token_file is None else token_file.read_text().strip()
+
+    @property
+    def headers(self) -> dict[str, str]:
+        return {'Authorization': f'Bearer {self.token}'}
