@@ -8,6 +8,12 @@ const changed = new Set();
 
 /** Whether the collections are current. Watch the name 'connection' for changes. */
 export let connected = false;
+/** Unix time of the newest update on the dashboard's clock, in s; null before the first. */
+export let updatedAt = null;
+let clockOffset = 0;
+
+/** Return the Unix time on the dashboard's clock, in s. The browser's clock may differ. */
+export const now = () => Date.now() / 1e3 + clockOffset;
 
 /** Return a collection as a Map from id to item. It is always the same Map; do not modify it. */
 export function collection(name) {
@@ -44,21 +50,37 @@ function notify() {
   }
 }
 
-function apply(message) {
-  for (const name of Object.keys(message.set ?? {})) {
-    for (const [id, item] of Object.entries(message.set[name])) collection(name).set(id, item);
+function apply({ reset, changes }) {
+  if (reset) {
+    for (const [name, items] of collections) {
+      items.clear();
+      mark(name);
+    }
+  }
+  for (const [name, { set = {}, remove = [] }] of Object.entries(changes)) {
+    for (const [id, item] of Object.entries(set)) collection(name).set(id, item);
+    for (const id of remove) collection(name).delete(id);
     mark(name);
   }
 }
 
-function setConnected(now) {
-  connected = now;
-  mark('connection');
+function setConnected(value) {
+  if (connected !== value) mark('connection');
+  connected = value;
 }
 
 export function connect() {
+  // A large update comes in several messages; no panel may see a part of it.
+  const pieces = [];
   follow('/api/changes', (message) => {
-    if (!connected) setConnected(true);
-    apply(message);
-  }, () => setConnected(false));
+    pieces.push(message);
+    if (message.more) return;
+    pieces.splice(0).forEach(apply);
+    updatedAt = message.time_s;
+    clockOffset = updatedAt - Date.now() / 1e3;
+    setConnected(true);
+  }, () => {
+    pieces.length = 0;
+    setConnected(false);
+  });
 }
