@@ -312,6 +312,39 @@ class DetectorRow:
     old_s: float | None
 
 
+class WorkerDuty(Enum):
+    """The state of a robot's worker on the topic `worker`."""
+
+    NONE = 'none'
+    ON = 'on'
+    PAUSED = 'paused'
+    OFF = 'off'
+    # It has reported before, but not recently.
+    SILENT = 'silent'
+
+
+@value
+class DutyRow:
+    """
+    Whether a robot can work, as its worker and its `stop_state` report it.
+
+    :param stops: the stops that hold on it.
+    :param hold: why it must not move; '' if it may.
+    :param task: the task that nav_worker carries out.
+    :param refusal: why nav_worker takes no tasks.
+    :param overdue: why nav_worker keeps a task that it should have given up.
+    :param battery: charge, 0..1; None if it is not reported.
+    """
+
+    worker: WorkerDuty = WorkerDuty.NONE
+    stops: tuple[str, ...] = ()
+    hold: str = ''
+    task: str = ''
+    refusal: str = ''
+    overdue: str = ''
+    battery: float | None = None
+
+
 @value
 class SwarmView:
     """
@@ -332,6 +365,7 @@ class SwarmView:
     :param stops: names of the active stops on robots with a fresh status.
     :param link_rows: the links that robots measure, worst first.
     :param legacy: robots that keep the swarm from using direct frames.
+    :param duties: by robot; `activities.py` puts them into words.
     """
 
     swarm: str
@@ -355,6 +389,7 @@ class SwarmView:
     legacy: tuple[str, ...] = ()
     detectors: tuple[DetectorRow, ...] = ()
     findings: tuple[Finding, ...] = ()
+    duties: Mapping[str, DutyRow] = field(default_factory=dict)
 
     @property
     def to_ask(self) -> str:

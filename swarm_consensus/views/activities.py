@@ -1,0 +1,147 @@
+"""What each robot does in a few words, and why it is not working if it is not."""
+
+from __future__ import annotations
+
+from enum import Enum
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.views.values import DutyRow, RobotRow, SwarmView, TaskLine, WorkerDuty
+
+# By the status of a task that a robot holds, most relevant first.
+_VERBS = {'STOPPING': 'giving up', 'STARTED': 'working on', 'AWARDED': 'assigned to'}
+# nav_worker reports its refusal only as a sentence, in all releases. The first match counts.
+_REFUSALS = (
+    ('it leaves tasks to others', 'pausing after a failure'),
+    ('it must not move', 'must not move'),
+    ('its battery is at', 'battery low'),
+    ('its battery', 'battery unknown'),
+    ('is Nav2 running', 'Nav2 missing'),
+    ('the navigator', 'Nav2 does not answer'),
+    ('it is starting', 'starting'),
+)
+
+
+class ActivityKind(Enum):
+    """The state behind the words, for a symbol or a colour."""
+
+    WORKING = 'working'
+    # Nothing is wrong, and the robot has no task.
+    IDLE = 'idle'
+    # It must not move. That does not say that it is at rest.
+    HELD = 'held'
+    # It cannot take tasks.
+    UNAVAILABLE = 'unavailable'
+    UNKNOWN = 'unknown'
+
+
+@value
+class RobotActivity:
+    """
+    What a robot does.
+
+    :param text: a few words, without ages, so that it changes only with the state.
+    :param reason: why it is not working, or what is wrong with its work; '' if neither applies.
+    :param task: the task that it holds; '' if it has none.
+    :param battery: charge, 0..1; None if it is not reported.
+    """
+
+    kind: ActivityKind
+    text: str
+    reason: str
+    task: str
+    battery: float | None
+
+
+def activities(view: SwarmView) -> dict[str, RobotActivity]:
+    """Return the activity of each robot."""
+    held: dict[str, TaskLine] = {}
+    for status in _VERBS:
+        for task in view.work.tasks:
+            if task.status == status:
+                held = dict.fromkeys(task.robots, task) | held
+    any_open = any(task.status == 'OPEN' for task in view.work.tasks)
+    found = {}
+    for row in view.robots:
+        duty, task = view.duties.get(row.robot, DutyRow()), held.get(row.robot)
+        kind, text, reason = (
+            _hindrance(row, duty)
+            or _work(view, duty, task)
+            or _refusal(duty)
+            or _idle(view, row, duty, any_open)
+        )
+        name = task.task if task is not None else duty.task if row.heard else ''
+        battery = duty.battery if row.heard else None
+        found[row.robot] = RobotActivity(kind, text, reason, name, battery)
+    return found
+
+
+_Words = tuple[ActivityKind, str, str]
+
+
+def _hindrance(row: RobotRow, duty: DutyRow) -> _Words | None:
+    """Describe a state that overrides the robot's task."""
+    if not row.heard:
+        if row.state == 'left':
+            return ActivityKind.UNAVAILABLE, 'left the swarm', 'it has announced that it leaves'
+        others = '' if row.state == 'unknown' else f'; other robots report it as {row.state}'
+        return ActivityKind.UNKNOWN, 'not heard', f'its status does not arrive here{others}'
+    if duty.stops:
+        reason = f'a stop holds until it is released: {", ".join(duty.stops)}'
+        return ActivityKind.HELD, 'told to stop', reason
+    if duty.hold:
+        return ActivityKind.HELD, 'must not move', duty.hold
+    if not row.has_quorum and row.part != 'guest':
+        reason = (
+            'it is not in contact with a majority of the voters, so it cannot get or keep tasks'
+        )
+        return ActivityKind.UNAVAILABLE, 'no quorum', reason
+    return None
+
+
+def _work(view: SwarmView, duty: DutyRow, task: TaskLine | None) -> _Words | None:
+    if duty.overdue:
+        return ActivityKind.UNAVAILABLE, 'does not stop', duty.overdue
+    if task is None or view.work.problem:
+        if duty.task:
+            return ActivityKind.WORKING, f'working on {duty.task}', ''
+        if task is None:
+            return None
+        reason = f'the list of tasks is out of date: {view.work.problem}'
+        return ActivityKind.UNKNOWN, f'last known task: {task.task}', reason
+    if duty.refusal or duty.worker is WorkerDuty.SILENT:
+        # The log lags behind the worker, which has already dropped the task.
+        return None
+    reason = task.reason if task.status == 'STOPPING' else ''
+    return ActivityKind.WORKING, f'{_VERBS[task.status]} {task.task}', reason
+
+
+def _refusal(duty: DutyRow) -> _Words | None:
+    if duty.refusal:
+        text = next((text for words, text in _REFUSALS if words in duty.refusal), 'takes no tasks')
+        return ActivityKind.UNAVAILABLE, text, duty.refusal
+    if duty.worker is WorkerDuty.SILENT:
+        reason = 'its worker no longer reports: the program has ended or hangs'
+        return ActivityKind.UNAVAILABLE, 'worker silent', reason
+    if duty.worker is WorkerDuty.PAUSED:
+        return ActivityKind.UNAVAILABLE, 'paused', 'its worker takes no tasks for the moment'
+    if duty.worker is WorkerDuty.OFF:
+        return ActivityKind.UNAVAILABLE, 'off duty', 'its worker reports that it takes no tasks'
+    return None
+
+
+def _idle(view: SwarmView, row: RobotRow, duty: DutyRow, any_open: bool) -> _Words:
+    if duty.worker is WorkerDuty.NONE:
+        observes = any(
+            belief.fresh and belief.robot == row.robot
+            for subject in view.subjects
+            for belief in subject.beliefs
+        ) or any(each.robot == row.robot and each.rate_hz for each in view.detectors)
+        reason = 'no worker, such as nav_worker, has offered it for tasks'
+        return ActivityKind.IDLE, 'observing' if observes else 'no worker', reason
+    if view.work.problem or not view.work.robot:
+        reason = f'the tasks are not known: {view.work.problem or "no robot has listed them yet"}'
+        return ActivityKind.UNKNOWN, 'on duty', reason
+    if any_open:
+        reason = 'tasks are open, but none is awarded to it; see the reason of each task'
+        return ActivityKind.IDLE, 'waiting for a task', reason
+    return ActivityKind.IDLE, 'idle', 'no task is open'

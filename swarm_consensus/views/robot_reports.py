@@ -1,0 +1,235 @@
+"""
+The reports of a robot's nodes beside its status: worker, holds, version, clock and warnings.
+
+Reports are kept by ROS namespace, because most of them do not name their robot. Times are seconds
+of one monotonic clock.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, field, replace
+import math
+import re
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.views.detectors import OK, SILENT_S, WARN
+from swarm_consensus.views.values import DutyRow, WorkerDuty
+
+# Any node may publish diagnostics and logs, so all tables are bounded.
+NAMESPACES_MAX = 2_000
+WARNINGS_MAX = 20
+CHARACTERS_MAX = 400
+# WorkerState.range has this default, which is no measurement.
+RANGE_UNKNOWN_M = 1e9
+_NUMBER = re.compile(r'(?<![\w.])\d+(?:\.\d+)?')
+
+
+@value
+class WarningLine:
+    """
+    A warning of a node. Repetitions that differ only in their numbers share a line.
+
+    :param node: name of the node, relative to the robot's namespace.
+    :param first_age_s: time since it first arrived; `last_age_s` since it last did.
+    """
+
+    node: str
+    severity: Severity
+    text: str
+    first_age_s: float
+    last_age_s: float
+
+
+@value
+class RobotDetails:
+    """
+    Details of one robot.
+
+    :param version: of its package, with the commit; '' if it is not reported.
+    :param range_m: how far its battery lets it drive; None if it is not reported.
+    :param clock_s: estimated time of its ROS clock; None if it is not known.
+    :param warnings: newest first.
+    :param warnings_left_out: number of older warnings.
+    """
+
+    version: str = ''
+    range_m: float | None = None
+    capabilities: tuple[str, ...] = ()
+    clock_s: float | None = None
+    warnings: tuple[WarningLine, ...] = ()
+    warnings_left_out: int = 0
+
+
+@value
+class _Warning:
+    node: str
+    severity: Severity
+    text: str
+    first_s: float
+    last_s: float
+
+
+@dataclass(slots=True)
+class _Reports:
+    """
+    The newest reports in one namespace.
+
+    :param diagnosed: the fields that come from the diagnostics of nav_worker, at `diagnosed_s`.
+    :param clock: a stamp of the robot, and the time of its arrival.
+    """
+
+    worker: WorkerDuty = WorkerDuty.NONE
+    worker_s: float = -math.inf
+    range_m: float | None = None
+    capabilities: tuple[str, ...] = ()
+    diagnosed: DutyRow = field(default_factory=DutyRow)
+    diagnosed_s: float = -math.inf
+    stops: tuple[str, ...] = ()
+    hold: str = ''
+    version: str = ''
+    clock: tuple[float, float] | None = None
+    warnings: dict[tuple[str, str], _Warning] = field(default_factory=dict)
+    dropped: int = 0
+
+
+class RobotReports:
+    """Keeps the reports of all namespaces. It is not thread-safe."""
+
+    def __init__(self) -> None:
+        self._reports: dict[str, _Reports] = {}
+
+    def _of(self, namespace: str) -> _Reports:
+        key = namespace.rstrip('/')
+        # The dictionary is ordered by the last report, so that the stalest namespace is dropped.
+        reports = self._reports[key] = self._reports.pop(key, None) or _Reports()
+        if len(self._reports) > NAMESPACES_MAX:
+            del self._reports[next(iter(self._reports))]
+        return reports
+
+    # -- inputs ------------------------------------------------------------------------------------
+
+    def add_worker(
+        self,
+        namespace: str,
+        duty: WorkerDuty,
+        range_m: float,
+        capabilities: Iterable[str],
+        now_s: float,
+    ) -> None:
+        """Add a message of the topic `worker`."""
+        reports = self._of(namespace)
+        reports.worker, reports.worker_s = duty, now_s
+        on_duty = duty is WorkerDuty.ON
+        reports.range_m = range_m if on_duty and 0.0 <= range_m < RANGE_UNKNOWN_M else None
+        if on_duty:
+            reports.capabilities = tuple(capabilities)
+
+    def add_hold(self, namespace: str, stops: Iterable[str], reason: str) -> None:
+        """Add a message of the topic `stop_state`."""
+        reports = self._of(namespace)
+        reports.stops, reports.hold = tuple(stops), reason
+
+    def add_consensus(
+        self, node: str, version: str, findings: Iterable[Finding], stamp_s: float, now_s: float
+    ) -> None:
+        """Add the diagnostic status of a consensus_node, given its full name."""
+        reports = self._of(node.rpartition('/')[0])
+        reports.version, reports.clock = version[:CHARACTERS_MAX], (stamp_s, now_s)
+        for each in findings:
+            # The node logs the same text, so the two share a line.
+            self.add_warning(node, each.severity, str(each), now_s)
+
+    def add_status(
+        self, name: str, level: int, message: str, values: Mapping[str, str], now_s: float
+    ) -> None:
+        """Add any other diagnostic status; its name is `<full name of the node>: <part>`."""
+        node, _, part = name.partition(': ')
+        node = '/' + node.lstrip('/')
+        if level != OK:
+            severity = Severity.WARNING if level == WARN else Severity.ERROR
+            self.add_warning(node, severity, message, now_s)
+        if part == 'worker' and 'task' in values:
+            reports = self._of(node.rpartition('/')[0])
+            reports.diagnosed_s = now_s
+            reports.diagnosed = DutyRow(
+                task=values['task'],
+                refusal=message.removeprefix('takes no tasks: ') if level == WARN else '',
+                overdue=message if level > WARN else '',
+                battery=_fraction(values.get('battery', '')),
+            )
+
+    def add_warning(self, node: str, severity: Severity, text: str, now_s: float) -> None:
+        """Add a warning or an error of a node, given its full name."""
+        if len(text) > CHARACTERS_MAX:
+            text = f'{text[:CHARACTERS_MAX]} ... ({len(text) - CHARACTERS_MAX} more characters)'
+        reports = self._of(node.rpartition('/')[0])
+        key = node, _NUMBER.sub('', text)
+        before = reports.warnings.pop(key, None)
+        first_s = now_s if before is None else before.first_s
+        reports.warnings[key] = _Warning(node, severity, text, first_s, now_s)
+        if len(reports.warnings) > WARNINGS_MAX:
+            del reports.warnings[next(iter(reports.warnings))]
+            reports.dropped += 1
+
+    # -- snapshots ---------------------------------------------------------------------------------
+
+    def duty(self, namespace: str, now_s: float) -> DutyRow:
+        """Return the current duty of a robot; reports that are out of date do not count."""
+        reports = self._reports.get(namespace.rstrip('/')) or _Reports()
+        diagnosed = now_s - reports.diagnosed_s <= SILENT_S
+        worker = reports.worker
+        if worker is not WorkerDuty.NONE and now_s - reports.worker_s > SILENT_S:
+            worker = WorkerDuty.SILENT
+        row = reports.diagnosed if diagnosed else DutyRow()
+        return replace(row, worker=worker, stops=reports.stops, hold=reports.hold)
+
+    def details(self, namespace: str, namespaces: Collection[str], now_s: float) -> RobotDetails:
+        """
+        Return the details of a robot, with the warnings of all nodes in and below its namespace.
+
+        :param namespaces: of all robots, since one may be inside another.
+        """
+        own = namespace.rstrip('/') + '/'
+        inner = tuple(
+            each + '/' for each in namespaces if each.startswith(own) and each != namespace
+        )
+        below = [
+            reports
+            for key, reports in self._reports.items()
+            if f'{key}/'.startswith(own) and not f'{key}/'.startswith(inner)
+        ]
+        warnings = sorted(
+            (each for reports in below for each in reports.warnings.values()),
+            key=lambda each: -each.last_s,
+        )
+        # Lasting warnings repeat, so an order by their last arrival would change all the time.
+        shown = sorted(warnings[:WARNINGS_MAX], key=lambda each: -each.first_s)
+        reports = self._reports.get(namespace.rstrip('/')) or _Reports()
+        clock = reports.clock
+        return RobotDetails(
+            version=reports.version,
+            range_m=reports.range_m if now_s - reports.worker_s <= SILENT_S else None,
+            capabilities=reports.capabilities,
+            clock_s=clock[0] + now_s - clock[1] if clock and now_s - clock[1] <= SILENT_S else None,
+            warnings=tuple(
+                WarningLine(
+                    each.node.removeprefix(own),
+                    each.severity,
+                    each.text,
+                    now_s - each.first_s,
+                    now_s - each.last_s,
+                )
+                for each in shown
+            ),
+            warnings_left_out=len(warnings) - len(shown) + sum(each.dropped for each in below),
+        )
+
+
+def _fraction(text: str) -> float | None:
+    try:
+        number = float(text)
+    except ValueError:
+        return None
+    return number if 0.0 <= number <= 1.0 else None
