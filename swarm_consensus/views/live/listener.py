@@ -76,6 +76,10 @@ class Listener:
 
     # -- for other threads -------------------------------------------------------------------------
 
+    def attach(self, extend: Callable[[Node], object]) -> None:
+        """Call a function with the node on the listener's thread, to add subscriptions."""
+        self._executor.create_task(lambda: extend(self._node))
+
     def look(self) -> SwarmView:
         """
         Return the current snapshot.

@@ -26,6 +26,7 @@ from swarm_consensus.client import (
 )
 from swarm_consensus.core.client.values import with_stamp
 from swarm_consensus.core.decisions.types import Decision, Level
+from swarm_consensus.views.console import feed
 from swarm_consensus.views.live import server
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.server import HEADERS, PAGE, Dashboard, Settings, plotly_file
@@ -89,7 +90,7 @@ def talk(
             raise RobotNotFoundError('nobody answers')
         return await asked(made_up)
 
-    dashboard._clients.ask = ask  # type: ignore[method-assign]
+    dashboard._context.clients.ask = ask  # type: ignore[method-assign]
     dashboard._stop_clients.ask = ask  # type: ignore[method-assign]
     dashboard._stop_clients.connect = made_up.connected.append  # type: ignore[method-assign]
     made_up.dashboard = dashboard
@@ -188,7 +189,7 @@ def test_pictures_keep_coming_to_all_that_look() -> None:
 
 
 def test_viewers_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(server, 'VIEWERS_MAX', 2)
+    monkeypatch.setattr(feed, 'VIEWERS_MAX', 2)
 
     async def question(client: TestClient, _: MadeUp) -> None:
         await client.ws_connect('/api/live')
@@ -348,10 +349,10 @@ def test_the_stop_button_connects_early_and_needs_neither_other_clients_nor_the_
     async def question(client: TestClient, made_up: MadeUp) -> None:
         async with client.ws_connect('/api/live') as viewer:
             await viewer.receive_json()
-        await made_up.dashboard._feeding
+        await made_up.dashboard._feed._feeding
         assert set(made_up.connected) == {f'/{made_up.leader}'}
         made_up.fleet = SimpleNamespace(stop=stop)
-        made_up.dashboard._clients.ask = made_up.look = broken  # type: ignore[method-assign]
+        made_up.dashboard._context.clients.ask = made_up.look = broken  # type: ignore[method-assign]
         async with client.post('/api/stop', json={}, headers=WITH_TOKEN) as response:
             assert (await response.json())['status'] == 'DECIDED'
 

@@ -1,0 +1,1 @@
+"""The panels of the dashboard; `views/live/server.py` lists them."""

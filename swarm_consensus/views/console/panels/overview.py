@@ -1,0 +1,70 @@
+"""Panel for the headline, the findings, the robots and the newest decisions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from swarm_consensus.views.console.panel import Collections, Panel
+from swarm_consensus.views.text import headline, network
+from swarm_consensus.views.values import DecisionLine, RobotRow, SwarmView
+
+DECISIONS_MAX = 20
+# Fields of `RobotRow` that stay the same while nothing happens.
+ROBOT_FIELDS = (
+    *('robot', 'heard', 'state', 'role', 'part', 'leader', 'has_quorum', 'lost', 'health'),
+    *('sees', 'blind', 'apart', 'admission', 'problem', 'diagnosed'),
+)
+
+
+class OverviewPanel(Panel):
+    """Serves the collections `swarm`, `findings`, `robots` and `decisions`."""
+
+    def collections(self, view: SwarmView) -> Collections:
+        """Return the collections."""
+        newest = sorted(view.decisions, key=lambda line: line.time_ns)[-DECISIONS_MAX:]
+        return {
+            'swarm': {'': self._swarm(view)},
+            'findings': {':'.join(each.identity): each for each in view.findings},
+            'robots': {row.robot: _robot(row) for row in view.robots},
+            'decisions': {_decision_id(line): _decision(line) for line in newest},
+        }
+
+    def _swarm(self, view: SwarmView) -> Mapping[str, object]:
+        return {
+            'swarm': view.swarm,
+            'headline': headline(view),
+            'leader': view.leader,
+            'term': view.term,
+            'has_quorum': view.has_quorum,
+            'quorum_size': view.quorum_size,
+            'stops': view.stops,
+            'alarms': view.alarms,
+            'network': network(view),
+            'other_swarms': view.other_swarms,
+            'in_process': self.context.in_process,
+            'decisions_left_out': max(0, len(view.decisions) - DECISIONS_MAX),
+        }
+
+
+def _robot(row: RobotRow) -> Mapping[str, object]:
+    silent_s = None if row.heard or row.age_s < 0 else round(row.age_s)
+    return {name: getattr(row, name) for name in ROBOT_FIELDS} | {'silent_s': silent_s}
+
+
+def _decision_id(line: DecisionLine) -> str:
+    return f'{line.subject}@{line.revision}/{line.status}/{line.level}/{line.choice}'
+
+
+def _decision(line: DecisionLine) -> Mapping[str, object]:
+    return {
+        'time_s': round(line.time_ns / 1e9, 3),
+        'subject': line.subject,
+        'choice': line.choice,
+        'revision': line.revision,
+        'confidence': line.confidence,
+        'level': line.level,
+        'status': line.status,
+        'proposer': line.proposer,
+        'voters': line.voters,
+        'reason': line.reason,
+    }

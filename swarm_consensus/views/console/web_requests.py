@@ -1,0 +1,44 @@
+"""Parsing of the dashboard's requests, and its JSON responses."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from aiohttp import web
+import msgspec
+
+from swarm_consensus.core.base.json_text import json_text
+
+
+def json_response(content: object) -> web.Response:
+    """Return a JSON response; dataclasses become objects and non-finite numbers null."""
+    return web.json_response(text=json_text(msgspec.to_builtins(content)))
+
+
+def refusal(kind: type[web.HTTPException], reason: str) -> web.HTTPException:
+    """Return an HTTP error to raise; the page shows its reason."""
+    return kind(text=json_text({'error': reason}), content_type='application/json')
+
+
+async def request_fields(request: web.Request, **kinds: type) -> dict[str, Any]:
+    """
+    Return the fields of the JSON object in a request.
+
+    :param kinds: allowed fields and their types; `float` also accepts an integer.
+    """
+    if request.content_type != 'application/json':
+        raise refusal(web.HTTPUnsupportedMediaType, 'send application/json')
+    try:
+        fields = await request.json()
+    except ValueError as error:
+        raise refusal(web.HTTPBadRequest, f'that is no JSON: {error}') from None
+    if not isinstance(fields, dict):
+        raise refusal(web.HTTPBadRequest, 'send a JSON object')
+    for name, given in fields.items():
+        if name not in kinds:
+            known = ', '.join(kinds)
+            raise refusal(web.HTTPBadRequest, f"there is no field '{name}', but {known}")
+        # JavaScript writes 1.0 as 1.
+        if type(given) is not kinds[name] and (type(given), kinds[name]) != (int, float):
+            raise refusal(web.HTTPBadRequest, f"'{name}' must be of type {kinds[name].__name__}")
+    return fields
