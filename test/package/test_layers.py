@@ -61,7 +61,7 @@ PURE = re.compile(
 )
 # Modules that may import ROS or each other.
 WITH_ROS = re.compile(
-    r'(cli|client|examples|operations|views\.live|inference\.node|simulation\.(node|gazebo))\b'
+    r'(cli|client|examples|operations|views\.(live|console)|inference\.node|simulation\.(node|gazebo))\b'
     r'|core\.(ros|node|link|client|cli)\b'
     r'|features\.(\w+\.(node|client|cli)|tasks\.worker|agents\.(assistant|cameras))\b'
 )

@@ -26,8 +26,6 @@ VIEWERS_MAX = 64
 # A viewer that is unresponsive for this many seconds is disconnected.
 HEARTBEAT_S = 10.0
 
-_log = logging.getLogger(__name__)
-
 
 @dataclass(slots=True, eq=False)
 class _Viewer:
@@ -109,7 +107,7 @@ class ViewerFeed:
                 await self._update()
             except Exception:
                 # An open socket would make old data look current.
-                _log.exception('cannot observe the swarm')
+                logging.getLogger(__name__).exception('cannot observe the swarm')
                 await self._disconnect(WSCloseCode.INTERNAL_ERROR)
             spent_s = time.monotonic() - began_s
             await asyncio.sleep(max(self._period_s - spent_s, self._period_s / 2))
@@ -147,7 +145,7 @@ class ViewerFeed:
                 name = type(panel).__name__
                 if name not in self._failed:
                     self._failed.add(name)
-                    _log.exception('%s has failed', name)
+                    logging.getLogger(__name__).exception('%s has failed', name)
                 text = f'a part of this page is missing, because {name} failed with {error!r}'
                 finding = Finding('dashboard-failed', text, 'report this bug', Severity.ERROR)
                 part = encoded({'findings': {name: finding}})
