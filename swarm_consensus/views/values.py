@@ -224,6 +224,9 @@ class TaskLine:
 
     :param robots: robots that are working on it, or last did.
     :param place_m: location of the task.
+    :param index: log index of its last change, and `revision` the number of its changes.
+    :param added_s: Unix time at which the observer saw it being added; None if it did not.
+    :param since_s: Unix time at which the observer saw it get this status; None if it did not.
     """
 
     task: str
@@ -231,11 +234,21 @@ class TaskLine:
     robots: tuple[str, ...]
     reason: str
     place_m: tuple[float, float, float] = (0.0, 0.0, 0.0)
+    revision: int = 0
+    index: int = 0
+    failures: int = 0
+    added_s: float | None = None
+    since_s: float | None = None
+
+    @property
+    def ended(self) -> bool:
+        """Whether the status is final."""
+        return self.status in ('DONE', 'FAILED', 'CANCELLED', 'EXPIRED')
 
 
 @value
 class MissionLine:
-    """The state of a mission, according to the queried robot."""
+    """The state of a mission, according to the queried robot; times are as in `TaskLine`."""
 
     mission: str
     name: str
@@ -243,21 +256,35 @@ class MissionLine:
     worker: str
     under_way: tuple[str, ...]
     reason: str
+    run: int = 1
+    history_length: int = 0
+    parent: str = ''
+    cancel_requested: bool = False
+    added_s: float | None = None
+    since_s: float | None = None
+
+    @property
+    def ended(self) -> bool:
+        """Whether the status is final."""
+        return self.status in ('COMPLETED', 'FAILED', 'CANCELLED')
 
 
 @value
 class WorkView:
     """
-    Tasks and missions, as reported by one robot.
+    All tasks and missions of one robot: running ones first, then waiting ones, then ended ones.
 
     :param robot: the queried robot; '' if none has been queried yet.
-    :param problem: why there is no newer response; '' if it is up to date.
+    :param problem: why the lists are incomplete or out of date; '' if they are not.
+    :param task_counts: number of tasks by status; `mission_counts` is the same for missions.
     """
 
     robot: str = ''
     tasks: tuple[TaskLine, ...] = ()
     missions: tuple[MissionLine, ...] = ()
     problem: str = ''
+    task_counts: Mapping[str, int] = field(default_factory=dict)
+    mission_counts: Mapping[str, int] = field(default_factory=dict)
 
 
 @value

@@ -1,7 +1,7 @@
 """
 Observer that subscribes to a swarm's topics on the caller's node and builds snapshots.
 
-It is passive: it subscribes to the public topics and queries one robot for tasks and missions.
+It is passive: it subscribes to the public topics and follows one robot's tasks and missions.
 Robots are discovered by their topic types, so renamed topics and other namespaces also work.
 """
 
@@ -21,9 +21,8 @@ from nav_msgs.msg import Odometry
 from rclpy.clock import Clock, ClockType
 from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
-from rclpy.task import Future
 
-from swarm_consensus.client import MissionList, ObjectList, SwarmClient, TaskList
+from swarm_consensus.client import ObjectList, SwarmClient
 from swarm_consensus.core.node.consensus_diagnostics import Sighted, sighted
 from swarm_consensus.core.ros.convert import (
     decision_from_message,
@@ -35,12 +34,14 @@ from swarm_consensus.msg import Belief, Decision, RadioStatus, StopState, SwarmS
 from swarm_consensus.views.detectors import Detectors
 from swarm_consensus.views.live.graph import topics_of
 from swarm_consensus.views.live.stage_statuses import stage_status
+from swarm_consensus.views.live.work_follower import WorkFollower
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.places import Place
-from swarm_consensus.views.values import MissionLine, ObjectLine, SwarmView, TaskLine, WorkView
+from swarm_consensus.views.values import ObjectLine, SwarmView, WorkView
 
 LOOK_AROUND_S = 0.5
 ASK_S = 1.0
+WORK_S = 0.25
 ANSWER_S = 3.0
 # Maximum number of buffered decisions from a robot whose swarm is different or still unknown.
 EARLY_MAX = 100
@@ -147,9 +148,7 @@ class SwarmObserver:
         self._stations: dict[str, _Station] = {}
         self._subscriptions: list[Any] = []
         self._asked: SwarmClient | None = None
-        self._waiting = 0
-        self._work = WorkView()
-        self._problems = {'tasks': '', 'missions': ''}
+        self._work = WorkFollower(node, self._on_work)
         # Keyed by (swarm, robot), for all swarms.
         self._sights: dict[tuple[str, str], Sighted] = {}
         self._detectors = Detectors()
@@ -160,6 +159,7 @@ class SwarmObserver:
         self._timers = [
             node.create_timer(LOOK_AROUND_S, lambda: self._look_around(), clock=clock),
             node.create_timer(ASK_S, lambda: self._ask(), clock=clock),
+            node.create_timer(WORK_S, lambda: self._work.step(), clock=clock),
         ]
         self._hear(DiagnosticArray, '/diagnostics', self._on_diagnostics, _MANY)
 
@@ -170,6 +170,7 @@ class SwarmObserver:
             self._node.destroy_timer(self._timers.pop())
         while self._subscriptions:
             self._node.destroy_subscription(self._subscriptions.pop())
+        self._work.close()
         if self._asked is not None:
             self._asked.close()
             self._asked = None
@@ -265,7 +266,8 @@ class SwarmObserver:
                 return
             self._swarm = max(sorted(running), key=running.__getitem__)
             self._picture.clear()
-            self._work = WorkView()
+            self._work.close()
+            self._work = WorkFollower(self._node, self._on_work)
 
     def _subscribe(self, station: _Station, topic: str, kind: Any) -> None:
         receive: Callable[[Any], None] = {
@@ -295,6 +297,7 @@ class SwarmObserver:
             self._swarm = self._swarm or status.swarm
             if station.swarm != self._swarm:
                 return
+            self._work.on_status(status)
             seen = self._sights.get((status.swarm, status.robot))
             if seen is not None:
                 status = replace(
@@ -392,12 +395,13 @@ class SwarmObserver:
     # -- tasks and missions ------------------------------------------------------------------------
 
     def _ask(self) -> None:
-        """Query one robot, preferably the leader, unless a response is still pending."""
-        if self._waiting or self._closed:
+        """Follow the work and the objects of one robot, preferably the leader."""
+        if self._closed:
             return
         robot = self.look().to_ask
         namespace = self.namespace_of(robot)
         if not namespace:
+            self._work.close()
             return
         if self._asked is None or self._asked.namespace != namespace:
             if self._asked is not None:
@@ -407,11 +411,10 @@ class SwarmObserver:
             with self._lock:
                 self._picture.tell_objects(())
             self._asked.objects.on_map(self._on_map)
-        self._waiting = 2
-        tasks = self._asked.tasks.list(ended=True, timeout=ANSWER_S)
-        tasks.add_done_callback(lambda call: self._on_answer(robot, 'tasks', call))
-        missions = self._asked.missions(timeout=ANSWER_S)
-        missions.add_done_callback(lambda call: self._on_answer(robot, 'missions', call))
+        if self._work.robot != robot or self._work.client is not self._asked:
+            key = next(key for key, each in self._stations.items() if each.namespace == namespace)
+            topics = topics_of(self._node, key.rpartition(':')[2], namespace)
+            self._work.follow(robot, self._asked, topics)
 
     def _on_map(self, found: ObjectList) -> None:
         # Objects in a different frame would be drawn at wrong positions.
@@ -419,48 +422,15 @@ class SwarmObserver:
         with self._lock:
             self._picture.tell_objects(_object_lines(found) if fits else ())
 
-    def _on_answer(self, robot: str, what: str, call: Future[Any]) -> None:
-        self._waiting -= 1
-        if call.cancelled():
-            return
-        # Always retrieve the exception, or Python warns about it when the client is closed.
-        error = call.exception()
-        if self._closed:
-            return
-        answer = None if error is not None else call.result()
-        work = replace(self._work, robot=robot)
-        if answer is None or not answer.status.answered:
-            # Keep the last known data and report the problem.
-            self._problems[what] = str(error) if answer is None else answer.reason
-        elif isinstance(answer, TaskList):
-            self._problems[what] = ''
-            work = replace(work, tasks=_task_lines(answer))
-        else:
-            self._problems[what] = ''
-            work = replace(work, missions=_mission_lines(answer))
-        problems = dict.fromkeys(filter(None, self._problems.values()))
-        self._work = replace(work, problem='; '.join(problems))
+    def _on_work(self, work: WorkView) -> None:
         with self._lock:
-            self._picture.tell_work(self._work)
+            self._picture.tell_work(work)
 
 
 def _place(message: Point | WorkerState) -> Place | None:
     """Return the position in a message, or None if it is not finite."""
     place = (message.x, message.y, message.z)
     return place if all(math.isfinite(each) for each in place) else None
-
-
-def _task_lines(answer: TaskList) -> tuple[TaskLine, ...]:
-    return tuple(
-        TaskLine(
-            each.task,
-            each.status.name,
-            each.holders or each.robots,
-            each.reason,
-            (each.x, each.y, each.z),
-        )
-        for each in answer.tasks
-    )
 
 
 def _object_lines(found: ObjectList) -> tuple[ObjectLine, ...]:
@@ -475,18 +445,4 @@ def _object_lines(found: ObjectList) -> tuple[ObjectLine, ...]:
             each.voters,
         )
         for each in found.objects
-    )
-
-
-def _mission_lines(answer: MissionList) -> tuple[MissionLine, ...]:
-    return tuple(
-        MissionLine(
-            each.mission,
-            each.name,
-            each.status.name,
-            each.worker,
-            each.under_way,
-            each.reason or each.error,
-        )
-        for each in answer.missions
     )

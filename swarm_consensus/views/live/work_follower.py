@@ -1,0 +1,250 @@
+"""
+Follows the tasks and missions of one robot: subscribes to their events, then reads all pages.
+
+Everything is read again when events may be missing: after a gap, a reboot, an installed snapshot or
+a change of the robot. Some losses leave no trace, such as a forgotten mission or the last event
+before a pause. So the copy is also checked at a low rate, but only if the robot's log has grown.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping
+import math
+import time
+from typing import Any, Generic
+
+from rclpy.node import Node
+
+from swarm_consensus.client import (
+    MissionList,
+    MissionReport,
+    SwarmClient,
+    SwarmClientError,
+    TaskState,
+)
+from swarm_consensus.core.client.watches import NO_EVENTS
+from swarm_consensus.core.ros.qos import reliable_qos
+from swarm_consensus.core.ros.same_fields import from_message
+from swarm_consensus.core.runtime.events import RobotStatus
+from swarm_consensus.features.missions.client.pages import MissionPages
+from swarm_consensus.features.missions.client.values import report_from
+from swarm_consensus.msg import MissionState
+from swarm_consensus.msg import TaskState as TaskStateMessage
+from swarm_consensus.views.values import MissionLine, TaskLine, WorkView
+from swarm_consensus.views.work import Line, MissionCopy, TaskCopy, WorkCopy, work_view
+
+ANSWER_S = 5.0
+EVENTS_DEPTH = 1000
+# Minimum pause between reads.
+RETRY_S = 1.0
+# Delay of the first check. The robot, or a station, may match the subscription after the read.
+SETTLE_S = 3.0
+# Pause between later checks. A line has about 100 bytes, so checks cost at most 0.5 kB/s.
+CHECK_S = 15.0
+CHECK_PER_LINE_S = 0.2
+NOT_HEARD = 'no robot is heard'
+
+# Returns all lines, and a note if the robot cannot list them all.
+_Read = Callable[[SwarmClient], Awaitable[tuple[list[Line], str]]]
+
+
+class _Feed(Generic[Line]):
+    """The copy of the tasks or of the missions, and the schedule of its reads."""
+
+    def __init__(
+        self, copy: WorkCopy[Line], read: _Read[Line], convert: Callable[[Any], Line]
+    ) -> None:
+        self._copy: WorkCopy[Line] = copy
+        self._read: _Read[Line] = read
+        self._convert: Callable[[Any], Line] = convert
+        self.problem = ''
+        # The robot of the last read, even if that failed.
+        self.robot = ''
+        self._reading = False
+        self._in_sync = False
+        self._resyncs = 0
+        self._index = 0
+        self._read_s = -math.inf
+        self._check_s = SETTLE_S
+
+    def resync(self) -> None:
+        self._in_sync = False
+        self._resyncs += 1
+
+    def on_event(self, message: Any) -> None:
+        try:
+            line = self._convert(message)
+        except ValueError:
+            # The read fails in the same way, and reports the cause.
+            self.resync()
+            return
+        # A robot that has just booted publishes old changes again.
+        if self._copy.add_event(line, time.time() if self._in_sync else None):
+            self.resync()
+
+    def step(self, node: Node, client: SwarmClient, robot: str, applied_index: int) -> None:
+        waited_s = time.monotonic() - self._read_s
+        check = applied_index != self._index and waited_s >= self._check_s
+        if not self._reading and waited_s >= RETRY_S and (check or not self._in_sync):
+            self._reading = True
+            assert node.executor is not None
+            node.executor.create_task(self._refresh, client, robot, applied_index)
+
+    async def _refresh(self, client: SwarmClient, robot: str, applied_index: int) -> None:
+        resyncs, lines = self._resyncs, None
+        self._copy.begin_read()
+        try:
+            lines, problem = await self._read(client)
+        except (SwarmClientError, ValueError) as error:
+            problem = str(error)
+        # After a resync during the read, its pages may be of another boot, robot or swarm.
+        current = resyncs == self._resyncs
+        self._copy.end_read(lines if current else None)
+        if current:
+            later_s = max(CHECK_S, CHECK_PER_LINE_S * len(self._copy))
+            self._check_s = later_s if self._in_sync else SETTLE_S
+            self.robot, self.problem = robot, problem
+            self._in_sync, self._index = lines is not None, applied_index
+        self._read_s, self._reading = time.monotonic(), False
+
+
+class WorkFollower:
+    """
+    Follows the tasks and missions of one swarm; call its methods in the callbacks of `node`.
+
+    :param publish: called with each new snapshot.
+    :ivar robot: the followed robot, which `client` asks; '' if there is none.
+    """
+
+    def __init__(self, node: Node, publish: Callable[[WorkView], None]) -> None:
+        self._node = node
+        self._publish = publish
+        self._task_copy, self._mission_copy = TaskCopy(), MissionCopy()
+        self._tasks = _Feed(
+            self._task_copy, _read_tasks, lambda each: _task_line(from_message(TaskState, each))
+        )
+        self._missions = _Feed(
+            self._mission_copy, _read_missions, lambda each: _mission_line(report_from(each))
+        )
+        self._subscriptions: list[Any] = []
+        self.client: SwarmClient | None = None
+        self.robot = ''
+        self._status: RobotStatus | None = None
+        self._view = WorkView()
+
+    def follow(self, robot: str, client: SwarmClient, topics: Mapping[str, str]) -> None:
+        """
+        Switch to a robot. The old lines stay until it has answered.
+
+        :param topics: types of the robot's topics by name, in case that they are renamed.
+        """
+        self.close()
+        self.robot, self.client = robot, client
+        renamed = {kind.rpartition('/')[2]: topic for topic, kind in topics.items()}
+        for kind, name, receive in (
+            (TaskStateMessage, 'task_events', self._tasks.on_event),
+            (MissionState, 'mission_events', self._missions.on_event),
+        ):
+            topic = renamed.get(kind.__name__, f'{client.namespace.rstrip("/")}/{name}')
+            self._subscriptions.append(
+                self._node.create_subscription(
+                    kind, topic, receive, reliable_qos(EVENTS_DEPTH), event_callbacks=NO_EVENTS
+                )
+            )
+
+    def close(self) -> None:
+        """Stop following the robot; the lines stay and are marked as out of date."""
+        while self._subscriptions:
+            self._node.destroy_subscription(self._subscriptions.pop())
+        self.robot, self.client, self._status = '', None, None
+        self._resync()
+
+    def on_status(self, status: RobotStatus) -> None:
+        """Check the status of any robot for a reboot or a snapshot, which have no events."""
+        if status.robot != self.robot:
+            return
+        before, self._status = self._status, status
+        if before is not None and (
+            status.incarnation != before.incarnation
+            or status.first_index > max(before.first_index, before.applied_index + 1)
+        ):
+            self._resync()
+
+    def step(self) -> None:
+        """Start the reads that are due, and publish the changes since the last step."""
+        if self.client is not None:
+            index = 0 if self._status is None else self._status.applied_index
+            self._tasks.step(self._node, self.client, self.robot, index)
+            self._missions.step(self._node, self.client, self.robot, index)
+        # The view names a robot only when both lists were read, so that "no tasks" is true.
+        robot = self._missions.robot and self._tasks.robot
+        problems = dict.fromkeys(filter(None, (self._tasks.problem, self._missions.problem)))
+        problem = NOT_HEARD if robot and self.client is None else '; '.join(problems)
+        changed = self._task_copy.changed or self._mission_copy.changed
+        if changed or (robot, problem) != (self._view.robot, self._view.problem):
+            self._view = work_view(robot, self._task_copy, self._mission_copy, problem)
+            self._publish(self._view)
+
+    def _resync(self) -> None:
+        self._tasks.resync()
+        self._missions.resync()
+
+
+async def _read_tasks(client: SwarmClient) -> tuple[list[TaskLine], str]:
+    lines: list[TaskLine] = []
+    while True:
+        after = lines[-1].task if lines else ''
+        page = await client.tasks.list(after=after, ended=True, timeout=ANSWER_S)
+        if not page.status.answered:
+            raise SwarmClientError(page.reason)
+        lines += map(_task_line, page.tasks)
+        if not (page.more and page.tasks):
+            return lines, ''
+
+
+async def _read_missions(client: SwarmClient) -> tuple[list[MissionLine], str]:
+    cut = False
+
+    async def ask(first: int) -> MissionList:
+        nonlocal cut
+        page = await client.missions(first=first, timeout=ANSWER_S)
+        if not page.status.answered:
+            raise SwarmClientError(page.reason)
+        cut = page.more
+        return page
+
+    pages = MissionPages(ask)
+    lines: list[MissionLine] = []
+    more = True
+    while more:
+        reports, more = await pages.read(lines[-1].mission if lines else '') or ((), False)
+        lines += map(_mission_line, reports)
+    return lines, f'its release lists only the first {len(lines)} missions' if cut else ''
+
+
+def _task_line(state: TaskState) -> TaskLine:
+    return TaskLine(
+        state.task,
+        state.status.name,
+        state.holders or state.robots,
+        state.reason,
+        (state.x, state.y, state.z),
+        state.revision,
+        state.index,
+        state.failures,
+    )
+
+
+def _mission_line(report: MissionReport) -> MissionLine:
+    return MissionLine(
+        report.mission,
+        report.name,
+        report.status.name,
+        report.worker,
+        report.under_way,
+        report.reason or report.error,
+        report.run,
+        report.history_length,
+        report.parent,
+        report.cancel_requested,
+    )
