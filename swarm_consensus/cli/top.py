@@ -3,15 +3,27 @@
 from __future__ import annotations
 
 import argparse
+from contextlib import suppress
+import io
 import os
+import signal
 import sys
 import time
 from typing import TYPE_CHECKING
 
+import msgspec
+from rich.console import Console, Group
+from rich.live import Live
+
+from swarm_consensus.cli._support.keyboard import keyboard
 from swarm_consensus.cli.asking import add_file_arguments
+from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.cli.arguments import seconds
+from swarm_consensus.core.cli.printing import print_json, unescaped
 from swarm_consensus.core.cli.silence import silence_hint
-from swarm_consensus.views.text import NO_ROBOT, render
+from swarm_consensus.views.text import NO_ROBOT
+from swarm_consensus.views.top.report import render
+from swarm_consensus.views.top.screen import TopScreen
 from swarm_consensus.views.values import SwarmView
 
 if TYPE_CHECKING:
@@ -25,6 +37,8 @@ LISTEN_S, LISTEN_MAX_S = 3.0, 10.0
 AWAY = ('left', 'dead')
 # Width to use when the output is not a terminal.
 WIDTH = 140
+# The longest time until the screen follows a new size of the terminal.
+REDRAW_S = 0.5
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -45,6 +59,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help=f'listen for {LISTEN_S:g} s ({LISTEN_MAX_S:g} s if a robot is missing), print once '
         'and exit; the default if the output is not a terminal',
     )
+    parser.add_argument(
+        '--json', action='store_true', help='like --once, but print the snapshot as JSON'
+    )
 
 
 def run(arguments: argparse.Namespace) -> int:
@@ -55,31 +72,51 @@ def run(arguments: argparse.Namespace) -> int:
     # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
     # Imported late, so that `swarm --help` does not wait for ROS.
-    from rich.console import Console, Group
-    from rich.live import Live
-    from rich.text import Text
-
     from swarm_consensus.views.live.listener import Listener
 
     console, hint = Console(), silence_hint(arguments.described)
+    terminal = sys.stdout.isatty()
     with Listener(arguments.swarm) as listener:
-        if arguments.once or not console.is_terminal:
-            snapshot = _listen(listener)
-            if not snapshot.swarm:
-                there = ', '.join(snapshot.other_swarms)
-                others = f'there are: {there}' if there else hint
-                print(f'{NO_ROBOT}; {others}', file=sys.stderr)
-                return 1
-            if not console.is_terminal:
-                console = Console(width=WIDTH)
-            console.print(render(snapshot))
+        if terminal and not (arguments.once or arguments.json or console.is_dumb_terminal):
+            _watch(listener, console, hint, arguments.period)
             return 0
-        with Live(console=console, screen=True, auto_refresh=False) as live:
-            while True:
+        snapshot = _listen(listener)
+    if not snapshot.swarm:
+        print(f'{NO_ROBOT}; {_advice(snapshot, hint)}', file=sys.stderr)
+        return 1
+    if arguments.json:
+        print_json(json_text(msgspec.to_builtins(snapshot)))
+    else:
+        (console if terminal else Console(width=WIDTH)).print(render(snapshot))
+    return 0
+
+
+def _advice(snapshot: SwarmView, hint: str) -> str:
+    """Return what to check if no robot is heard."""
+    return f'there are: {", ".join(snapshot.other_swarms)}' if snapshot.other_swarms else hint
+
+
+def _watch(listener: Listener, console: Console, hint: str, period_s: float) -> None:
+    """Show the interactive screen until the user quits."""
+    # Exit by an exception, so that the terminal is restored.
+    signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
+    if isinstance(stdout := unescaped(sys.stdout), io.TextIOWrapper):
+        # Escapes for characters that the terminal cannot encode would make lines too long.
+        stdout.reconfigure(errors='replace')
+    screen, due_s = TopScreen(console, listener.look()), 0.0
+    with (
+        suppress(EOFError),
+        keyboard() as read_keys,
+        Live(console=console, screen=True, auto_refresh=False) as live,
+    ):
+        while not screen.ended:
+            if time.monotonic() >= due_s:
                 snapshot = listener.look()
-                below = () if snapshot.swarm else (Text(hint),)
-                live.update(Group(render(snapshot), *below), refresh=True)
-                time.sleep(arguments.period)
+                screen.update(snapshot, _advice(snapshot, hint))
+                due_s = time.monotonic() + period_s
+            live.update(Group(*screen.lines()), refresh=True)
+            for key in read_keys(min(REDRAW_S, max(0.0, due_s - time.monotonic()))):
+                screen.press(key)
 
 
 def _listen(listener: Listener) -> SwarmView:

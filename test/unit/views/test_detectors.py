@@ -13,7 +13,7 @@ from swarm_testing.virtual_swarm import Swarm
 from swarm_consensus.inference.node import detector_status
 from swarm_consensus.views.detectors import Detectors, StageStatus
 from swarm_consensus.views.picture import Picture
-from swarm_consensus.views.text import render
+from swarm_consensus.views.top.report import render
 from swarm_consensus.views.values import DetectorRow, DetectorState
 
 NODE = '/r1/inference_node'

@@ -14,7 +14,8 @@ from swarm_consensus.cli.members import describe
 from swarm_consensus.core.runtime.events import Peer, PeerLink, RadioStatus
 from swarm_consensus.core.transport.budget import wire_bytes
 from swarm_consensus.views.picture import SECOND, Picture
-from swarm_consensus.views.text import LINKS_SHOWN, budget, network, render
+from swarm_consensus.views.text import budget, network
+from swarm_consensus.views.top.report import LINKS_SHOWN, render
 
 RING = 'abcdef'
 

@@ -11,7 +11,8 @@ from swarm_testing.pictured import look
 from swarm_testing.virtual_swarm import LABELS, Swarm, policy
 
 from swarm_consensus.views.picture import Picture
-from swarm_consensus.views.text import budget, headline, network, render
+from swarm_consensus.views.text import budget, headline, network
+from swarm_consensus.views.top.report import render
 from swarm_consensus.views.values import MissionLine, ObjectLine, SwarmView, TaskLine, WorkView
 
 

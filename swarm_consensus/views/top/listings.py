@@ -1,0 +1,319 @@
+"""The tables of `swarm top` as data, with the most important rows first."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+import math
+from typing import NamedTuple
+
+from rich.text import Text
+
+from swarm_consensus.core.decisions.belief_health import listed
+from swarm_consensus.core.health.finding import Severity
+from swarm_consensus.views.findings import alarm_lines
+from swarm_consensus.views.text import budget, network, plain, sight, styled
+from swarm_consensus.views.values import (
+    DecisionLine,
+    DetectorRow,
+    DetectorState,
+    LinkRow,
+    MissionLine,
+    ObjectLine,
+    RobotRow,
+    SubjectView,
+    SwarmView,
+    TaskLine,
+)
+
+_STYLES = {'alive': 'green', 'suspect': 'yellow', 'dead': 'red', 'left': 'dim', 'unknown': 'dim'}
+# Ordered from worst to best.
+_DETECTOR_STYLES = {
+    DetectorState.FAILED: 'red',
+    DetectorState.WARNING: 'yellow',
+    DetectorState.WAITING: 'yellow',
+    DetectorState.WORKING: 'green',
+}
+# The statuses of tasks and missions that have not ended, in the order in which they are shown.
+_ACTIVE = ('NONDETERMINISTIC', 'RUNNING', 'STARTED', 'STOPPING', 'AWARDED', 'OPEN')
+_RANKS = {status: rank for rank, status in enumerate(_ACTIVE)}
+_BAR = 12
+
+# A `str` is untrusted and is sanitized when it is drawn; a `Text` comes from `styled`.
+Cell = str | Text
+
+
+class ListingRow(NamedTuple):
+    """
+    A row of a table.
+
+    :param key: identifies the row from one snapshot to the next.
+    :param cells: the content by column; a missing cell is empty.
+    :param robots: the robots whose pages show the row.
+    """
+
+    key: str
+    cells: dict[str, Cell]
+    style: str = ''
+    robots: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Listing:
+    """
+    A table.
+
+    :param columns: the cells to show; rows may have more, which show when a row is opened.
+    :param unlisted: the number of further rows that the snapshot does not hold.
+    """
+
+    title: str
+    columns: tuple[str, ...]
+    rows: Sequence[ListingRow]
+    unlisted: int = 0
+
+    def showing(self, *columns: str) -> Listing:
+        """Return the table with other columns."""
+        return replace(self, columns=columns)
+
+
+def cell_text(cell: Cell) -> Text:
+    """Return a cell as sanitized text."""
+    return styled(cell) if isinstance(cell, str) else cell
+
+
+def robots(view: SwarmView) -> Listing:
+    """Return the robots, by name."""
+    rows = [_robot(row, '') for row in view.robots]
+    columns = 'robot', 'state', 'sees', 'part', 'role', 'quorum', 'term', 'commit', 'applied'
+    return Listing('robots', (*columns, 'sends'), rows)
+
+
+def _robot(row: RobotRow, doing: str) -> ListingRow:
+    state = row.state if row.heard or row.age_s < 0 else f'{row.state}, {row.age_s:.0f} s ago'
+    if row.health:
+        state += ', slow'
+    if row.problem:
+        state += ', no progress'
+    cells: dict[str, Cell] = {
+        'robot': styled(row.robot, 'bold' if row.role == 'leader' and row.heard else ''),
+        'state': styled(state, 'red' if row.problem else _STYLES[row.state]),
+        'doing': doing,
+        'sees': sight(row),
+        'part': row.part,
+        'role': row.role.replace('_', '-'),
+    }
+    if row.age_s >= 0:
+        cells |= {
+            'quorum': 'yes' if row.has_quorum else 'NO',
+            'term': str(row.term),
+            'commit': str(row.commit_index),
+            'applied': str(row.applied_index),
+            # This cell shrinks in favour of the others and never wraps.
+            'sends': Text(plain(budget(row)), no_wrap=True, overflow='ellipsis'),
+        }
+    return ListingRow(row.robot, cells, '' if row.heard else 'dim', (row.robot,))
+
+
+def links(found: Iterable[LinkRow]) -> Listing:
+    """Return the measured links, in the given order."""
+    rows = []
+    for row in found:
+        name = f'{row.robot}->{row.peer}'
+        cells: dict[str, Cell] = {
+            'link': name,
+            'loss out': '-' if row.loss_out is None else f'{100 * row.loss_out:.0f} %',
+            'loss in': '-' if row.loss_in is None else f'{100 * row.loss_in:.0f} %',
+            'round trip': '-' if row.round_trip_s is None else f'{1e3 * row.round_trip_s:.1f} ms',
+            'lag': '-' if row.lag is None else str(row.lag),
+            'problem': row.problem and styled(row.problem, 'red'),
+        }
+        rows.append(ListingRow(name, cells, robots=(row.robot,)))
+    return Listing('links', ('link', 'loss out', 'loss in', 'round trip', 'lag', 'problem'), rows)
+
+
+def detectors(found: Iterable[DetectorRow]) -> Listing:
+    """Return the detectors; those with problems come first."""
+    rows, order = [], list(_DETECTOR_STYLES)
+    for row in sorted(found, key=lambda row: order.index(row.state)):
+        name, style = f'{row.robot}/{row.node}', _DETECTOR_STYLES[row.state]
+        detects = styled(row.detections or '-', 'bold')
+        if row.old_s is not None:
+            detects = styled(f'{row.old_s:.0f} s ago: {row.detections}', 'dim')
+        cells: dict[str, Cell] = {
+            'detector': name,
+            'model': row.model,
+            'state': styled(row.state.value, style),
+            'images/s': '-' if row.rate_hz is None else f'{row.rate_hz:g}',
+            'detects': detects,
+            'problem': styled(row.problem, style),
+        }
+        rows.append(ListingRow(name, cells, robots=(row.robot,)))
+    columns = 'detector', 'model', 'state', 'images/s', 'detects', 'problem'
+    return Listing('detectors', columns, rows)
+
+
+def _answer(says: str, choice: Cell, share: float) -> dict[str, Cell]:
+    bar = '\N{FULL BLOCK}' * round(max(0.0, min(1.0, share)) * _BAR)
+    return {'says': says, 'answer': choice, 'p': f'{share:.2f}', '': bar}
+
+
+def subjects(found: Iterable[SubjectView], repeat: bool = True) -> Listing:
+    """
+    Return the subjects, each with its beliefs below it.
+
+    :param repeat: name the subject in every row, for tables that scroll or are filtered.
+    """
+    rows = []
+    for each in found:
+        answer = each.answer
+        cells: dict[str, Cell] = {'says': 'the swarm', 'answer': styled('no answer', 'dim')}
+        if answer is not None:
+            status = answer.status if each.at_one else f'{answer.status}, NOT ALL THE SAME'
+            cells = _answer('the swarm', styled(answer.choice, 'bold'), answer.confidence)
+            cells['level'] = answer.level
+            cells['status'] = styled(status, 'green' if each.at_one else 'red')
+        rows.append(ListingRow(each.subject, {'subject': styled(each.subject, 'bold'), **cells}))
+        subject: dict[str, Cell] = {'subject': each.subject if repeat else ''}
+        if each.together:
+            best = max(range(len(each.together)), key=each.together.__getitem__)
+            cells = subject | _answer('beliefs together', each.labels[best], each.together[best])
+            rows.append(ListingRow(f'{each.subject} together', cells))
+        for belief in each.beliefs:
+            cells = subject | _answer(belief.robot, belief.choice, belief.confidence)
+            cells['status'] = f'{belief.age_s:.0f} s old{", NOT AS MOST" if belief.apart else ""}'
+            style = 'yellow' if belief.apart else '' if belief.fresh else 'dim'
+            key = f'{each.subject} of {belief.robot}'
+            rows.append(ListingRow(key, cells, style, (belief.robot,)))
+    return Listing('subjects', ('subject', 'says', 'answer', 'p', '', 'level', 'status'), rows)
+
+
+def decisions(found: Sequence[DecisionLine]) -> Listing:
+    """Return the decisions, the newest first."""
+    rows = []
+    for line in reversed(found):
+        good = line.status == 'DECIDED'
+        reason = f'{line.status}: {line.reason}' if line.reason and not good else line.status
+        cells: dict[str, Cell] = {
+            'time': f'{datetime.fromtimestamp(line.time_ns / 1e9):%H:%M:%S}',
+            'subject': line.subject,
+            'choice': styled(line.choice, 'bold'),
+            'p': f'{line.confidence:.2f}' if line.choice else '',
+            'status': styled(reason, 'green' if good else 'yellow'),
+            'voters': ', '.join(line.voters) or line.proposer,
+            'known': f'by {len(line.known_by)}',
+            'level': line.level,
+            'index': str(line.index or ''),
+        }
+        rows.append(ListingRow(f'{line.subject} {line.time_ns} {line.index}', cells))
+    columns = 'time', 'subject', 'choice', 'p', 'status', 'voters', 'known', 'level', 'index'
+    return Listing('decisions', columns, rows)
+
+
+def _rank(line: TaskLine | MissionLine) -> int:
+    return _RANKS.get(line.status, len(_RANKS))
+
+
+def tasks(view: SwarmView) -> Listing:
+    """Return the tasks: running ones, then open ones, then those that have ended."""
+    rows = [
+        ListingRow(
+            each.task,
+            {
+                'task': each.task,
+                'status': each.status,
+                'robots': ', '.join(each.robots),
+                'reason': each.reason,
+            },
+            '' if each.status in _RANKS else 'dim',
+            each.robots,
+        )
+        for each in sorted(view.work.tasks, key=_rank)
+    ]
+    return Listing('tasks', ('task', 'status', 'robots', 'reason'), rows)
+
+
+def missions(view: SwarmView) -> Listing:
+    """Return the missions; those that have ended come last."""
+    rows = [
+        ListingRow(
+            each.mission,
+            {
+                'mission': each.mission,
+                'code': each.name,
+                'status': each.status,
+                'worker': each.worker,
+                'under way': '; '.join(each.under_way),
+                'reason': each.reason,
+            },
+            '' if each.status in _RANKS else 'dim',
+            (each.worker,),
+        )
+        for each in sorted(view.work.missions, key=_rank)
+    ]
+    return Listing('missions', ('mission', 'code', 'status', 'worker', 'under way', 'reason'), rows)
+
+
+def objects(found: Iterable[ObjectLine]) -> Listing:
+    """Return the objects that the robots know."""
+    rows = []
+    for each in found:
+        speed = math.hypot(*each.velocity_mps)
+        cells: dict[str, Cell] = {
+            'object': each.id,
+            'label': styled(each.label or '?', 'bold'),
+            'p': f'{each.probability:.2f}',
+            'x, y, z': ', '.join(f'{x:.2f}' for x in each.place_m),
+            'm/s': f'{speed:.2f}' if speed else '',
+            'seen by': ', '.join(each.voters),
+        }
+        rows.append(ListingRow(each.id, cells))
+    return Listing('objects', ('object', 'label', 'p', 'x, y, z', 'm/s', 'seen by'), rows)
+
+
+def work_problem(view: SwarmView) -> list[str]:
+    """Return a line that says why tasks and missions are out of date, if they are."""
+    work = view.work
+    line = f'{work.robot} tells nothing of its tasks and missions: {work.problem}'
+    return [line] if work.problem else []
+
+
+def notes(view: SwarmView) -> list[str]:
+    """Return lines about conditions that are no faults."""
+    lines = []
+    if view.legacy:
+        cause = f'older release or format_max: {listed(view.legacy)}'
+        lines.append(f'every frame goes to all robots ({cause})')
+    if view.other_swarms:
+        lines.append(f'also on this domain: {", ".join(view.other_swarms)} (--swarm)')
+    return lines
+
+
+def _remark(level: str, text: str, style: str) -> ListingRow:
+    return ListingRow(text, {'level': level, 'finding': text}, style)
+
+
+def findings(view: SwarmView) -> Listing:
+    """Return everything that is wrong: alarms such as stops, errors, warnings, then notes."""
+    summarized = set(alarm_lines(view.findings))
+    rows = [_remark('alarm', line, 'red') for line in view.alarms if line not in summarized]
+    if not any(row.heard for row in view.robots):
+        text = 'no robot is heard: check this connection, or run `swarm doctor`'
+        rows.insert(0, _remark('alarm', text, 'red'))
+    for each in view.findings:
+        cells: dict[str, Cell] = {
+            'level': each.severity.value,
+            'finding': f'{listed(each.robots)}: {each.text}' if each.robots else each.text,
+            'fix': each.fix,
+            'code': each.code,
+            'robots': ', '.join(each.robots),
+        }
+        style = 'red' if each.severity is Severity.ERROR else 'yellow'
+        rows.append(ListingRow(' '.join(each.identity), cells, style, each.robots))
+    rows += [_remark('warning', line, 'yellow') for line in network(view) + work_problem(view)]
+    if unchecked := [row.robot for row in view.robots if row.heard and not row.diagnosed]:
+        text = f'no diagnostics from {listed(unchecked)}: findings may be missing'
+        rows.append(_remark('note', text, 'dim'))
+    rows += [_remark('note', line, 'dim') for line in notes(view)]
+    return Listing('findings', ('level', 'finding', 'fix', 'code'), rows)
