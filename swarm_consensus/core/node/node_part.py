@@ -44,8 +44,8 @@ class PartContext:
     :param group: callback group for callbacks that wait for the runtime and may overlap.
     :param failed: stops the node after an unexpected error; thread-safe.
     :param taps: taps on the node's own publishers; they apply to parts created later.
-    :param remember: callbacks that store memories for parts created later; empty if recall is
-        disabled.
+    :param remember: callbacks that store memories for parts created later; empty without recall.
+    :param map_observers: called with each `object_map` and a function that returns its sources.
     :param audit: the event log's function that writes the stream `audit`; empty on a shared link.
     :param format_in_force: returns the format that the swarm currently uses; thread-safe.
     :param link_problems: returns what impairs the link, given the robots that are reachable; for
@@ -64,6 +64,7 @@ class PartContext:
     failed: Callable[[Exception], None]
     taps: TopicTaps = field(default_factory=TopicTaps)
     remember: list[Callable[[Any], None]] = field(default_factory=list)
+    map_observers: list[Callable[[bytes, Any], None]] = field(default_factory=list)
     audit: list[Callable[[bytes, Callable[[str], None]], None]] = field(default_factory=list)
     format_in_force: Callable[[], int] = lambda: 1
     link_problems: Callable[[Sequence[str]], tuple[str, ...]] = lambda _heard: ()

@@ -20,7 +20,8 @@ from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.ros.convert import decision_from_message
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.storage.files import Folder
-from swarm_consensus.features.event_log.node.trail import EvidenceRecord, StepRecord, without_votes
+from swarm_consensus.features.event_log.node.trail import StepRecord, without_votes
+from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord
 from swarm_consensus.features.event_log.protocol.records import Reason, StreamRecord
 from swarm_consensus.features.event_log.store.errors import StreamError
 from swarm_consensus.features.event_log.store.reading import StreamReader

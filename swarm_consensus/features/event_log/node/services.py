@@ -41,7 +41,7 @@ from swarm_consensus.features.event_log.settings import (
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
 if TYPE_CHECKING:
-    from swarm_consensus.features.event_log.node.streams import StreamStore
+    from swarm_consensus.features.event_log.node.streams import Sources, StreamStore
 
 FOLDER = 'streams'
 # Interval for checking for new publishers and for object map changes.
@@ -80,13 +80,11 @@ class StreamServices(NodePart):
         self._played = self._resolved('play')
         self._keeps_trail = bool(context.values['event_streams'])
         self._sees = self._keeps_trail and self._config.objects
-        self._newest_map: deque[tuple[bytes, int]] = deque(maxlen=1)
+        self._newest_map: deque[tuple[bytes, Sources, int]] = deque(maxlen=1)
         self._taps = context.taps
         if self._sees:
-            self._taps.add(
-                self._node.resolve_topic_name('object_map'),
-                lambda _, serialized: self._newest_map.append((serialized, time.time_ns())),
-                listens=False,
+            context.map_observers.append(
+                lambda data, sources: self._newest_map.append((data, sources, time.time_ns()))
             )
         for topic in self._topics:
             self._taps.add(topic, self._taker(topic))

@@ -68,42 +68,49 @@ WAIT_S_MAX = 10.0
 ACKS_S = 4.0
 
 Fill = Callable[[Any], None]
+# Returns the robots' reports on each object of a map, as further fields of its record.
+Sources = Callable[[], Mapping[str, Mapping[str, Any]]]
 
 
 class ObjectRecords:
     """Compares each map with the last recorded state of its objects."""
 
     def __init__(self) -> None:
-        # Last recorded state and frame, by object ID.
-        self._written: dict[str, tuple[MapObject, str]] = {}
+        # Last recorded state, frame and sources, by object ID.
+        self._written: dict[str, tuple[MapObject, str, Mapping[str, Any]]] = {}
 
-    def append(self, serialized: bytes, time_ns: int) -> RecordAppend:
+    def append(self, serialized: bytes, sources: Sources, time_ns: int) -> RecordAppend:
         """Return a record for each changed object in an ObjectMap, if any."""
         message = deserialize_message(serialized, ObjectMap)
         frame, records = message.header.frame_id, []
+        by_object = sources()
         for each in message.objects:
-            if event := self._change(each, frame):
-                self._written[each.id] = (each, frame)
-                records.append(_record(event, each, frame, time_ns))
+            state = (each, frame, by_object[each.id])
+            if event := self._change(*state):
+                self._written[each.id] = state
+                records.append(_record(event, *state, time_ns))
         for name in sorted(self._written.keys() - {each.id for each in message.objects}):
             records.append(_record('gone', *self._written.pop(name), time_ns))
         return RecordAppend(tuple(records))
 
-    def _change(self, now: MapObject, frame: str) -> str:
+    def _change(self, now: MapObject, frame: str, sources: Mapping[str, Any]) -> str:
         if now.id not in self._written:
             return 'appeared'
-        before, frame_before = self._written[now.id]
-        if _identity(now) != _identity(before):
+        before, frame_before, sources_before = self._written[now.id]
+        if _identity(now, sources) != _identity(before, sources_before):
             return 'changed'
         far = math.dist((now.x, now.y, now.z), (before.x, before.y, before.z)) >= MOVED_M
         return 'moved' if far or frame != frame_before else ''
 
 
-def _identity(thing: MapObject) -> object:
-    return thing.labels[:1], thing.level, thing.status, thing.aliases
+def _identity(thing: MapObject, sources: Mapping[str, Any]) -> object:
+    labels = [(each['robot'], each['label']) for each in sources['reports']]
+    return thing.labels[:1], thing.level, thing.status, thing.aliases, labels, sources['denied_by']
 
 
-def _record(event: str, thing: MapObject, frame: str, time_ns: int) -> NewRecord:
+def _record(
+    event: str, thing: MapObject, frame: str, sources: Mapping[str, Any], time_ns: int
+) -> NewRecord:
     fields = {
         'event': event,
         'id': thing.id,
@@ -114,6 +121,7 @@ def _record(event: str, thing: MapObject, frame: str, time_ns: int) -> NewRecord
         'voters': thing.voters,
         'frame': frame,
         'position': (thing.x, thing.y, thing.z),
+        **sources,
     }
     return NewRecord(msgspec.json.encode(fields), OBJECTS, thing.id, time_ns)
 
@@ -144,7 +152,7 @@ class StreamStore:
     ) -> None:
         self._topics = topics
         self._failed = failed
-        self._robot = config.robot
+        self._config = config
         self._objects = ObjectRecords()
         self._players: list[Player] = []
         self._copies = {name: each.copies for name, each in settings.items()}
@@ -223,7 +231,7 @@ class StreamStore:
         if isinstance(news, StepsNotification):
             self._worker.keep('mission_steps', partial(steps_append, news, time_ns))
         else:
-            self._worker.keep('evidence', partial(evidence_append, news, self._robot, time_ns))
+            self._worker.keep('evidence', partial(evidence_append, news, self._config, time_ns))
 
     def keep_audit(self, record: bytes, time_ns: int, done: Callable[[str], None]) -> None:
         """Queue an audit record; `done` gets '' once it is on the disk, or why it may not be."""
@@ -234,9 +242,9 @@ class StreamStore:
         append = RecordAppend((NewRecord(record, AUDIT_CHANNEL, published_ns=time_ns),))
         self._worker.append(AUDIT, append, tell, wait_s=AUDIT_OPEN_S)
 
-    def keep_map(self, serialized: bytes, time_ns: int) -> None:
+    def keep_map(self, serialized: bytes, sources: Sources, time_ns: int) -> None:
         """Queue the changes in an object map for writing."""
-        self._worker.keep('objects', partial(self._objects.append, serialized, time_ns))
+        self._worker.keep('objects', partial(self._objects.append, serialized, sources, time_ns))
 
     def play(self, node: Node, stream: str, topic: str, speed: float) -> None:
         """Publish the messages of a stream on a topic, until `close`."""

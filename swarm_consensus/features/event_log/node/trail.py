@@ -8,8 +8,15 @@ from typing import Any
 import msgspec
 
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.decisions.types import Decision, Level, Status, Vote
+from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.decisions.types import Decision, Vote
+from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.features.event_log.messages import EvidenceNotification, StepsNotification
+from swarm_consensus.features.event_log.protocol.evidence import (
+    EvidenceRecord,
+    PolicyRecord,
+    VoteRecord,
+)
 from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend
 from swarm_consensus.features.missions.engine.texts import describe
 from swarm_consensus.features.missions.protocol.events import Event
@@ -18,43 +25,12 @@ EVIDENCE = Channel('/evidence', 'json')
 STEPS = Channel('/mission_steps', 'json')
 # A model may have a thousand labels; keep only this many of the likeliest, plus the choice.
 LABELS_MAX = 3
+# Further robots without evidence are only counted.
+MISSING_MAX = 10
 # Exceeds the number of events in any run.
 _RUN_NUMBERS = 1 << 20
 # An event has at most one of these fields, which hold JSON.
 _PAYLOADS = ('input', 'result', 'payload', 'value')
-
-
-@value
-class VoteRecord:
-    """One robot's belief: probabilities by label, highest first."""
-
-    robot: str
-    weight: float
-    probabilities: dict[str, float]
-
-
-@value
-class EvidenceRecord:
-    """
-    A decision as in msg/Decision.msg, and its evidence as in `EvidenceNotification`.
-
-    :param robot: robot that wrote the record.
-    """
-
-    subject: str
-    revision: int
-    choice: str
-    confidence: float
-    level: Level
-    status: Status
-    index: int
-    proposer: str
-    voters: tuple[str, ...]
-    robots: int
-    reason: str
-    robot: str = ''
-    votes: tuple[VoteRecord, ...] = ()
-    exact: bool = False
 
 
 @value
@@ -83,10 +59,29 @@ def without_votes(decision: Decision) -> EvidenceRecord:
     )
 
 
-def evidence_append(news: EvidenceNotification, robot: str, time_ns: int) -> RecordAppend:
+def evidence_append(
+    news: EvidenceNotification, config: RuntimeConfig, time_ns: int
+) -> RecordAppend:
     """Return the append request that records a decision."""
-    votes = tuple([_vote(each, news.labels, news.decision.choice) for each in news.votes])
-    record = replace(without_votes(news.decision), robot=robot, votes=votes, exact=news.exact)
+    decision = news.decision
+    policy = Policies(config.policies).find(decision.subject)
+    assert policy is not None
+    # With averaging, only the number of voters is known.
+    missing = sorted({*config.robots} - {*decision.voters}) if decision.voters else []
+    record = replace(
+        without_votes(decision),
+        robot=config.robot,
+        votes=tuple([_vote(each, news.labels, decision.choice) for each in news.votes]),
+        exact=news.exact,
+        policy=PolicyRecord(
+            *(policy.fusion, policy.confidence, policy.quorum, policy.deadline_ns / 1e9),
+            *(policy.gossip, policy.half_life_ns / 1e9),
+        ),
+        missing=tuple(missing[:MISSING_MAX]),
+        missing_count=len(missing)
+        if decision.voters
+        else max(0, len(config.robots) - decision.robots),
+    )
     return RecordAppend((NewRecord(msgspec.json.encode(record), EVIDENCE, published_ns=time_ns),))
 
 

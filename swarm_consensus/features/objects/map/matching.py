@@ -103,6 +103,7 @@ class Matched:
     :param places: positions of all objects, [objects, 3], in m.
     :param spread: per-axis standard deviation of these positions.
     :param doubts: robots whose reports are partly or fully ignored.
+    :param denials: the denials that count.
     """
 
     association: Association
@@ -113,6 +114,7 @@ class Matched:
     places: Floats
     spread: Floats
     doubts: tuple[Doubt, ...]
+    denials: Denials
 
 
 def match(
@@ -177,6 +179,7 @@ def match(
         together.positions,
         spread,
         (*doubts, *wrong.values()),
+        believed,
     )
 
 

@@ -369,6 +369,10 @@ class ObjectMap:
         matched = self._match()
         return None if matched is None else matched.objects
 
+    def matched(self) -> Matched | None:
+        """Return the objects together with the tracks that they were fused from."""
+        return self._match()
+
     def taken_for(self) -> dict[int, int]:
         """Return the object ID claimed for each local track, by track number."""
         return {number: ids[0] for number, ids in self._ids.items() if ids}

@@ -60,7 +60,13 @@ from swarm_consensus.features.objects.perception.tracking import (
     TrackingSettings,
 )
 from swarm_consensus.features.objects.runtime.labels import Decided, ObjectLabels
-from swarm_consensus.features.objects.runtime.mapper import MAP, ObjectMapper, decision_request
+from swarm_consensus.features.objects.runtime.mapper import (
+    MAP,
+    MapperEffects,
+    ObjectMapper,
+    decision_request,
+)
+from swarm_consensus.features.objects.runtime.sources import object_sources
 from swarm_consensus.inference.node.camera_topic import camera_taker
 from swarm_consensus.inference.node.perception_diagnostics import PerceptionDiagnostics
 from swarm_consensus.inference.places.camera import Camera
@@ -157,7 +163,7 @@ class ObjectPart(NodePart):
         self._objects = self._advertise(Detection3DArray, 'objects', RELIABLE)
         self._object_map = self._advertise(ObjectMap, 'object_map', LATCHED)
         self._listeners, self._page_s = 0, 0.0
-        self._remember = context.remember
+        self._remember, self._map_observers = context.remember, context.map_observers
         if self._remember and values['memory_camera']:
             # Imported lazily so that other robots do not need an image library.
             from swarm_consensus.features.objects.node import thumbnails
@@ -322,7 +328,7 @@ class ObjectPart(NodePart):
             self._node.get_logger().info(text)
         for text in effects.warnings:
             self._node.get_logger().warning(text)
-        self._publish(effects.objects, mapper.frame, mapper.sharing.labels.decided)
+        self._publish(effects, mapper.frame, mapper.sharing.labels.decided)
         self._save(mapper, time.monotonic())
         if effects.subjects and self._node.executor is not None:
             self._node.executor.create_task(self._read, mapper.sharing.labels, effects.subjects)
@@ -332,8 +338,9 @@ class ObjectPart(NodePart):
                 for remember in self._remember:
                     remember(memory)
 
-    def _publish(self, objects: LikelyObjects | None, frame: str, decided: Decided) -> None:
+    def _publish(self, effects: MapperEffects, frame: str, decided: Decided) -> None:
         """Publish a changed map; the latched topic is rate-limited while it has no subscribers."""
+        objects = effects.objects
         before, self._listeners = self._listeners, self._objects.get_subscription_count()
         # Republish for a new subscriber even if nothing has changed.
         if objects is not None and (objects is not self._published or self._listeners > before):
@@ -347,7 +354,10 @@ class ObjectPart(NodePart):
             objects is not None and self._object_map.get_subscription_count()
         ):
             self._latched, self._latch_due_s = (objects, frame), now_s + LATCHED_S
-            self._object_map.publish(map_to_serialized(objects, frame, self._now_ns(), decided))
+            serialized = map_to_serialized(objects, frame, self._now_ns(), decided)
+            self._object_map.publish(serialized)
+            for observe in self._map_observers:
+                observe(serialized, partial(object_sources, effects.matched))
 
     def _save(self, mapper: ObjectMapper, now_s: float) -> None:
         self._memory.save(mapper.sharing.map.remembered(), now_s, mapper.sharing.map.frame)

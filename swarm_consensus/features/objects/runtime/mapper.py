@@ -23,7 +23,7 @@ from swarm_consensus.features.objects.landmarks.slam import SlamSettings
 from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.frames import MAP_FRAME, FrameName
 from swarm_consensus.features.objects.map.identities import Remembered
-from swarm_consensus.features.objects.map.matching import LikelyObjects
+from swarm_consensus.features.objects.map.matching import LikelyObjects, Matched
 from swarm_consensus.features.objects.map.object_map import SECOND, MapSettings
 from swarm_consensus.features.objects.messages import ObjectPageNotification, WidePagesNotification
 from swarm_consensus.features.objects.perception.detections import Detections
@@ -56,6 +56,7 @@ class MapperEffects:
     :param inputs: pages, label beliefs and object positions for the runtime. Pass them on before
         publishing `objects`: the runtime must know an object before a user requests a task at it.
     :param objects: the map; the same instance for as long as it is unchanged.
+    :param matched: the tracks behind `objects`.
     :param subjects: subjects to read with `decision_request`, for `sharing.labels.hear`.
     :param located: a new estimate of the robot's pose.
     :param transform: stamp and value of `map` -> `odom`, if it is due.
@@ -63,6 +64,7 @@ class MapperEffects:
 
     inputs: list[Input] = field(default_factory=list)
     objects: LikelyObjects | None = None
+    matched: Matched | None = None
     subjects: list[str] = field(default_factory=list)
     located: LocalizationResult | None = None
     transform: tuple[int, Alignment] | None = None
@@ -191,7 +193,8 @@ class ObjectMapper:
         while self._pages:
             sharing.receive(self._pages.popleft(), now_ns)
         effects.inputs += sharing.step(now_ns, now_s)
-        objects = effects.objects = sharing.map.objects()
+        matched = effects.matched = sharing.map.matched()
+        objects = effects.objects = None if matched is None else matched.objects
         if objects is not None and objects is not self._objects:
             # Warn once each time a robot is excluded from the map.
             doubts = {each.robot: each.reason for each in sharing.map.doubts()}

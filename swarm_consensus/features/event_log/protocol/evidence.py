@@ -1,0 +1,57 @@
+"""The records of the stream `evidence`, which are stored as JSON (docs/event-log.md)."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Gossip, Level, Status
+
+
+@value
+class VoteRecord:
+    """One robot's belief: probabilities by label, highest first."""
+
+    robot: str
+    weight: float
+    probabilities: dict[str, float]
+
+
+@value
+class PolicyRecord:
+    """The policy of a subject on the robot that wrote the record, as in `Policy`; times in s."""
+
+    fusion: str
+    confidence: float
+    quorum: int
+    deadline: float
+    gossip: Gossip
+    half_life: float
+
+
+@value
+class EvidenceRecord:
+    """
+    A decision as in msg/Decision.msg, and its evidence as in `EvidenceNotification`.
+
+    :param robot: robot that wrote the record.
+    :param policy: None in the records of older releases, which also lack the next two fields.
+    :param missing: the first robots of swarm.yaml that are not among the voters.
+    :param missing_count: the number of such robots, including those that are not named.
+    """
+
+    subject: str
+    revision: int
+    choice: str
+    confidence: float
+    level: Level
+    status: Status
+    index: int
+    proposer: str
+    voters: tuple[str, ...]
+    robots: int
+    reason: str
+    robot: str = ''
+    votes: tuple[VoteRecord, ...] = ()
+    exact: bool = False
+    policy: PolicyRecord | None = None
+    missing: tuple[str, ...] = ()
+    missing_count: int = 0
