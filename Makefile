@@ -42,20 +42,23 @@ help:  ## this list
 	@echo 'make <target> [ROS=jazzy] [PYTHON=/path/to/python3]'
 	@sed -n 's/^\([a-z-]*\):.*  ## \(.*\)$$/  \1|\2/p' Makefile | \
 		while IFS='|' read -r name text; do printf '%-13s %s\n' "$$name" "$$text"; done
+	@echo 'With DASHBOARD=1, each demo also shows its run in a browser.'
+
+WATCH = $(if $(filter-out 0,$(DASHBOARD)),--dashboard)
 
 demo:  ## five robots read road signs together; the leader is killed half-way
-	@$(SET_UP) demo
-	@$(BIN)/swarm demo
+	@$(SET_UP) demo $(if $(WATCH),view)
+	@$(BIN)/swarm demo $(WATCH)
 
 demo-search:  ## five robots with cameras search four rooms in a simulation, in one process
-	@$(SET_UP) demo sim
-	@$(BIN)/swarm sim --robots 5 --headless
+	@$(SET_UP) demo sim $(if $(WATCH),view)
+	@$(BIN)/swarm sim --robots 5 --headless $(WATCH)
 
 demo-gazebo: gazebo  ## three robots search in Gazebo; the leader is killed half-way (SEED=n, GUI=1)
-	@$(BIN)/swarm sim --gazebo $(if $(SEED),--seed $(SEED)) $(if $(filter-out 0,$(GUI)),--gui)
+	@$(BIN)/swarm sim --gazebo $(if $(SEED),--seed $(SEED)) $(if $(filter-out 0,$(GUI)),--gui) $(WATCH)
 
 gazebo:  ## install Gazebo from conda-forge into build/ (3 GB), unless this machine has one
-	@$(SET_UP) demo
+	@$(SET_UP) demo $(if $(WATCH),view)
 	@$(BIN)/python build_support/install_gazebo.py
 
 # Jazzy is tested where it differs: with real nodes. Style and the rooms below are the same.
@@ -138,7 +141,7 @@ docs:  ## build the manual as a site in build/docs; a warning is an error
 	@echo 'open build/docs/docs/index.html'
 
 bench:  ## figures as a table and in build/bench.json (ONLY=name for one of them)
-	@$(SET_UP) demo sim bench $(if $(DATA),scores)
+	@$(SET_UP) demo sim view bench $(if $(DATA),scores)
 	@$(BIN)/python -m bench
 
 set-up:  ## only set up the environment

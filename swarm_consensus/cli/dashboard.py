@@ -22,6 +22,7 @@ GROUP = 'watch'
 
 PORT = 8420
 TOKEN_VARIABLE = 'SWARM_DASHBOARD_TOKEN'
+NO_AIOHTTP = 'the dashboard needs aiohttp: pip install aiohttp plotly'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -66,7 +67,7 @@ def run(arguments: argparse.Namespace) -> int:
     try:
         import aiohttp  # noqa: F401
     except ImportError:
-        print('the dashboard needs aiohttp: pip install aiohttp plotly', file=sys.stderr)
+        print(NO_AIOHTTP, file=sys.stderr)
         return 2
     from swarm_consensus.views.live.access import Access, AccessError, token_from
 

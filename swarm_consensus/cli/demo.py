@@ -8,6 +8,7 @@ import signal
 import sys
 import time
 
+from swarm_consensus.cli._support.dashboard_flag import add_dashboard_flag, dashboard_command
 from swarm_consensus.core.cli.arguments import seconds
 
 GROUP = 'try'
@@ -24,6 +25,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--pace', type=seconds, default=0.1, help='seconds between two signs (default: 0.1)'
     )
+    add_dashboard_flag(parser)
     parser.add_argument('--seed', type=int, default=1, help='random seed (default: 1)')
     parser.add_argument(
         '--output',
@@ -50,7 +52,17 @@ def run(arguments: argparse.Namespace) -> int:
 
     from swarm_consensus.examples.demo.display import Display
     from swarm_consensus.examples.demo.report import plot, table
-    from swarm_consensus.examples.demo.show import DemoOptions, perform
+    from swarm_consensus.examples.demo.show import SWARM, DemoOptions, perform
+
+    programs = []
+    if arguments.dashboard:
+        try:
+            command, address = dashboard_command(SWARM)
+        except ValueError as error:
+            print(error, file=sys.stderr)
+            return 2
+        programs.append(command)
+        print(address, flush=True)
 
     # Turn SIGTERM into SystemExit, so that the context managers stop the child processes.
     before = signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
@@ -62,6 +74,7 @@ def run(arguments: argparse.Namespace) -> int:
         pace=arguments.pace,
         seed=arguments.seed,
         output=arguments.output.resolve(),
+        programs=tuple(programs),
     )
     try:
         with Display(console) as display:

@@ -9,9 +9,11 @@ import sys
 import tempfile
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli._support.dashboard_flag import add_dashboard_flag, dashboard_command
 from swarm_consensus.core.cli.arguments import file_name, seconds
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.processes.child_process import ProcessCommand
     from swarm_consensus.core.settings.swarm import Swarm
 
 GROUP = 'try'
@@ -39,6 +41,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help='like --ros, but in Gazebo; without a file, three robots search and the leader is '
         'killed',
     )
+    add_dashboard_flag(parser)
     parser.add_argument('--gui', action='store_true', help="with --gazebo: open Gazebo's window")
     for name, what in (('world', 'SDF world'), ('model', 'SDF robot'), ('bridge', 'bridge YAML')):
         parser.add_argument(
@@ -145,6 +148,15 @@ def _swarm(arguments: argparse.Namespace, file: str | Path) -> Swarm:
     return swarm.with_sections(simulation={**swarm.simulation, **changes})
 
 
+def _dashboard(arguments: argparse.Namespace, swarm: Swarm) -> list[ProcessCommand]:
+    """Return the dashboard's process if the flag is given, and print its address."""
+    if not arguments.dashboard:
+        return []
+    command, address = dashboard_command(swarm.name)
+    print(address, flush=True)
+    return [command]
+
+
 def _ros(arguments: argparse.Namespace) -> int:
     from swarm_consensus.cli.up import run_nodes
     from swarm_consensus.examples.demo.gazebo_search.plan import tour_command
@@ -165,7 +177,8 @@ def _ros(arguments: argparse.Namespace) -> int:
     problem = missing(render=SimulationSettings.from_values(values).camera_rate != 0.0)
     if problem:
         raise ValueError(problem)
-    return run_nodes(swarm, specs, programs=[tour_command(swarm)] if arguments.tasks else [])
+    tour = [tour_command(swarm)] if arguments.tasks else []
+    return run_nodes(swarm, specs, programs=[*tour, *_dashboard(arguments, swarm)])
 
 
 def _gazebo(arguments: argparse.Namespace) -> int:
@@ -189,7 +202,9 @@ def _gazebo(arguments: argparse.Namespace) -> int:
         else:
             plan = search.prepare_tour(*common) if arguments.tasks else prepare(*common)
         print('\n'.join(plan.notes), flush=True)
-        return run_nodes(swarm, plan.nodes, programs=plan.programs)
+        return run_nodes(
+            swarm, plan.nodes, programs=[*plan.programs, *_dashboard(arguments, swarm)]
+        )
 
 
 def _search(arguments: argparse.Namespace) -> int:

@@ -20,6 +20,7 @@ import yaml
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.domains import reserve_domain_id
 from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.processes.supervisor import Supervisor
@@ -30,6 +31,7 @@ from swarm_consensus.examples.demo.score import Sign, SignScore, fuse_centrally,
 from swarm_consensus.examples.demo.stage import Stage
 from swarm_consensus.examples.demo.views import look, scene_of, view_of
 
+SWARM = 'digits'
 # Generous timeouts, since the machine may be busy.
 READY_S = 120.0
 DECISION_S = 60.0
@@ -45,6 +47,7 @@ class DemoOptions:
     :param signs: number of signs to show; at least 4, to leave time for the kill and the restart.
     :param pace: pause between signs in seconds, for viewers.
     :param seed: seed for the data split, the training, the sign order and all views.
+    :param programs: further processes to run beside the robots, in their ROS domain.
     """
 
     robots: int
@@ -52,6 +55,7 @@ class DemoOptions:
     pace: float
     seed: int
     output: Path
+    programs: tuple[ProcessCommand, ...] = ()
 
 
 @value
@@ -94,7 +98,7 @@ class DemoOutcome:
 def swarm_yaml(options: DemoOptions, model: TrainedModel, domain_id: int) -> str:
     """Return the swarm.yaml of the demonstration, as a user would write it."""
     content = {
-        'swarm': 'digits',
+        'swarm': SWARM,
         'robots': options.robots,
         # Use UDP, because a process killed with -9 would leak its shared memory.
         'network': {'domain_id': domain_id, 'discovery': 'localhost', 'transport': 'udp'},
@@ -169,7 +173,8 @@ def _perform(
     with (
         log,
         Supervisor(
-            commands, on_line=lambda label, line: log.write(f'{label} | {line}\n')
+            [*commands, *options.programs],
+            on_line=lambda label, line: log.write(f'{label} | {line}\n'),
         ) as supervisor,
         Stage({robot.name: robot.namespace for robot in swarm.robots}) as stage,
     ):

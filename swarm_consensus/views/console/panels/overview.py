@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from swarm_consensus.views.console.panel import Collections, Panel
+from swarm_consensus.views.evidence.ids import decision_id
 from swarm_consensus.views.text import headline, network
 from swarm_consensus.views.values import DecisionLine, RobotRow, SwarmView
 
@@ -26,7 +27,7 @@ class OverviewPanel(Panel):
             'swarm': {'': self._swarm(view)},
             'findings': {':'.join(each.identity): each for each in view.findings},
             'robots': {row.robot: _robot(row) for row in view.robots},
-            'decisions': {_decision_id(line): _decision(line) for line in newest},
+            'decisions': {decision_id(line): _decision(line) for line in newest},
         }
 
     def _swarm(self, view: SwarmView) -> Mapping[str, object]:
@@ -49,10 +50,6 @@ class OverviewPanel(Panel):
 def _robot(row: RobotRow) -> Mapping[str, object]:
     silent_s = None if row.heard or row.age_s < 0 else round(row.age_s)
     return {name: getattr(row, name) for name in ROBOT_FIELDS} | {'silent_s': silent_s}
-
-
-def _decision_id(line: DecisionLine) -> str:
-    return f'{line.subject}@{line.revision}/{line.status}/{line.level}/{line.choice}'
 
 
 def _decision(line: DecisionLine) -> Mapping[str, object]:
