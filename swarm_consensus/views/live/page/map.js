@@ -1,5 +1,291 @@
-// The map page.
+// The map: the floor plan with robots, routes, tasks, objects and radio links.
 
-import { page } from './router.js';
+import { ApiError, mayChange, request, whyReadOnly } from './api.js';
+import { button, make, update } from './elements.js';
+import { counted } from './format.js';
+import { coordinates, legendEntries, sceneTables, stylesOf, unplacedNote } from './map_legend.js';
+import { isSame, paint } from './map_paint.js';
+import { buildScene } from './map_scene.js';
+import { prepare, readTheme } from './map_symbols.js';
+import { Viewport, ZOOM_STEP, enclose, steer } from './map_viewport.js';
+import { open, page, selected } from './router.js';
+import { collection, connected, watch } from './store.js';
+import { addTaskAt } from './work.js';
 
-page('map', 'Map', () => {});
+const KEYS = 'Arrow keys move the map, + and - zoom, 0 fits it, and Enter selects what is at its centre.';
+const EMPTY = 'Nothing has a position yet. Robots appear here when they take tasks, or publish '
+  + 'amcl_pose, pose, localization_pose or odom in the frame of the map.';
+const SCALE_PX = 110;
+const REACH_PX = 5;
+
+function corners({ x, y, yaw, width, height }) {
+  const [cos, sin] = [Math.cos(yaw), Math.sin(yaw)];
+  return [[0, 0], [width, 0], [0, height], [width, height]]
+    .map(([along, across]) => ({ x: x + cos * along - sin * across, y: y + sin * along + cos * across }));
+}
+
+class MapView {
+  #view = new Viewport();
+  #scene = buildScene({});
+  #notes = [];
+  #painted = [];
+  #floor = null;
+  #floorId = null;
+  #floorProblem = '';
+  // The view follows these bounds until the user moves it. They only grow, so that it stays calm.
+  #bounds = null;
+  #follows = true;
+  #showsLinks = true;
+  #hovered = null;
+  // The place or object at which a task is offered.
+  #offered = null;
+  // Entries stay in the legend, so that the map does not change its height again and again.
+  #styles = new Set();
+  #frame = 0;
+  #closed = new AbortController();
+  #theme;
+  #onAdd;
+  #parts;
+
+  constructor(element, onAdd) {
+    this.#onAdd = onAdd;
+    this.#build(element);
+    const { canvas, stage } = this.#parts;
+    const { signal } = this.#closed;
+    steer(canvas, this.#view, {
+      moved: () => this.#moved(),
+      fitted: () => this.#fit(),
+      picked: (at) => this.#pick(at),
+      hovered: (at) => this.#hover(at),
+    });
+    const resizes = new ResizeObserver(() => this.#paint());
+    resizes.observe(stage);
+    const unwatch = watch('floor', () => this.#loadFloor());
+    signal.onabort = () => {
+      resizes.disconnect();
+      unwatch();
+      cancelAnimationFrame(this.#frame);
+    };
+    // `resize` also reports a new pixel ratio.
+    for (const name of ['route', 'resize']) window.addEventListener(name, () => this.#redraw(), { signal });
+    matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => {
+      this.#theme = null;
+      this.#redraw();
+    }, { signal });
+  }
+
+  /** Show collections, each a Map or an object of items by id; `notes` are sentences below the map. */
+  show({ notes = [], ...collections }) {
+    this.#scene = buildScene(collections);
+    this.#notes = notes;
+    this.#grow();
+    this.#describe();
+    this.#redraw();
+  }
+
+  close() {
+    this.#closed.abort();
+  }
+
+  #build(element) {
+    const zoom = (factor) => () => {
+      this.#view.zoom(factor);
+      this.#moved();
+    };
+    const links = button('Links', () => {
+      this.#showsLinks = !this.#showsLinks;
+      links.ariaPressed = this.#showsLinks;
+      this.#redraw();
+    }, '', { 'aria-pressed': 'true', title: 'Show radio links' });
+    const lists = button('List', () => {
+      parts.list.hidden = !parts.list.hidden;
+      lists.ariaPressed = !parts.list.hidden;
+      this.#describe();
+    }, '', { 'aria-pressed': 'false', title: 'List what the map shows' });
+    const parts = {
+      canvas: make('canvas', '', 'map-canvas', { tabindex: 0, role: 'application' }),
+      tools: make('div', [
+        button('+', zoom(ZOOM_STEP), '', { 'aria-label': 'Zoom in' }),
+        button('−', zoom(1 / ZOOM_STEP), '', { 'aria-label': 'Zoom out' }),
+        button('Fit', () => this.#fit()), links, lists,
+      ], 'map-tools'),
+      scale: make('div', '', 'map-scale'),
+      crowd: make('div', '', 'map-crowd', { hidden: true }),
+      offer: make('div', '', 'map-offer', { hidden: true, role: 'status' }),
+      empty: make('p', EMPTY, 'map-empty'),
+      list: make('div', '', 'map-list stack', { hidden: true, tabindex: 0, role: 'group', 'aria-label': 'The map as a list' }),
+      legend: make('ul', '', 'map-legend', { 'aria-label': 'Legend' }),
+      notes: make('ul', '', 'map-notes'),
+    };
+    const { canvas, tools, scale, crowd, offer, empty, list, legend, notes } = parts;
+    const keys = [make('div', '', 'map-cross'), make('p', KEYS, 'map-keys', { 'aria-hidden': 'true' })];
+    parts.stage = make('div', [canvas, keys, empty, offer, tools, scale, crowd], 'map-stage');
+    parts.stage.onkeydown = (event) => {
+      if (event.key !== 'Escape' || !this.#offered) return;
+      event.preventDefault();
+      this.#offer(null);
+      canvas.focus();
+    };
+    element.append(make('div', [parts.stage, list, make('div', [legend, notes], 'map-footer')], 'map'));
+    this.#parts = parts;
+  }
+
+  async #loadFloor() {
+    const item = collection('floor').get('');
+    if (item?.id === this.#floorId) return;
+    this.#floorId = item?.id;
+    let [floor, problem] = [null, ''];
+    try {
+      if (item) floor = { ...item, image: await createImageBitmap(await (await request('/api/floor.png')).blob()) };
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      problem = `The floor plan did not load: ${error.message}.`;
+    }
+    if (item?.id !== this.#floorId) return;
+    // After a failure, the next connection tries again.
+    if (problem) this.#floorId = null;
+    this.#floor?.image.close();
+    [this.#floor, this.#floorProblem, this.#bounds] = [floor, problem, null];
+    this.#grow();
+    this.#describe();
+    this.#redraw();
+  }
+
+  #grow() {
+    const { robots, objects, tasks } = this.#scene;
+    // A mistyped task far away must not shrink the floor plan to a dot.
+    this.#bounds = enclose(this.#bounds, [...robots, ...objects, ...(this.#floor ? corners(this.#floor) : tasks)]);
+  }
+
+  #fit() {
+    [this.#bounds, this.#follows] = [null, true];
+    this.#grow();
+    this.#redraw();
+  }
+
+  #moved() {
+    this.#follows = false;
+    this.#redraw();
+  }
+
+  #markAt([x, y]) {
+    const distance = ({ at }) => Math.hypot(at[0] - x, at[1] - y);
+    // Of marks at one place, the top one wins.
+    const near = this.#painted.filter((item) => distance(item) <= item.radius + REACH_PX)
+      .reduce((best, item) => (best && distance(best) + REACH_PX < distance(item) ? best : item), null);
+    const hasLabelThere = ({ label }) => label && x >= label.left && x <= label.left + label.width
+      && y >= label.top && y <= label.top + label.height;
+    return (near ?? this.#painted.find(hasLabelThere))?.mark ?? null;
+  }
+
+  #hover(at) {
+    const mark = at && this.#markAt(at);
+    if (isSame(mark, this.#hovered)) return;
+    this.#hovered = mark;
+    this.#parts.canvas.classList.toggle('map-pointing', mark !== null);
+    this.#redraw();
+  }
+
+  #pick(at) {
+    const mark = this.#markAt(at);
+    const [x, y] = this.#view.toMap(...at).map((metres) => Math.round(metres * 100) / 100);
+    if (mark) {
+      this.#offer(mark.kind === 'object' && mayChange() ? { x: mark.x, y: mark.y, object: mark.id } : null);
+      open(mark.kind, mark.id);
+    } else {
+      this.#offer(this.#offered || !this.#bounds ? null : { x, y });
+    }
+  }
+
+  #offer(place) {
+    const { offer, canvas } = this.#parts;
+    this.#offered = this.#onAdd ? place : null;
+    offer.hidden = !this.#offered;
+    if (offer.hidden) return;
+    const add = button(place.object ? 'Add a task at this object' : 'Add a task here', () => {
+      this.#offer(null);
+      canvas.focus();
+      this.#onAdd(place.object ? { object: place.object } : place);
+    }, 'primary');
+    offer.replaceChildren(make('div', place.object ?? coordinates(place)), mayChange() ? add : make('div', whyReadOnly(), 'muted'));
+    this.#placeOffer();
+    if (!place.object) add.focus({ preventScroll: true });
+  }
+
+  #placeOffer() {
+    const { offer } = this.#parts;
+    const [x, y] = this.#view.toScreen(this.#offered.x, this.#offered.y);
+    const left = Math.max(4, Math.min(x - offer.offsetWidth / 2, this.#view.width - offer.offsetWidth - 4));
+    const top = y > offer.offsetHeight + 20 ? y - offer.offsetHeight - 14 : y + 14;
+    Object.assign(offer.style, { left: `${left}px`, top: `${top}px` });
+    offer.style.setProperty('--spot', `${x - left}px ${y - top}px`);
+  }
+
+  #describe() {
+    const { canvas, empty, list, notes } = this.#parts;
+    const { robots, tasks, objects, unplaced } = this.#scene;
+    const counts = `${counted(robots.length, 'robot')}, ${counted(tasks.length, 'task')} and ${counted(objects.length, 'object')}`;
+    canvas.ariaLabel = `Map with ${counts}. ${KEYS} The button List shows them as text.`;
+    empty.hidden = this.#bounds !== null;
+    const sentences = [...this.#notes, this.#floorProblem].filter(Boolean);
+    update(notes, unplacedNote(unplaced), sentences.map((text) => make('li', text)));
+    update(list, list.hidden ? null : sceneTables(this.#scene));
+    const known = this.#styles.size;
+    for (const style of stylesOf(this.#scene)) this.#styles.add(style);
+    if (this.#styles.size > known) this.#theme = null;
+  }
+
+  #redraw() {
+    if (!this.#closed.signal.aborted) this.#frame ||= requestAnimationFrame(() => this.#paint());
+  }
+
+  #paint() {
+    cancelAnimationFrame(this.#frame);
+    this.#frame = 0;
+    const { canvas, stage, tools, scale, crowd, legend } = this.#parts;
+    const view = Object.assign(this.#view, { width: stage.clientWidth, height: stage.clientHeight });
+    if (!view.width || !view.height) return;
+    if (!this.#theme) {
+      this.#theme = readTheme(stage);
+      legend.replaceChildren(...legendEntries(this.#theme, this.#styles));
+    }
+    if (this.#follows && this.#bounds) view.fit(this.#bounds);
+    const metres = view.roundLength(SCALE_PX);
+    update(scale, metres >= 1000 ? `${metres / 1000} km` : `${Number(metres.toPrecision(1))} m`);
+    scale.style.width = `${metres * view.scale}px`;
+    scale.hidden = !this.#bounds;
+    const { items, hidden } = paint(prepare(canvas, view.width, view.height), this.#theme, view, this.#scene, {
+      floor: this.#floor,
+      showsLinks: this.#showsLinks,
+      emphasized: [selected(), this.#hovered].filter(Boolean),
+      covered: [tools, scale, crowd].map((each) => (
+        { left: each.offsetLeft, top: each.offsetTop, width: each.offsetWidth, height: each.offsetHeight })),
+    });
+    this.#painted = items;
+    const unlabelled = items.filter(({ label }) => !label).length;
+    const missing = [unlabelled && counted(unlabelled, 'more label'), hidden && counted(hidden, 'more open task')];
+    crowd.hidden = !unlabelled && !hidden;
+    update(crowd, `Zoom in for ${missing.filter(Boolean).join(' and ')}`);
+    if (this.#offered) this.#placeOffer();
+  }
+}
+
+/**
+ * Fill an element with a map that has `show({poses, routes, objects, links, tasks, robots})` and
+ * `close()`. With `onAdd`, a click offers to add a task and passes {x, y} or {object} to it.
+ */
+export const createMap = (element, onAdd = null) => new MapView(element, onAdd);
+
+page('map', 'Map', (element) => {
+  const map = createMap(element, addTaskAt);
+  const names = ['poses', 'routes', 'objects', 'links', 'tasks', 'robots'];
+  const unwatch = watch([...names, 'map', 'work', 'connection'], () => {
+    const shown = Object.fromEntries(names.map((name) => [name, collection(name)]));
+    if (!connected) shown.poses = new Map([...shown.poses].map(([id, pose]) => [id, { ...pose, stale: true }]));
+    map.show({ ...shown, notes: collection('map').get('')?.notes });
+  });
+  return () => {
+    unwatch();
+    map.close();
+  };
+});

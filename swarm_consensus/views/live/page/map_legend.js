@@ -1,0 +1,70 @@
+// The text beside the canvas: the legend, and the list that says in words what the map shows.
+
+import { make, row, table } from './elements.js';
+import { LINES, SYMBOLS, drawEllipse, drawLine, drawSymbol, prepare } from './map_symbols.js';
+import { link } from './router.js';
+
+const ROWS_MAX = 100;
+const NAMES_MAX = 8;
+const SWATCH = [32, 18];
+
+export const coordinates = ({ x, y }) => `x ${x.toFixed(1)} m, y ${y.toFixed(1)} m`;
+
+/** Return the keys of the legend's entries that a scene needs. */
+export function stylesOf({ robots, tasks, objects, lines }) {
+  const styles = new Set([robots, tasks, objects, lines].flat().map(({ style }) => style));
+  if (objects.some(({ ellipse }) => ellipse)) styles.add('ellipse');
+  return styles;
+}
+
+export function legendEntries(theme, styles) {
+  const [width, height] = SWATCH;
+  const symbol = (style) => (pen) => {
+    const scale = Math.min(1, 8 / SYMBOLS[style].radius);
+    pen.scale(scale, scale);
+    drawSymbol(pen, theme, style, [width / 2 / scale, height / 2 / scale]);
+  };
+  const line = (style) => (pen) => drawLine(pen, theme, style, [[0, height / 2], [width, height / 2]]);
+  return [
+    ...Object.entries(SYMBOLS).map(([style, { title }]) => [style, title, symbol(style)]),
+    ['ellipse', '95 % region', (pen) => drawEllipse(pen, theme, [width / 2, height / 2], 13, 7, 0)],
+    ...Object.entries(LINES).map(([style, { title }]) => [style, title, line(style)]),
+  ].filter(([style]) => styles.has(style)).map(([, title, draw]) => {
+    const swatch = make('canvas', '', '', { 'aria-hidden': 'true' });
+    draw(prepare(swatch, width, height));
+    return make('li', [swatch, title]);
+  });
+}
+
+export function unplacedNote(names) {
+  if (!names.length) return null;
+  const links = names.slice(0, NAMES_MAX).map((name, number) => [number ? ', ' : '', link('robot', name)]);
+  const more = names.length > NAMES_MAX && ` and ${names.length - NAMES_MAX} more`;
+  return make('li', ['No position: ', links, more]);
+}
+
+function describe(mark) {
+  if (mark.kind === 'task') return mark.note;
+  if (mark.kind === 'object') return mark.ellipse ? `${mark.text}, within ${mark.ellipse[0]} m` : mark.text;
+  const heading = mark.yaw == null ? 'heading unknown' : `heading ${Math.round((mark.yaw * 180) / Math.PI)}°`;
+  return [mark.note, heading].filter(Boolean).join(', ');
+}
+
+function section(title, headings, items, cells) {
+  if (!items.length) return null;
+  const rows = items.slice(0, ROWS_MAX).map((item) => row(item.id ?? item.ends.join(' '), cells(item)));
+  const more = items.length > ROWS_MAX && make('p', `${items.length - ROWS_MAX} more are not listed.`, 'muted');
+  return make('div', [table(`${title} on the map`, headings, rows), more], '', { 'data-key': title });
+}
+
+export function sceneTables({ robots, tasks, objects, lines }) {
+  const cells = (mark) => [link(mark.kind, mark.id), coordinates(mark), describe(mark)];
+  const tables = [
+    section('Robots', ['Robot', 'Position', 'State'], robots, cells),
+    section('Tasks', ['Task', 'Position', 'State'], tasks, cells),
+    section('Objects', ['Object', 'Position', 'Label'], objects, cells),
+    section('Links', ['Link', 'Quality'], lines.filter(({ ends }) => ends),
+      ({ ends, style }) => [ends.join(' – '), LINES[style].title]),
+  ];
+  return tables.some(Boolean) ? tables : make('p', 'Nothing is on the map.', 'muted');
+}

@@ -1,0 +1,154 @@
+// Paints one frame of the map.
+
+import { LabelSpace } from './map_labels.js';
+import { SYMBOLS, TURN, drawEllipse, drawLine, drawSymbol } from './map_symbols.js';
+
+// Opacity of unknown space; views/fleet_map/floor.py uses the same one.
+const UNKNOWN_ALPHA = 26 / 255;
+const GRID_PX = 110;
+// Limits for the time that a frame takes. Zooming in shows the rest.
+const LABELS_MAX = 400;
+const OPEN_TASKS_MAX = 1500;
+// With more robots in view than this, their labels have only the name.
+const NOTES_MAX = 15;
+const LINE_PX = 15;
+const TEXT_MAX = 28;
+const LABEL_ORDER = ['troubled', 'stale', 'working', 'idle', 'decided', 'undecided', 'taken', 'open'];
+
+export const isSame = (one, other) => one?.kind === other?.kind && one?.id === other?.id;
+
+/** The image is a mask, so that the walls get the colour of the theme. The canvas must be empty. */
+function paintFloor(pen, theme, view, { image, x, y, yaw, width, height }) {
+  pen.save();
+  pen.globalAlpha = UNKNOWN_ALPHA;
+  pen.fillRect(0, 0, view.width, view.height);
+  pen.globalAlpha = 1;
+  pen.save();
+  pen.translate(...view.toScreen(x, y));
+  pen.rotate(-yaw);
+  const box = [0, -height * view.scale, width * view.scale, height * view.scale];
+  // Enlarged cells keep their edges; when they are reduced, thin walls must not vanish.
+  pen.imageSmoothingEnabled = box[2] * devicePixelRatio < image.width;
+  pen.imageSmoothingQuality = 'medium';
+  pen.clearRect(...box);
+  pen.drawImage(image, ...box);
+  pen.restore();
+  pen.globalCompositeOperation = 'source-in';
+  pen.fillStyle = theme['map-wall'];
+  pen.fillRect(0, 0, view.width, view.height);
+  pen.restore();
+}
+
+function paintGrid(pen, theme, view) {
+  const step = view.roundLength(GRID_PX) * view.scale;
+  const [left, top] = view.toScreen(0, 0).map((pixels) => pixels % step);
+  pen.save();
+  Object.assign(pen, { globalAlpha: 0.14, fillStyle: theme.edge });
+  for (let x = left; x < view.width; x += step) pen.fillRect(Math.round(x), 0, 1, view.height);
+  for (let y = top; y < view.height; y += step) pen.fillRect(0, Math.round(y), view.width, 1);
+  pen.restore();
+}
+
+function paintObjectDetails(pen, theme, view, { mark, at }) {
+  const [major, minor, angle] = mark.ellipse ?? [0, 0, 0];
+  if (major * view.scale > SYMBOLS.decided.radius) {
+    drawEllipse(pen, theme, at, major * view.scale, minor * view.scale, angle);
+  }
+  const [right, up] = mark.velocity ?? [0, 0];
+  if (!right && !up) return;
+  // The line ends where the object will be in a second.
+  pen.beginPath();
+  pen.moveTo(...at);
+  pen.lineTo(...view.toScreen(mark.x + right, mark.y + up));
+  Object.assign(pen, { strokeStyle: theme['map-object'], lineWidth: 2 });
+  pen.setLineDash([]);
+  pen.stroke();
+}
+
+/** Return one task for each square of the screen, with squares so large that not too many remain. */
+function thinned(tasks) {
+  for (let side = 4; ; side *= 1.5) {
+    const squares = new Map(tasks.map((each) => [
+      Math.floor(each.at[0] / side) * 65536 + Math.floor(each.at[1] / side), each]));
+    if (squares.size <= OPEN_TASKS_MAX) return [...squares.values()];
+  }
+}
+
+function shortened(text) {
+  const letters = [...text];
+  return letters.length > TEXT_MAX ? `${letters.slice(0, TEXT_MAX - 1).join('')}…` : text;
+}
+
+function paintLabel(pen, theme, space, item, withNote) {
+  const { mark, at, radius } = item;
+  const isRobot = mark.kind === 'robot';
+  const color = { robot: 'ink', object: 'map-object' }[mark.kind] ?? SYMBOLS[mark.style].color;
+  const lines = [[shortened(mark.text), `${isRobot ? 700 : 400} 12px ${theme.font}`, color]];
+  if (withNote && mark.note) lines.push([shortened(mark.note), `400 11px ${theme.font}`, 'faint']);
+  const width = 8 + Math.max(...lines.map(([text, font]) => Object.assign(pen, { font }).measureText(text).width));
+  item.label = space.place(at, radius, width, lines.length * LINE_PX + 2);
+  if (!item.label) {
+    if (lines.length > 1) paintLabel(pen, theme, space, item, false);
+    return;
+  }
+  const { left, top, height } = item.label;
+  Object.assign(pen, { globalAlpha: 0.85, fillStyle: theme.card, textAlign: 'left', textBaseline: 'middle' });
+  pen.beginPath();
+  pen.roundRect(left, top, width, height, 4);
+  pen.fill();
+  pen.globalAlpha = 1;
+  lines.forEach(([text, font, name], number) => {
+    Object.assign(pen, { font, fillStyle: theme[name] });
+    pen.fillText(text, left + 4, top + 1.5 + (number + 0.5) * LINE_PX);
+  });
+}
+
+function paintLabels(pen, theme, view, items, { emphasized, covered }) {
+  const space = new LabelSpace(view.width, view.height);
+  const block = ({ at: [x, y], radius }) => space.block({ left: x - radius, top: y - radius, width: 2 * radius, height: 2 * radius });
+  const isEmphasized = ({ mark }) => emphasized.some((each) => isSame(each, mark));
+  const rank = (item) => (isEmphasized(item) ? -1 : LABEL_ORDER.indexOf(item.mark.style));
+  const robots = items.filter(({ mark }) => mark.kind === 'robot');
+  const ordered = items.map((item) => [rank(item), item]).sort(([one], [other]) => one - other).map(([, item]) => item);
+  const isFirst = (item) => item.mark.kind === 'robot' || isEmphasized(item);
+  covered.forEach((box) => space.block(box));
+  // In a crowd, the name of a robot matters more than the symbol of a task or an object.
+  (items.length > LABELS_MAX ? robots : items).forEach(block);
+  const labelled = ordered.slice(0, LABELS_MAX);
+  for (const item of labelled.filter(isFirst)) {
+    paintLabel(pen, theme, space, item, isEmphasized(item) || robots.length <= NOTES_MAX);
+  }
+  items.forEach(block);
+  for (const item of labelled.filter((each) => !isFirst(each))) paintLabel(pen, theme, space, item, false);
+}
+
+/**
+ * Paint a scene. `emphasized` are the {kind, id} that get a ring; `covered` are boxes without labels.
+ * Returns the painted {mark, at, radius, label} from bottom to top, and the number of marks left out.
+ */
+export function paint(pen, theme, view, scene, { floor, showsLinks, emphasized, covered }) {
+  if (floor) paintFloor(pen, theme, view, floor);
+  paintGrid(pen, theme, view);
+  const visible = (marks) => marks
+    .map((mark) => ({ mark, at: view.toScreen(mark.x, mark.y), radius: SYMBOLS[mark.style].radius + (mark.yaw == null ? 0 : 5) }))
+    .filter(({ at, radius }) => view.contains(at, radius));
+  const [tasks, objects, robots] = [scene.tasks, scene.objects, scene.robots].map(visible);
+  const open = tasks.filter(({ mark }) => mark.style === 'open');
+  const drawn = thinned(open);
+  const items = [...drawn, ...tasks.filter(({ mark }) => mark.style !== 'open'), ...objects, ...robots];
+
+  for (const item of objects) paintObjectDetails(pen, theme, view, item);
+  for (const { style, points, ends } of scene.lines) {
+    if (showsLinks || !ends) drawLine(pen, theme, style, points.map((point) => view.toScreen(...point)));
+  }
+  for (const { mark, at, radius } of items) {
+    drawSymbol(pen, theme, mark.style, at, mark.yaw);
+    if (!emphasized.some((each) => isSame(each, mark))) continue;
+    pen.beginPath();
+    pen.arc(...at, radius + 3, 0, TURN);
+    Object.assign(pen, { strokeStyle: theme.ink, lineWidth: 1.5 });
+    pen.stroke();
+  }
+  paintLabels(pen, theme, view, items, { emphasized, covered });
+  return { items, hidden: open.length - drawn.length };
+}

@@ -1,0 +1,97 @@
+// The symbols and lines of the map; the legend draws the same ones. No two differ by colour alone.
+
+export const TURN = 2 * Math.PI;
+const COLORS = ['card', 'line', 'edge', 'ink', 'faint', 'blue', 'good', 'warn', 'bad', 'map-wall', 'map-object'];
+
+export function readTheme(element) {
+  const style = getComputedStyle(element);
+  const colors = COLORS.map((name) => [name, style.getPropertyValue(`--${name}`).trim()]);
+  return { ...Object.fromEntries(colors), font: style.fontFamily };
+}
+
+/** Give a canvas one pixel for each pixel of the screen; return its empty context in CSS pixels. */
+export function prepare(canvas, width, height) {
+  const [columns, rows] = [width, height].map((side) => Math.max(1, Math.round(side * devicePixelRatio)));
+  if (canvas.width !== columns || canvas.height !== rows) Object.assign(canvas, { width: columns, height: rows });
+  const pen = canvas.getContext('2d');
+  pen.setTransform(columns / width, 0, 0, rows / height, 0, 0);
+  pen.clearRect(0, 0, width, height);
+  pen.lineJoin = 'round';
+  return pen;
+}
+
+export const SYMBOLS = {
+  working: { title: 'Robot with a task', radius: 11, color: 'blue', filled: true },
+  idle: { title: 'Robot', radius: 11, color: 'blue' },
+  troubled: { title: 'Robot with a problem', radius: 11, color: 'warn', filled: true, sign: '!' },
+  stale: { title: 'Last known position', radius: 11, color: 'faint', dash: [3, 3], sign: '?' },
+  taken: { title: 'Assigned task', radius: 10, color: 'blue', diamond: true, filled: true },
+  open: { title: 'Open task', radius: 7, color: 'faint', diamond: true },
+  decided: { title: 'Object', radius: 5, color: 'map-object', filled: true },
+  undecided: { title: 'Object, label not sure', radius: 5, color: 'map-object' },
+};
+
+export const LINES = {
+  plan: { title: 'Planned route', color: 'blue', width: 3 },
+  straight: { title: 'Straight line to the task', color: 'blue', width: 1.5, dash: [7, 5] },
+  good: { title: 'Good link', color: 'good', width: 1 },
+  heard: { title: 'Link, not measured', color: 'edge', width: 1, dash: [2, 3] },
+  weak: { title: 'Weak link', color: 'warn', width: 2, dash: [10, 3, 2, 3], sign: '!' },
+  one_way: { title: 'One-way link', color: 'warn', width: 2, dash: [3, 4], sign: '½' },
+  lost: { title: 'No link', color: 'bad', width: 1, dash: [2, 7], sign: '×' },
+};
+
+function drawSign(pen, theme, sign, [x, y], color) {
+  Object.assign(pen, { font: `700 13px ${theme.font}`, textAlign: 'center', textBaseline: 'middle', fillStyle: color });
+  pen.fillText(sign, x, y + 1);
+}
+
+/** Draw a symbol. A robot gets a tip only if its heading `yaw` is known. */
+export function drawSymbol(pen, theme, style, [x, y], yaw = null) {
+  const { radius, color, filled, diamond, dash = [], sign } = SYMBOLS[style];
+  pen.beginPath();
+  if (diamond) {
+    for (const [right, down] of [[1, 0], [0, 1], [-1, 0], [0, -1]]) pen.lineTo(x + right * radius, y + down * radius);
+  } else if (yaw === null) {
+    pen.arc(x, y, radius, 0, TURN);
+  } else {
+    pen.arc(x, y, radius, 1 - yaw, TURN - 1 - yaw);
+    pen.lineTo(x + 1.85 * radius * Math.cos(yaw), y - 1.85 * radius * Math.sin(yaw));
+  }
+  pen.closePath();
+  pen.fillStyle = theme[filled ? color : 'card'];
+  pen.strokeStyle = theme[filled ? 'card' : color];
+  pen.lineWidth = filled || diamond ? 1.5 : 2;
+  pen.setLineDash(dash);
+  pen.fill();
+  pen.stroke();
+  if (sign) drawSign(pen, theme, sign, [x, y], theme[filled ? 'card' : color]);
+}
+
+export function drawLine(pen, theme, style, points) {
+  const { color, width, dash = [], sign } = LINES[style];
+  pen.beginPath();
+  for (const point of points) pen.lineTo(...point);
+  Object.assign(pen, { strokeStyle: theme[color], lineWidth: width });
+  pen.setLineDash(dash);
+  pen.stroke();
+  if (!sign) return;
+  const middle = [0, 1].map((axis) => (points[0][axis] + points[1][axis]) / 2);
+  pen.fillStyle = theme.card;
+  pen.fillRect(middle[0] - 6, middle[1] - 6, 12, 12);
+  drawSign(pen, theme, sign, middle, theme[color]);
+}
+
+/** Draw the region in which an object probably is; the half axes are in pixels. */
+export function drawEllipse(pen, theme, [x, y], major, minor, angle) {
+  pen.save();
+  pen.beginPath();
+  pen.ellipse(x, y, major, minor, -angle, 0, TURN);
+  Object.assign(pen, { fillStyle: theme['map-object'], strokeStyle: theme['map-object'], lineWidth: 1 });
+  pen.setLineDash([]);
+  pen.globalAlpha = 0.14;
+  pen.fill();
+  pen.globalAlpha = 0.6;
+  pen.stroke();
+  pen.restore();
+}
