@@ -10,7 +10,7 @@ export class ApiError extends Error {
   }
 }
 
-/** What `/api/access` reported, and the token. The token is kept in memory only. */
+/** What `/api/access` reported, and the token. */
 export const access = { read_only: false, plots: false, token: '' };
 const watchers = new Set();
 
@@ -36,11 +36,13 @@ export function whyReadOnly() {
 
 /** Return the successful `Response`, or throw an `ApiError` whose message is meant for the user. */
 export async function request(path, { headers = {}, ...settings } = {}) {
+  // A header is a string of bytes.
+  const token = String.fromCharCode(...new TextEncoder().encode(access.token));
   let response;
   try {
     response = await fetch(path, {
       signal: AbortSignal.timeout(TIMEOUT_MS),
-      headers: access.token ? { Authorization: `Bearer ${access.token}`, ...headers } : headers,
+      headers: token ? { Authorization: `Bearer ${token}`, ...headers } : headers,
       ...settings,
     });
   } catch (error) {
@@ -48,15 +50,23 @@ export async function request(path, { headers = {}, ...settings } = {}) {
   }
   if (response.ok) return response;
   const json = response.headers.get('Content-Type')?.startsWith('application/json');
-  const reason = json ? (await response.json()).error : '';
+  const reason = json ? (await parse(response)).error : '';
   throw new ApiError(reason || `${response.status} ${response.statusText}`, response.status);
 }
 
-export const get = async (path) => (await request(path)).json();
+async function parse(response) {
+  try {
+    return await response.json();
+  } catch (error) {
+    throw new ApiError(`incomplete answer from the dashboard: ${error.message}`, 0);
+  }
+}
+
+export const get = async (path) => parse(await request(path));
 
 export async function post(path, body = {}) {
   const headers = { 'Content-Type': 'application/json' };
-  return (await request(path, { method: 'POST', headers, body: JSON.stringify(body) })).json();
+  return parse(await request(path, { method: 'POST', headers, body: JSON.stringify(body) }));
 }
 
 /**

@@ -1,359 +1,254 @@
-// Shows the pictures that come over the WebSocket, and sends what people ask for.
-// Everything in a picture was said by somebody else: it only ever becomes text, never markup.
+// The consensus page. It receives whole snapshots over `/api/live`, only while it is shown.
 
-import { make } from './elements.js';
-import { draw } from './graph.js';
-import { options } from './lists.js';
-import { drawMap } from './map.js';
-import * as plots from './plots.js';
-import { watchQuestions } from './questions.js';
+import { ApiError, access, mayChange, post, watchAccess, whyReadOnly } from './api.js';
+import { chip, folding, make, options, row, table, update } from './elements.js';
+import { clock, percent, rate } from './format.js';
+import { createGraph } from './graph.js';
+import { createPlots } from './plots.js';
+import { link, page } from './router.js';
+import { follow } from './socket.js';
 
-const RETRY_MS = 1000;
-// What stands below the decisions has to be seen without scrolling.
-const DECISIONS_SHOWN = 8;
-const LINKS_SHOWN = 8;
-const $ = (id) => document.getElementById(id);
+const ROBOTS_SHOWN = 20;
+const ROWS_SHOWN = 8;
+const STATE_TONES = { alive: 'good', suspect: 'warn', dead: 'bad' };
+const DETECTOR_TONES = { working: 'good', warning: 'warn', waiting: 'unknown' };
 
-function rows(body, lines) {
-  body.replaceChildren(
-    ...lines.map(({ cells, kind = '', data = {} }) => {
-      const row = make('tr', '', kind);
-      Object.assign(row.dataset, data);
-      for (const cell of cells) {
-        const [text, look] = Array.isArray(cell) ? cell : [cell, ''];
-        const made = make('td', text, look);
-        made.title = text;
-        row.append(made);
-      }
-      return row;
-    }),
-  );
-}
+const card = (id, title, ...content) => make('section', [make('h2', title), content], 'card', { id });
+const field = (text, control) => make('label', [text, control], 'field');
+const note = (text) => make('p', text, 'muted');
 
-const percent = (share) => (share === null ? '' : `${(100 * share).toFixed(0)} %`);
-const rate = (value) =>
-  value >= 1e6 ? `${(value / 1e6).toFixed(1)} MB/s`
-    : value >= 1e3 ? `${(value / 1e3).toFixed(1)} kB/s` : `${value.toFixed(0)} B/s`;
-
-function headline(picture) {
-  if (!picture.swarm) return 'no robot is heard on a swarm_status topic yet';
-  const heard = picture.robots.filter((row) => row.heard).length;
+function summary(view) {
+  const heard = view.robots.filter((robot) => robot.heard).length;
   return [
-    `swarm ${picture.swarm}`,
-    `term ${picture.term}`,
-    picture.leader ? `${picture.leader} leads` : 'nobody leads',
-    picture.has_quorum ? `quorum of ${picture.quorum_size}` : 'NO QUORUM',
-    `${heard} of ${picture.robots.length} robots heard`,
-  ].join(', ');
+    `Term ${view.term}`,
+    view.leader ? `${view.leader} leads` : 'no leader',
+    view.has_quorum ? `quorum of ${view.quorum_size}` : 'NO QUORUM',
+    `${heard} of ${view.robots.length} robots heard`,
+    view.parts.length > 1 && `${view.parts.length} parts: ${view.parts.map((part) => part.join(' ')).join(' | ')}`,
+    view.out_of_reach.length > 0 && `out of reach: ${view.out_of_reach.join(' ')}`,
+  ].filter(Boolean).join(', ');
 }
 
-function network(picture) {
-  const words = [];
-  if (picture.parts.length > 1) {
-    const groups = picture.parts.map((part) => part.join(' ')).join(' | ');
-    words.push(`${picture.parts.length} parts: ${groups}`);
+function sight(robot) {
+  if (robot.blind) return chip(robot.sees, 'bad');
+  return robot.apart.length ? chip(`not as most: ${robot.apart.join(', ')}`, 'warn') : robot.sees;
+}
+
+function memberRow(robot) {
+  const known = robot.age_s >= 0;
+  const silence = known ? `not heard for ${robot.age_s.toFixed(0)} s` : 'not heard';
+  const state = [robot.state, !robot.heard && silence, robot.health && 'slow', robot.problem && 'no progress'];
+  const tone = robot.heard || robot.state === 'dead' ? STATE_TONES[robot.state] : 'unknown';
+  const reported = [robot.has_quorum ? 'yes' : chip('no', 'warn'), robot.term, robot.commit_index,
+    robot.applied_index, robot.refused_frames];
+  return row(robot.robot, [
+    link('robot', robot.robot),
+    chip(state.filter(Boolean).join(', '), robot.problem ? 'bad' : tone),
+    sight(robot),
+    robot.part,
+    robot.role.replace('_', '-'),
+    ...reported.map((value) => (known ? value : '-')),
+  ], robot.heard ? '' : 'stale');
+}
+
+function detectorRow(detector) {
+  const name = `${detector.robot}/${detector.node}`;
+  return row(name, [
+    name,
+    detector.model,
+    chip(detector.state, DETECTOR_TONES[detector.state] ?? 'bad'),
+    detector.rate_hz ?? '-',
+    detector.old_s === null ? detector.detections || '-' : `${detector.old_s.toFixed(0)} s ago: ${detector.detections}`,
+    detector.problem,
+  ]);
+}
+
+function linkRow(measured) {
+  return row(`${measured.robot} ${measured.peer}`, [
+    measured.robot,
+    measured.peer,
+    percent(measured.loss_out),
+    percent(measured.loss_in),
+    measured.round_trip_s === null ? '-' : `${(1e3 * measured.round_trip_s).toFixed(1)} ms`,
+    measured.lag ?? '-',
+    measured.problem && chip(measured.problem, 'bad'),
+  ]);
+}
+
+function trafficRow({ robot, sends, classes, bytes_per_second: budget }) {
+  const used = classes.filter((use) => use.bytes_per_second >= 0.5 || use.pressure);
+  return row(robot, [
+    robot,
+    make('td', [sends.estimated && '~', rate(sends.bytes_per_second), sends.budget > 0 && ` of ${rate(sends.budget)}`], 'nowrap'),
+    make('td', [`~${rate(sends.one_copy_bytes_per_second)}`, budget > 0 && ` of ${rate(budget)}`], 'nowrap'),
+    used.map((use, index) => {
+      const text = `${use.name} ${use.bytes_per_second < 0 ? '-' : rate(use.bytes_per_second)}`;
+      return [index > 0 && ', ', use.pressure ? chip(`${text}, waits`, 'warn') : text];
+    }),
+  ]);
+}
+
+function logRow(line) {
+  const reason = line.status !== 'DECIDED' && line.reason ? `: ${line.reason}` : '';
+  return row(`${line.subject} ${line.time_ns}`, [
+    clock(line.time_ns / 1e9),
+    line.subject,
+    make('b', line.choice),
+    chip(line.status + reason, line.status === 'DECIDED' ? 'good' : 'warn'),
+    line.level,
+    line.index || '-',
+    line.known_by.join(', '),
+  ]);
+}
+
+function bar(name, share, text, className = '') {
+  return make('div', [
+    make('span', name, '', { title: name }),
+    make('meter', '', '', { value: share ?? 0, 'aria-label': name }),
+    make('span', text),
+  ], `belief ${className}`);
+}
+
+function beliefBar({ robot, choice, confidence, apart, fresh }) {
+  const [remark, className] = apart ? [', not as most', 'warn'] : fresh ? ['', ''] : [', old', 'stale'];
+  return bar(robot, confidence, `${choice} ${percent(confidence)}${remark}`, className);
+}
+
+function subjectBlock({ subject, labels, answer, answers, beliefs, together, at_one: agreed }) {
+  const best = together.indexOf(Math.max(...together));
+  const bars = [...beliefs].sort((a, b) => b.apart - a.apart).map(beliefBar);
+  if (!agreed) bars.unshift(...answers.map((one) => bar(one.robot, one.confidence, `answers ${one.choice}`)));
+  return make('div', [
+    make('h3', [`${subject}: ${answer ? answer.choice : 'no answer'} `, !agreed && chip('not all the same', 'bad')]),
+    answer && note(`${answer.status}, ${answer.level}, revision ${answer.revision}`),
+    answer && bar('the swarm', answer.confidence, percent(answer.confidence)),
+    best >= 0 && bar('together', together[best], `${labels[best]} ${percent(together[best])}`),
+    bars.slice(0, ROWS_SHOWN),
+    bars.length > ROWS_SHOWN && make('details', [make('summary', `${bars.length - ROWS_SHOWN} more`), bars.slice(ROWS_SHOWN)]),
+  ], 'subject', { 'data-key': subject });
+}
+
+// Returns a card for a list, which is hidden while the list is empty.
+function listCard(id, title, limit, render) {
+  const body = make('div');
+  const element = card(id, title, body);
+  element.hidden = true;
+  let last;
+  const fold = folding(limit, () => show(...last));
+  function show(items, remark = '') {
+    last = [items, remark];
+    const [shown, more] = fold(items);
+    element.hidden = !items.length;
+    update(body, remark && note(remark), render(shown), more);
   }
-  if (picture.out_of_reach.length) words.push(`out of reach: ${picture.out_of_reach.join(' ')}`);
-  return words.join('; ');
+  return { element, show };
 }
 
-function meter(name, share, number, kind = '') {
-  const row = make('div', '', `bar ${kind}`);
-  const label = make('span', name);
-  label.title = name;
-  const made = make('meter');
-  made.max = 1;
-  made.value = share;
-  row.append(label, made, make('span', number, 'number'));
-  return row;
-}
+const tableCard = (id, title, limit, headings, toRow) =>
+  listCard(id, title, limit, (items) => table(title, headings, items.map(toRow)));
 
-// Whether the evidence of a robot counts, and whether it is that of the others.
-function sight(row) {
-  if (row.blind) return [row.sees, 'dead sees'];
-  if (row.apart.length) return [`not as most: ${row.apart.join(', ')}`, 'suspect'];
-  return [row.sees, row.sees === 'yes' ? 'alive' : ''];
-}
+function createForms() {
+  const known = make('datalist', '', '', { id: 'known-subjects' });
+  const subject = make('input', '', '', { id: 'subject', list: known.id, required: true });
+  const choice = make('input', '', '', { id: 'choice', required: true });
+  const robot = make('select');
+  const target = make('select', '', '', { id: 'target' });
+  const buttons = [make('button', 'Propose', 'primary', { id: 'propose' }),
+    make('button', 'Transfer leadership', '', { id: 'transfer' })];
+  const answer = make('output', '', '', { id: 'answer' });
+  const hint = note('');
 
-function showRobots(picture) {
-  rows($('robots'), picture.robots.map((row) => {
-    const known = row.age_s >= 0;
-    const age = row.heard || !known ? '' : `, ${row.age_s.toFixed(0)} s ago`;
-    return {
-      kind: row.heard ? '' : 'unheard',
-      data: { robot: row.robot, state: row.heard ? row.state : 'unheard' },
-      cells: [
-        row.robot,
-        [`${row.state}${age}${row.health ? ', slow' : ''}${row.problem ? ', no progress' : ''}`,
-          row.problem ? 'dead' : row.state],
-        sight(row),
-        row.part,
-        row.role.replace('_', '-'),
-        known ? (row.has_quorum ? 'yes' : ['NO', 'no']) : '',
-        ...[row.term, row.commit_index, row.applied_index].map((n) => (known ? `${n}` : '')),
-        known ? `${row.refused_frames}` : '',
-      ],
-    };
-  }));
-}
-
-const DETECTOR_LOOKS = { working: 'alive', warning: 'suspect', waiting: 'suspect' };
-
-function showDetectors({ detectors }) {
-  $('detection').hidden = !detectors.length;
-  rows($('detectors'), detectors.map((row) => {
-    const look = DETECTOR_LOOKS[row.state] ?? 'dead';
-    return {
-      data: { robot: row.robot, state: row.state },
-      cells: [
-        `${row.robot}/${row.node}`,
-        row.model,
-        [row.state, look],
-        `${row.rate_hz ?? '-'}`,
-        row.old_s === null ? [row.detections || '-', 'choice sees']
-          : [`${row.old_s.toFixed(0)} s ago: ${row.detections}`, 'sees'],
-        [row.problem, `${look} sees`],
-      ],
-    };
-  }));
-}
-
-let allLinks = false;
-
-function showLinks({ link_rows: links }) {
-  $('link_figures').hidden = !links.length;
-  $('more_links').hidden = links.length <= LINKS_SHOWN;
-  $('more_links').textContent = allLinks ? 'show the worst only' : `show all ${links.length}`;
-  rows($('links'), (allLinks ? links : links.slice(0, LINKS_SHOWN)).map((link) => ({
-    cells: [
-      link.robot,
-      link.peer,
-      percent(link.loss_out) || '-',
-      percent(link.loss_in) || '-',
-      link.round_trip_s === null ? '-' : `${(1e3 * link.round_trip_s).toFixed(1)} ms`,
-      `${link.lag ?? '-'}`,
-      [link.problem, 'dead sees'],
-    ],
-  })));
-}
-
-function showBudgets(picture) {
-  $('legacy').textContent = picture.legacy.length
-    ? `Every frame goes to all robots (older release or format_max: ${picture.legacy.join(', ')}).`
-    : '';
-  const shown = [];
-  for (const row of picture.robots) {
-    const { sends } = row;
-    if (!row.heard || !sends) continue;
-    let title = `${row.robot}: ${sends.estimated ? '~' : ''}${rate(sends.bytes_per_second)}`;
-    if (sends.budget) title += ` of ${rate(sends.budget)}`;
-    if (row.bytes_per_second) {
-      title += `, one copy ~${rate(sends.one_copy_bytes_per_second)} of ${rate(row.bytes_per_second)}`;
-    }
-    shown.push(make('h3', title));
-    const payload = row.classes.reduce((sum, use) => sum + use.bytes_per_second, 0);
-    for (const use of row.classes) {
-      if (use.bytes_per_second < 0.5 && !use.pressure) continue;
-      const share = use.bytes_per_second / (payload || 1);
-      const waiting = use.pressure ? ', waits' : '';
-      shown.push(meter(use.name, share, rate(use.bytes_per_second) + waiting,
-        use.pressure ? 'pressed' : ''));
-    }
-  }
-  $('budgets').replaceChildren(...shown);
-}
-
-function showSubjects(picture) {
-  $('subjects').replaceChildren(...picture.subjects.map((each) => {
-    const block = make('div', '', 'subject');
-    block.dataset.subject = each.subject;
-    const title = make('h3', `${each.subject}: `);
-    const answer = each.answer;
-    title.append(make('b', answer ? answer.choice : 'no answer'));
-    if (answer) title.append(` (${answer.status}, ${answer.level}, revision ${answer.revision})`);
-    if (!each.at_one) title.append(' ', make('b', 'NOT ALL THE SAME', 'apart'));
-    block.append(title);
-    if (answer) block.append(meter('the swarm', answer.confidence ?? 0, percent(answer.confidence)));
-    if (each.together.length) {
-      const best = each.together.indexOf(Math.max(...each.together));
-      block.append(meter('beliefs together', each.together[best],
-        `${each.labels[best]} ${percent(each.together[best])}`));
-    }
-    for (const belief of each.beliefs) {
-      block.append(meter(belief.robot, belief.confidence,
-        `${belief.choice} ${percent(belief.confidence)}`,
-        belief.apart ? 'apart' : belief.fresh ? '' : 'stale'));
-    }
-    if (!each.at_one) {
-      for (const one of each.answers) {
-        block.append(meter(one.robot, one.confidence ?? 0, `answers ${one.choice}`));
+  function form(content, path, body, describe) {
+    const element = make('form', content, 'stack');
+    element.onsubmit = async (event) => {
+      event.preventDefault();
+      const say = (tone, text) => update(answer, make('p', text, `notice ${tone}`));
+      say('busy', 'Waiting for the robots.');
+      try {
+        const response = await post(path, body());
+        if (response.status === 'DECIDED') say('good', describe(response));
+        else say('bad', `${response.status}: ${response.reason}`);
+      } catch (error) {
+        if (!(error instanceof ApiError)) throw error;
+        say('bad', error.message);
       }
-    }
-    return block;
-  }));
-}
-
-let allDecisions = false;
-function showDecisions(picture) {
-  const lines = picture.decisions.slice(-100).reverse();
-  rows($('decisions'), lines.slice(0, allDecisions ? 100 : DECISIONS_SHOWN).map((line) => ({
-    data: { subject: line.subject, choice: line.choice, index: line.index },
-    cells: [
-      new Date(line.time_ns / 1e6).toLocaleTimeString(),
-      line.subject,
-      [line.choice, 'choice'],
-      line.choice ? percent(line.confidence) : '',
-      [line.status === 'DECIDED' || !line.reason ? line.status : `${line.status}: ${line.reason}`,
-        `reason ${line.status}`],
-      line.voters.join(', ') || line.proposer,
-      line.known_by.join(', '),
-      line.level,
-      line.index ? `${line.index}` : '',
-    ],
-  })));
-  $('more').hidden = lines.length <= DECISIONS_SHOWN;
-  $('more').textContent = allDecisions ? 'the newest only' : `all ${lines.length}`;
-}
-
-function showObjects(picture) {
-  const { objects } = picture;
-  $('things').hidden = !objects.length;
-  drawMap($('map'), picture);
-  rows($('objects'), objects.map((each) => {
-    const speed = Math.hypot(...each.velocity_mps);
-    return {
-      data: { object: each.id },
-      cells: [each.id, [each.label || '?', 'choice'], percent(each.probability),
-        each.place_m.map((x) => x.toFixed(2)).join(', '), speed ? speed.toFixed(2) : '',
-        each.voters.join(', ')],
     };
-  }));
-}
-
-function showWork({ work }) {
-  rows($('tasks'), work.tasks.map((task) => ({
-    data: { task: task.task }, cells: [task.task, task.status, task.robots.join(', '), task.reason],
-  })));
-  rows($('missions'), work.missions.map((mission) => ({
-    data: { mission: mission.mission },
-    cells: [mission.mission, mission.name, mission.status, mission.worker,
-      mission.under_way.join('; ')],
-  })));
-  $('work').textContent = work.problem
-    ? `${work.robot} tells nothing new: ${work.problem}` : work.robot ? `as ${work.robot} has it` : '';
-}
-
-// What a person has seen, and so what the button beside it releases: a later stop holds.
-let stops = [];
-function showStops(picture) {
-  stops = picture.stops;
-  $('stops').textContent = stops.length ? `stops in force: ${stops.join(', ')}` : '';
-}
-
-function show(picture) {
-  $('headline').textContent = headline(picture);
-  $('headline').className = picture.has_quorum && !picture.alarms.length ? 'good' : 'bad';
-  document.title = headline(picture);
-  $('alarms').replaceChildren(...picture.alarms.map((text) => make('li', text)));
-  $('network').textContent = network(picture) || 'all robots are together';
-  $('network').className = network(picture) ? 'bad' : '';
-  draw($('graph'), picture);
-  showRobots(picture);
-  showDetectors(picture);
-  showLinks(picture);
-  showBudgets(picture);
-  showSubjects(picture);
-  showDecisions(picture);
-  showObjects(picture);
-  showWork(picture);
-  showStops(picture);
-  const heard = picture.robots.filter((row) => row.heard);
-  options($('robot'), [['', 'the leader'], ...heard.map((row) => [row.robot, row.robot])]);
-  const voters = heard.filter((row) => row.part === 'voter');
-  options($('target'), [['', 'the most fit'], ...voters.map((row) => [row.robot, row.robot])]);
-  options($('subjects_known'), picture.subjects.map((each) => [each.subject, '']));
-}
-
-let swarm = '';
-function connect() {
-  const scheme = location.protocol === 'https:' ? 'wss' : 'ws';
-  const socket = new WebSocket(`${scheme}://${location.host}/api/live`);
-  socket.onopen = () => {
-    $('connection').textContent = 'live';
-    $('connection').className = '';
-  };
-  socket.onmessage = (message) => {
-    const picture = JSON.parse(message.data);
-    // The one before has ended: what it did is not drawn as if this one had.
-    if (swarm && picture.swarm && swarm !== picture.swarm) plots.forget();
-    swarm = picture.swarm;
-    show(picture);
-    if (plotted) plots.add(picture);
-  };
-  socket.onclose = () => {
-    $('connection').textContent = 'not connected: what is shown is old';
-    $('connection').className = 'lost';
-    setTimeout(connect, RETRY_MS);
-  };
-}
-
-async function post(path, fields) {
-  try {
-    const response = await fetch(path, {
-      method: 'POST',
-      headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${$('token').value}` },
-      body: JSON.stringify(fields),
-    });
-    return await response.json();
-  } catch (error) {
-    return { error: `no answer: ${error.message}` };
+    return element;
   }
+
+  const element = card('changes', 'Change', hint, make('div', [
+    form([field('Subject', subject), known, field('Choice', choice), field('Robot to ask', robot), buttons[0]],
+      '/api/propose', () => ({ subject: subject.value, choice: choice.value, robot: robot.value }),
+      (done) => `DECIDED: ${done.subject} = ${done.choice}, revision ${done.revision}, ${done.level}`
+        + (done.index ? ` at ${done.index}` : '')),
+    form([field('New leader', target), buttons[1]], '/api/transfer', () => ({ target: target.value }),
+      (done) => `${done.leader} leads`),
+    answer,
+  ], 'stack'));
+  const close = watchAccess(() => {
+    hint.textContent = whyReadOnly();
+    for (const form of element.querySelectorAll('form')) form.hidden = access.read_only;
+    for (const each of buttons) each.disabled = !mayChange();
+  });
+
+  function show(view) {
+    const heard = view.robots.filter((each) => each.heard);
+    const names = (robots) => robots.map((each) => [each.robot, each.robot]);
+    options(robot, [['', 'the leader'], ...names(heard)]);
+    options(target, [['', 'the fittest voter'], ...names(heard.filter((each) => each.part === 'voter'))]);
+    options(known, view.subjects.map((each) => [each.subject, '']));
+  }
+  return { element, show, close };
 }
 
-async function ask(path, fields, words, output = $('answer')) {
-  output.className = '';
-  output.textContent = 'asking ...';
-  const answer = await post(path, fields);
-  const good = answer.status === 'DECIDED';
-  output.className = good ? 'good' : 'bad';
-  output.textContent = answer.error ?? (good ? words(answer) : `${answer.status}: ${answer.reason}`);
-}
+page('consensus', 'Consensus', (element) => {
+  const state = make('p', 'Waiting for the first snapshot.', 'notice unknown', { id: 'consensus-state' });
+  const members = tableCard('members', 'Robots', ROBOTS_SHOWN, ['Robot', 'State', 'Sees', 'Part', 'Role',
+    'Quorum', 'Term', 'Commit', 'Applied', 'Refused frames'], memberRow);
+  const log = tableCard('log', 'Who knows the decisions', ROWS_SHOWN,
+    ['Time', 'Subject', 'Choice', 'Status', 'Level', 'Index', 'Known by'], logRow);
+  const detectors = tableCard('detectors', 'Detectors', ROBOTS_SHOWN,
+    ['Detector', 'Model', 'State', 'Images/s', 'Detects', 'Problem'], detectorRow);
+  const links = tableCard('links', 'Links, worst first', ROWS_SHOWN,
+    ['Robot', 'Peer', 'Loss out', 'Loss in', 'Round trip', 'Lag', 'Problem'], linkRow);
+  const traffic = tableCard('traffic', 'Bytes sent', ROWS_SHOWN,
+    ['Robot', 'Every copy', 'One copy', 'Payload'], trafficRow);
+  const subjects = listCard('subjects', 'Subjects', ROWS_SHOWN, (items) => items.map(subjectBlock));
+  const [graph, plots, forms] = [createGraph(), createPlots(), createForms()];
+  const column = (...parts) => make('div', parts.map((part) => part.element), 'stack');
+  const columns = make('div', [column(members, detectors, links, traffic, log, plots),
+    column(graph, subjects, forms)], 'consensus-columns', { hidden: true });
+  element.append(make('div', [state, columns], 'stack'));
 
-$('more').addEventListener('click', () => { allDecisions = !allDecisions; });
-$('more_links').addEventListener('click', () => { allLinks = !allLinks; });
+  function setState(tone, text) {
+    state.className = `notice ${tone}`;
+    update(state, text);
+  }
 
-$('propose').addEventListener('submit', (event) => {
-  event.preventDefault();
-  const fields = { subject: $('subject').value, choice: $('choice').value, robot: $('robot').value };
-  ask('/api/propose', fields, (answer) => `DECIDED: ${answer.subject} = ${answer.choice}, `
-    + `revision ${answer.revision}, ${answer.level}${answer.index ? ` at ${answer.index}` : ''}`);
+  function show(view) {
+    columns.hidden = !view.swarm;
+    if (!view.swarm) {
+      setState('unknown', 'No robot is heard yet.');
+      return;
+    }
+    const whole = view.leader && view.parts.length === 1 && !view.out_of_reach.length;
+    setState(!view.has_quorum ? 'bad' : whole ? 'good' : 'warn', summary(view));
+    members.show(view.robots);
+    detectors.show(view.detectors);
+    links.show(view.link_rows);
+    const legacy = view.legacy.length
+      ? ` Every frame goes to all robots (older release or format_max: ${view.legacy.join(', ')}).` : '';
+    traffic.show(view.robots.filter((robot) => robot.heard && robot.sends), `With headers; ~ marks an estimate.${legacy}`);
+    log.show([...view.decisions].reverse());
+    subjects.show(view.subjects);
+    for (const part of [graph, plots, forms]) part.show(view);
+  }
+
+  const unfollow = follow('/api/live', show,
+    () => setState('unknown', 'No snapshot arrives: what this page shows is old.'));
+  return () => {
+    unfollow();
+    forms.close();
+    plots.close();
+  };
 });
-
-$('transfer').addEventListener('submit', (event) => {
-  event.preventDefault();
-  ask('/api/transfer', { target: $('target').value }, (answer) => `${answer.leader} leads`);
-});
-
-$('stopping').addEventListener('submit', (event) => {
-  event.preventDefault();
-  ask('/api/stop', {}, () => 'all robots are at rest', $('motion'));
-});
-
-$('release').addEventListener('click', () => {
-  ask('/api/release', { stops }, (answer) => `released: ${answer.stops.join(', ')}`, $('motion'));
-});
-
-let plotted = false;
-const access = await (await fetch('/api/access')).json();
-$('access').textContent = access.read_only ? 'read only: it was started without a token' : '';
-for (const id of ['token', 'subject', 'choice', 'robot', 'send', 'target', 'hand_over',
-  'stop', 'release']) {
-  $(id).disabled = access.read_only;
-}
-connect();
-if (!access.read_only) watchQuestions(post, $('token'), $('questions'));
-plotted = access.plots && await plots.load();
-if (!plotted) {
-  $('plots').className = 'missing';
-  $('plots_missing').textContent = 'needs plotly where the dashboard runs: pip install plotly';
-}

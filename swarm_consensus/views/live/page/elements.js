@@ -16,6 +16,8 @@ export function make(name, content = '', className = '', attributes = {}) {
   return made;
 }
 
+export const byId = (id) => document.getElementById(id);
+
 function present(content) {
   return content.flat(Infinity).filter((each) => each != null && each !== false && each !== '');
 }
@@ -101,4 +103,21 @@ function patch(old, fresh) {
 /** Set the [value, text] options of a list; the chosen one stays chosen. */
 export function options(select, wanted) {
   update(select, wanted.map(([value, text]) => make('option', text, '', { value, 'data-key': value })));
+}
+
+/**
+ * Return a function that cuts a list to `limit` items. It returns the items to show, and a button
+ * that says how many are left out. The button shows or hides them by calling `redraw`.
+ */
+export function folding(limit, redraw) {
+  let all = false;
+  function toggle() {
+    all = !all;
+    redraw();
+  }
+  return (items) => [
+    all ? items : items.slice(0, limit),
+    items.length > limit
+      && button(all ? 'Show fewer' : `Show ${items.length - limit} more`, toggle, 'quiet', { 'aria-expanded': `${all}` }),
+  ];
 }

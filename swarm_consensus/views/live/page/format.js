@@ -23,3 +23,12 @@ const TIME = new Intl.DateTimeFormat([], { timeStyle: 'medium', hourCycle: 'h23'
 export const clock = (seconds) => (seconds == null ? '-' : TIME.format(1e3 * seconds));
 
 export const counted = (count, noun) => `${count} ${noun}${count === 1 ? '' : 's'}`;
+
+/** Return the first names, and how many are left out. */
+export function listed(names, limit = 3) {
+  const more = names.length > limit ? ` and ${names.length - limit} more` : '';
+  return names.slice(0, limit).join(', ') + more;
+}
+
+/** Compare names so that robot_2 comes before robot_10. */
+export const byName = new Intl.Collator('en', { numeric: true }).compare;

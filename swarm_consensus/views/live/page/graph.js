@@ -1,8 +1,10 @@
-// The robots as a graph: each part a circle of its own, whoever is out of reach in a dashed one.
+// The robots as a graph: a circle for each part, and a dashed one for robots that are out of reach.
+
+import { make } from './elements.js';
 
 const SVG = 'http://www.w3.org/2000/svg';
 const GAP = 60;
-// Of more robots only what is wrong is drawn between them.
+// With more robots, only the links that have a problem are drawn.
 const LINKS_DRAWN_ROBOTS_MAX = 40;
 
 function element(name, attributes, parent) {
@@ -13,7 +15,7 @@ function element(name, attributes, parent) {
 }
 
 // Returns where each robot stands, the circles of the parts, and the size of all.
-export function layout(parts, outOfReach) {
+function layout(parts, outOfReach) {
   const groups = parts.map((robots) => ({ robots, heard: true }));
   if (outOfReach.length) groups.push({ robots: outOfReach, heard: false });
   const places = new Map();
@@ -22,7 +24,7 @@ export function layout(parts, outOfReach) {
   let height = 0;
   for (const { robots, heard } of groups) {
     const radius = robots.length === 1 ? 0 : Math.max(70, (robots.length * 62) / (2 * Math.PI));
-    const outer = radius + 50;
+    const outer = radius + 58;
     x += outer;
     robots.forEach((robot, number) => {
       const angle = (2 * Math.PI * number) / robots.length - Math.PI / 2;
@@ -35,7 +37,7 @@ export function layout(parts, outOfReach) {
   return { places, circles, width: Math.max(1, x - GAP), height: Math.max(1, height) };
 }
 
-export function draw(svg, picture) {
+function draw(svg, picture) {
   const { places, circles, width, height } = layout(picture.parts, picture.out_of_reach);
   svg.setAttribute('viewBox', `-5 ${-height / 2 - 5} ${width + 10} ${height + 10}`);
   svg.dataset.parts = picture.parts.length;
@@ -63,6 +65,7 @@ export function draw(svg, picture) {
       group.dataset.robot = row.robot;
       element('circle', { r: 15 }, group);
       element('text', { y: 32 }, group).textContent = row.robot;
+      element('text', { y: 45, class: 'remark' }, group);
       element('title', {}, group);
     }
     const leads = row.heard && row.role === 'leader';
@@ -71,8 +74,26 @@ export function draw(svg, picture) {
       `robot ${row.heard ? row.state : 'unheard'}${leads ? ' leader' : ''}`
         + (row.heard && row.blind ? ' blind' : row.heard && row.apart.length ? ' apart' : ''),
     );
+    group.querySelector('.remark').textContent = !row.heard ? 'not heard' : [
+      leads && 'leader',
+      row.state === 'suspect' && 'suspect',
+      row.blind ? 'sees nothing' : row.apart.length > 0 && 'not as most',
+    ].filter(Boolean).join(', ');
     group.style.transform = `translate(${place.x}px, ${place.y}px)`;
     group.querySelector('title').textContent = `${row.robot}: ${row.state}, term ${row.term}`;
   }
   for (const gone of drawn.values()) gone.remove();
+}
+
+export function createGraph() {
+  const legend = make('p', '', 'muted');
+  const card = make('section', make('h2', 'Network'), 'card');
+  const svg = element('svg', { id: 'graph', role: 'img', 'aria-label': 'Robots and their links' }, card);
+  card.append(legend);
+  function show(picture) {
+    draw(svg, picture);
+    legend.textContent = picture.robots.length > LINKS_DRAWN_ROBOTS_MAX
+      ? 'Only links that work one way are drawn.' : 'Solid: the robots hear each other. Dashed: one way only.';
+  }
+  return { element: card, show };
 }

@@ -1,16 +1,22 @@
-// Starts the console. Each imported module registers its pages and detail sheets.
+// Starts the console. The first imports register their pages and detail sheets.
 
+import './consensus.js';
 import './evidence.js';
 import './history.js';
 import './map.js';
 import './robot.js';
 import './work.js';
-import { get, setAccess } from './api.js';
+import { startOverview } from './overview.js';
+import { startQuestions } from './questions.js';
 import { start } from './router.js';
+import { startStop } from './stop.js';
 import { connect } from './store.js';
+import { startToken } from './token.js';
 
-const token = document.getElementById('token');
-token.oninput = () => setAccess({ token: token.value });
+// The stop comes before the pages, so that it works even if one of them fails.
 connect();
+startToken();
+startStop();
 start();
-setAccess(await get('/api/access'));
+startOverview();
+startQuestions();

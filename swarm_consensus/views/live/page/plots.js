@@ -1,30 +1,26 @@
-// What robots send and believe over time, drawn by plotly.js, which comes with the Python package of
-// plotly and is loaded only where it is there. What is drawn is what this page has seen since it was opened.
+// Plots of the traffic and the beliefs since the consensus page was opened.
+// The dashboard serves plotly.js from the Python package plotly, if that is installed.
 
-import { options } from './elements.js';
+import { access } from './api.js';
+import { byId, make, options } from './elements.js';
 
 const SAMPLES_MAX = 600;
 const DRAW_MS = 1000;
-// What people can tell apart; the busiest robots are drawn.
+// More lines cannot be told apart, so only the busiest robots are drawn.
 const ROBOTS_DRAWN_MAX = 24;
 const HEIGHT = 260;
-const $ = (id) => document.getElementById(id);
 
 const samples = [];
-let drawn = 0;
-for (const id of ['plot_subject', 'plot_label']) {
-  // The next picture is drawn at once, as it is chosen.
-  $(id).addEventListener('change', () => { drawn = 0; });
-}
+let script = null;
 
-export function load() {
-  return new Promise((resolve) => {
-    const script = document.createElement('script');
-    script.src = '/plotly.js';
-    script.onload = () => resolve(true);
-    script.onerror = () => resolve(false);
-    document.head.append(script);
-  });
+function load() {
+  script = make('script', '', '', { src: '/plotly.js' });
+  // The next snapshot starts another attempt.
+  script.onerror = () => {
+    script.remove();
+    script = null;
+  };
+  document.head.append(script);
 }
 
 // Plotly shows times as they are in UTC; people want those of their clocks.
@@ -65,10 +61,18 @@ function offer(select, wanted, first = '') {
 }
 
 const COLORS = ['#2a78d6', '#e69f00', '#009e73', '#cc79a7', '#d55e00', '#56b4e9', '#8a6fdf', '#b8a800'];
+const SYMBOLS = ['circle', 'square', 'diamond', 'cross', 'x', 'triangle-up', 'triangle-down', 'star', 'hourglass'];
 const known = [];
-function color(robot) {
+
+// Each robot has a colour and a symbol.
+function look(robot, style = {}) {
   if (!known.includes(robot)) known.push(robot);
-  return COLORS[known.indexOf(robot) % COLORS.length];
+  const number = known.indexOf(robot);
+  return {
+    mode: 'lines+markers',
+    line: { color: COLORS[number % COLORS.length], ...style },
+    marker: { symbol: SYMBOLS[number % SYMBOLS.length], size: 7, maxdisplayed: 6 },
+  };
 }
 
 // Names are those that others chose; plotly takes some markup in texts for what it looks like.
@@ -76,7 +80,7 @@ const plain = (text) => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').re
 
 function layout(lines, title, more) {
   const ink = getComputedStyle(document.body).color;
-  const line = getComputedStyle($('plots')).borderTopColor;
+  const line = getComputedStyle(byId('plots')).borderTopColor;
   const axis = { gridcolor: line, linecolor: line, zerolinecolor: line, automargin: true };
   return {
     height: HEIGHT,
@@ -114,7 +118,6 @@ function drawBytes(robots) {
   const lines = [];
   for (const robot of robots) {
     const of = samples.map((each) => each.bytes.get(robot));
-    const look = { color: color(robot) };
     for (const [name, key, style] of [
       [of.some((each) => each?.estimated) ? `${robot} (estimate)` : robot, 'total', {}],
       [`${robot}: radio budget`, 'radioBudget', { dash: 'dash' }],
@@ -123,18 +126,18 @@ function drawBytes(robots) {
     ]) {
       const values = of.map((each) => each?.[key] ?? null);
       if (values.some((each) => each !== null)) {
-        lines.push(line(name, values, { line: { ...look, ...style } }));
+        lines.push(line(name, values, look(robot, style)));
       }
     }
   }
-  return react($('plot_bytes'), lines, 'bytes a second', {});
+  return react(byId('plot_bytes'), lines, 'bytes a second', {});
 }
 
 function drawBeliefs(robots) {
   const now = samples[samples.length - 1].subjects;
-  const subject = offer($('plot_subject'), [...now.keys()]);
+  const subject = offer(byId('plot_subject'), [...now.keys()]);
   const labels = now.get(subject)?.labels ?? [];
-  const label = offer($('plot_label'), labels, now.get(subject)?.answer?.choice);
+  const label = offer(byId('plot_label'), labels, now.get(subject)?.answer?.choice);
   // Where the labels of a subject change, what was said of others is not drawn as if it were of these.
   const of = samples.map((each) => {
     const found = each.subjects.get(subject);
@@ -142,31 +145,57 @@ function drawBeliefs(robots) {
   });
   const number = labels.indexOf(label);
   const lines = robots.map((robot) =>
-    line(robot, of.map((each) => each?.beliefs.get(robot)?.[number] ?? null),
-      { line: { color: color(robot) } }));
+    line(robot, of.map((each) => each?.beliefs.get(robot)?.[number] ?? null), look(robot)));
   lines.push(line('beliefs together', of.map((each) => each?.together[number] ?? null),
     { line: { color: 'gray', width: 4 } }));
   const decided = of.map((each) => (each?.answer?.choice === label ? each.answer.confidence : null));
   lines.push(line('the swarm', decided, { mode: 'lines+markers', marker: { size: 4 },
     line: { color: 'gray', dash: 'dot' } }));
-  return react($('plot_beliefs'), lines.filter(({ y }) => y.some((each) => each !== null)),
+  return react(byId('plot_beliefs'), lines.filter(({ y }) => y.some((each) => each !== null)),
     'probability', { range: [0, 1.02] });
 }
 
-export function forget() {
-  samples.length = 0;
-}
+export function createPlots() {
+  const remark = make('p', '', 'muted');
+  const choices = ['plot_subject', 'plot_label'].map((id) => make('select', '', '', { id }));
+  const places = ['plot_beliefs', 'plot_bytes'].map((id) => make('div', '', 'plot', { id }));
+  const beliefs = make('div', [
+    make('div', [make('label', ['Beliefs on', choices[0]], 'field'), make('label', ['Label', choices[1]], 'field')], 'toolbar'),
+    places[0],
+  ]);
+  const body = make('div', [make('h3', 'Bytes sent, by robot'), places[1], beliefs], '', { hidden: true });
+  let swarm = '';
+  let drawnAt = -Infinity;
+  for (const select of choices) select.onchange = () => { drawnAt = -Infinity; };
 
-export function add(picture) {
-  samples.push(sample(picture));
-  if (samples.length > SAMPLES_MAX) samples.shift();
-  // A page that nobody sees draws nothing; what it has seen meanwhile is there afterwards.
-  if (document.hidden || performance.now() - drawn < DRAW_MS) return;
-  drawn = performance.now();
-  const sends = samples[samples.length - 1].bytes;
-  const all = picture.robots.map((row) => row.robot);
-  const robots = all.sort((a, b) => (sends.get(b)?.total ?? 0) - (sends.get(a)?.total ?? 0))
-    .slice(0, ROBOTS_DRAWN_MAX).sort();
-  drawBytes(robots);
-  drawBeliefs(robots);
+  function show(picture) {
+    if (!access.plots) {
+      remark.textContent = 'Plots need plotly where the dashboard runs: pip install plotly';
+      return;
+    }
+    if (!script) load();
+    if (swarm !== picture.swarm) samples.length = 0;
+    swarm = picture.swarm;
+    samples.push(sample(picture));
+    if (samples.length > SAMPLES_MAX) samples.shift();
+    const cut = picture.robots.length > ROBOTS_DRAWN_MAX
+      ? `; the ${ROBOTS_DRAWN_MAX} of ${picture.robots.length} robots that send most` : '';
+    remark.textContent = window.Plotly ? `Since this page was opened${cut}.` : 'Loading plotly.';
+    if (!window.Plotly || document.hidden || performance.now() - drawnAt < DRAW_MS) return;
+    drawnAt = performance.now();
+    const sends = samples.at(-1).bytes;
+    const robots = picture.robots.map((row) => row.robot)
+      .sort((a, b) => (sends.get(b)?.total ?? 0) - (sends.get(a)?.total ?? 0))
+      .slice(0, ROBOTS_DRAWN_MAX).sort();
+    body.hidden = false;
+    beliefs.hidden = !samples.some((each) => [...each.subjects.values()].some((one) => one.beliefs.size));
+    drawBytes(robots);
+    if (!beliefs.hidden) drawBeliefs(robots);
+  }
+
+  return {
+    element: make('section', [make('h2', 'Over time'), remark, body], 'card', { id: 'plots' }),
+    show,
+    close: () => places.forEach((place) => window.Plotly?.purge(place)),
+  };
 }

@@ -1,65 +1,78 @@
-// What assistants want to change and a person has to confirm.
+// Changes that assistants have requested and that a person must confirm.
 
-import { make } from './elements.js';
+import { ApiError, mayChange, poll, post } from './api.js';
+import { button, byId, make } from './elements.js';
+import { badge } from './router.js';
+import { collection, connected } from './store.js';
 
 const PERIOD_MS = 2000;
-// So that no click that was meant for something else answers a question that has just come.
+// The buttons of a new question are disabled this long, so that a stray click cannot answer it.
 const READING_MS = 1000;
 
-export function watchQuestions(post, token, list) {
-  const shown = new Map();
+const shown = new Map();
 
-  function add(question) {
-    const block = make('div', '', 'question');
-    const output = make('output');
-    const buttons = ['yes', 'no'].map((word) => {
-      const button = make('button', word);
-      button.type = 'button';
-      button.disabled = true;
-      button.addEventListener('click', async () => {
-        end(question.key, 'asking ...');
-        const { key, index } = question;
-        const answer = await post('/api/answer', { key, index, yes: word === 'yes' });
-        output.textContent = answer.error ?? (answer.reason || word);
-      });
-      return button;
-    });
-    block.append(make('h3', `${question.asker} wants to call ${question.tool}`),
-      ...question.arguments.map(([name, given]) => make('code', `${name}: ${given}`)),
-      ...buttons, output);
-    list.append(block);
-    shown.set(question.key, { open: true, buttons, output });
-    setTimeout(() => {
-      for (const button of buttons) button.disabled = !shown.get(question.key)?.open;
-    }, READING_MS);
-  }
+function end(entry, words) {
+  entry.open = false;
+  for (const each of entry.buttons) each.disabled = true;
+  entry.output.textContent = words;
+}
 
-  function end(key, words) {
-    const { buttons, output } = shown.get(key);
-    shown.get(key).open = false;
-    for (const button of buttons) button.disabled = true;
-    output.textContent = words;
+async function answer({ key, index }, word) {
+  const entry = shown.get(key);
+  end(entry, 'Waiting for the robots.');
+  try {
+    const { reason } = await post('/api/answer', { key, index, yes: word === 'Yes' });
+    entry.output.textContent = reason || word;
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    entry.output.textContent = `Not confirmed: ${error.message}`;
+    entry.open = true;
+    for (const each of entry.buttons) each.disabled = false;
   }
+}
 
-  function show(questions) {
-    const there = new Set(questions.map(({ key }) => key));
-    for (const [key, { open }] of shown) {
-      if (open && !there.has(key)) end(key, 'no longer waits');
-    }
-    // Each stays in its place until none waits, as somebody may be about to click.
-    if (!there.size) {
-      shown.clear();
-      list.replaceChildren();
-    }
-    for (const question of questions) if (!shown.has(question.key)) add(question);
-  }
+function add(question) {
+  const buttons = ['Yes', 'No'].map((word) => button(word, () => answer(question, word), '', { disabled: true }));
+  const entry = { open: true, buttons, output: make('output') };
+  shown.set(question.key, entry);
+  byId('questions').append(make('div', [
+    make('h4', `${question.asker} wants to call ${question.tool}`),
+    question.arguments.map(([name, given]) => make('code', `${name}: ${given}`)),
+    make('div', buttons),
+    entry.output,
+  ], 'question notice busy'));
+  setTimeout(() => {
+    for (const each of buttons) each.disabled = !entry.open;
+  }, READING_MS);
+}
 
-  async function look() {
-    if (token.value) {
-      const { questions } = await post('/api/questions', {});
-      if (questions) show(questions);
-    }
-    setTimeout(look, PERIOD_MS);
+function show({ questions }) {
+  const waiting = new Set(questions.map(({ key }) => key));
+  for (const [key, entry] of shown) {
+    if (entry.open && !waiting.has(key)) end(entry, 'No longer waits.');
   }
-  look();
+  // Each stays in its place until none waits, because the user may be about to click.
+  if (!waiting.size) {
+    shown.clear();
+    byId('questions').replaceChildren();
+  }
+  for (const question of questions) if (!shown.has(question.key)) add(question);
+  byId('asked').hidden = !waiting.size;
+  byId('asked-problem').textContent = '';
+  badge('questions', waiting.size, 'busy');
+}
+
+function showProblem(error) {
+  byId('asked').hidden = false;
+  byId('asked-problem').textContent = `Whether an assistant waits is unknown: ${error.message}`;
+}
+
+function load() {
+  const heard = [...collection('robots').values()].some((robot) => robot.heard);
+  const possible = mayChange() && connected && heard && !collection('swarm').get('').in_process;
+  return possible ? post('/api/questions') : { questions: [] };
+}
+
+export function startQuestions() {
+  poll(load, PERIOD_MS, show, showProblem);
 }

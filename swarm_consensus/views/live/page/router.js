@@ -1,12 +1,13 @@
 // Hash routes: `#/PAGE` shows a page, and `#/PAGE/KIND/ID` also opens the detail sheet beside it.
 
-import { make } from './elements.js';
+import { byId, chip, make, update } from './elements.js';
 
 const TABS = ['map', 'tasks', 'missions', 'decisions', 'history', 'consensus'];
-const $ = (id) => document.getElementById(id);
 
 const pages = new Map();
 const details = new Map();
+const badges = new Map();
+const badgeList = make('span');
 let current = { name: '', kind: '', id: '' };
 let unmountPage;
 let unmountDetail;
@@ -40,6 +41,13 @@ export function link(kind, id, text = id) {
 /** Return the {kind, id} of the open sheet, or null. `window` gets a 'route' event on changes. */
 export const selected = () => (current.kind ? { kind: current.kind, id: current.id } : null);
 
+/** Show a count on the first tab, so that it is seen from every page; 0 hides it. */
+export function badge(name, count, tone) {
+  badges.set(name, [count, tone]);
+  update(badgeList, [...badges].filter(([, [number]]) => number > 0)
+    .map(([label, [number, look]]) => chip([number, make('span', ` ${label}`, 'visually-hidden')], look)));
+}
+
 function parse(hash) {
   const [, first, kind, ...rest] = hash.split('/');
   const name = pages.has(first) ? first : TABS[0];
@@ -60,25 +68,26 @@ function showPage() {
   unmountPage?.();
   unmountPage = null;
   document.body.dataset.page = current.name;
-  for (const tab of $('tabs').children) {
+  for (const tab of byId('tabs').children) {
     tab.ariaCurrent = tab.hash === `#/${current.name}` ? 'page' : null;
   }
-  unmountPage = pages.get(current.name).mount(replace($('page'), `page page-${current.name}`));
+  byId('page').scrollTop = 0;
+  unmountPage = pages.get(current.name).mount(replace(byId('page'), `page page-${current.name}`));
 }
 
 function showDetail() {
   const { kind, id } = current;
   unmountDetail?.();
   unmountDetail = null;
-  if ($('sheet').hidden) opener = document.activeElement;
-  $('sheet').hidden = !kind;
-  const element = replace($('sheet-body'), `detail detail-${kind}`);
+  if (!byId('sheet').contains(document.activeElement)) opener = document.activeElement;
+  byId('sheet').hidden = !kind;
+  const element = replace(byId('sheet-body'), `detail detail-${kind}`);
   if (!kind) {
-    (opener?.isConnected ? opener : $('page')).focus({ preventScroll: true });
+    (opener?.isConnected ? opener : byId('page')).focus({ preventScroll: true });
     return;
   }
-  $('sheet-kind').textContent = kind;
-  $('sheet').focus();
+  byId('sheet-kind').textContent = kind;
+  byId('sheet').focus();
   unmountDetail = details.get(kind)(element, id);
 }
 
@@ -91,12 +100,12 @@ function route() {
 }
 
 export function start() {
-  $('tabs').append(...TABS.filter((name) => pages.has(name))
+  byId('tabs').append(...TABS.filter((name) => pages.has(name))
     .map((name) => make('a', pages.get(name).title, '', { href: `#/${name}` })));
-  $('sheet-close').onclick = close;
+  byId('tabs').firstChild.append(badgeList);
+  byId('sheet-close').onclick = close;
   window.addEventListener('keydown', (event) => {
-    const taken = event.defaultPrevented || document.querySelector('dialog[open]');
-    if (event.key === 'Escape' && current.kind && !taken) close();
+    if (event.key === 'Escape' && current.kind && !event.defaultPrevented) close();
   });
   window.addEventListener('hashchange', route);
   route();

@@ -8,6 +8,8 @@ const changed = new Set();
 
 /** Whether the collections are current. Watch the name 'connection' for changes. */
 export let connected = false;
+/** Whether a connection has ever failed; until then, `connected` being false is no fault. */
+export let failed = false;
 /** Unix time of the newest update on the dashboard's clock, in s; null before the first. */
 export let updatedAt = null;
 let clockOffset = 0;
@@ -22,7 +24,7 @@ export function collection(name) {
 }
 
 /**
- * Call back now, and at most once per animation frame after one of the collections changed.
+ * Call back now, and once after each update that changes one of the collections.
  * `names` is a name or an array of names. Returns a function that ends it.
  */
 export function watch(names, callback) {
@@ -33,7 +35,8 @@ export function watch(names, callback) {
 }
 
 function mark(name) {
-  if (!changed.size) requestAnimationFrame(notify);
+  // Unlike animation frames, timers also run in a hidden tab, whose title shows the headline.
+  if (!changed.size) setTimeout(notify);
   changed.add(name);
 }
 
@@ -65,8 +68,9 @@ function apply({ reset, changes }) {
 }
 
 function setConnected(value) {
-  if (connected !== value) mark('connection');
+  if (connected !== value || (!value && !failed)) mark('connection');
   connected = value;
+  failed ||= !value;
 }
 
 export function connect() {

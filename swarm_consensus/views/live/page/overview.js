@@ -1,0 +1,162 @@
+// The state of the connection, and the column beside the map: headline, findings, robots, decisions.
+
+import { byId, chip, folding, make, update } from './elements.js';
+import { byName, clock, counted, duration, percent } from './format.js';
+import { badge, link } from './router.js';
+import { collection, connected, failed, updatedAt, watch } from './store.js';
+
+const FINDINGS_SHOWN = 3;
+const ROBOTS_SHOWN = 10;
+const DECISIONS_SHOWN = 5;
+const NAMES_SHOWN = 3;
+
+const foldFindings = folding(FINDINGS_SHOWN, draw);
+const foldRobots = folding(ROBOTS_SHOWN, draw);
+
+// Returns the findings, errors first, and then what else the dashboard warns of.
+function problems(swarm) {
+  const notes = [...(swarm.network ?? []), ...(swarm.notices ?? [])];
+  return [
+    ...[...collection('findings')].map(([key, finding]) => ({ key, ...finding }))
+      .sort((a, b) => byName(a.severity, b.severity) || byName(a.key, b.key)),
+    ...notes.map((text) => ({ key: text, text, severity: 'warning', robots: [] })),
+  ];
+}
+
+// Returns the tone and the sentence.
+function headline(swarm, robots, found) {
+  if (!connected) return ['unknown', 'The state of the swarm is unknown.'];
+  const heard = robots.filter((robot) => robot.heard);
+  if (!heard.length) return ['unknown', `No robot is heard${swarm.swarm ? '' : ' yet'}.`];
+  const all = heard.length === robots.length;
+  const online = `${heard.length} of ${counted(robots.length, 'robot')} online`;
+  const working = heard.filter(({ robot }) => collection('activities').get(robot)?.tone === 'busy').length;
+  const start = working ? `${online}, ${working} working` : online;
+  const stop = swarm.stops.length ? 'a stop is in force' : '';
+  if (!swarm.has_quorum) {
+    return ['bad', `${start}: too few are in contact to decide anything${stop && `, and ${stop}`}.`];
+  }
+  const attention = found.length
+    ? `${counted(found.length, 'problem')} ${found.length === 1 ? 'needs' : 'need'} attention` : '';
+  const rest = [stop, attention].filter(Boolean).join(', and ');
+  if (found.some(({ severity }) => severity === 'error')) return ['bad', `${start}; ${rest}.`];
+  if (rest) return ['warn', `${start}; ${rest}.`];
+  const fine = all && heard.every((robot) => !trouble(robot));
+  return fine ? ['good', `${start}; no problem is reported.`] : ['warn', `${start}; see the marked robots.`];
+}
+
+// Returns the tone and the words for a robot that is not well, or null.
+function trouble(robot) {
+  if (!robot.heard) {
+    return ['unknown', robot.silent_s == null ? 'not heard' : `not heard for ${duration(robot.silent_s)}`];
+  }
+  if (robot.problem) return ['bad', 'makes no progress'];
+  if (robot.state === 'suspect') return ['warn', 'others lose contact'];
+  return null;
+}
+
+function showConnection(swarm, robots) {
+  const deaf = !robots.some((robot) => robot.heard);
+  let [tone, word, outage] = ['good', swarm.in_process ? 'Simulation' : 'Live', ''];
+  if (!connected && !failed) {
+    [tone, word] = ['unknown', 'Connecting'];
+  } else if (!connected) {
+    const age = updatedAt === null ? '' : ` What you see is from ${clock(updatedAt)}.`;
+    [tone, word, outage] = ['bad', 'Offline', `No connection to the dashboard.${age} Reconnecting…`];
+  } else if (deaf) {
+    [tone, word] = ['bad', 'No robots'];
+    outage = swarm.swarm ? 'The dashboard runs, but hears no robot. What you see is old; robots may still be moving.'
+      : 'The dashboard hears no robot yet. Start the swarm, or find the cause with “swarm doctor”.';
+  }
+  update(byId('swarm-name'), swarm.swarm || 'swarm');
+  update(byId('connection'), word);
+  byId('connection').className = `chip ${tone}`;
+  update(byId('outage'), outage);
+  byId('outage').hidden = !outage;
+  byId('workspace').classList.toggle('old', Boolean(outage && swarm.swarm));
+}
+
+function section(id, title, items, ...after) {
+  byId(id).hidden = !items.length;
+  update(byId(id), make('h3', title), make('ul', items), after);
+}
+
+function findingItem({ key, text, fix, severity, robots }) {
+  const names = robots.slice(0, NAMES_SHOWN).map((robot, index) => [index > 0 && ', ', link('robot', robot)]);
+  const more = robots.length > NAMES_SHOWN && ` and ${robots.length - NAMES_SHOWN} more`;
+  return make('li', [
+    make('span', `${severity}: `, 'visually-hidden'),
+    robots.length > 0 && [names, more, ': '],
+    text,
+    fix && make('p', `Fix: ${fix}`, 'fix'),
+  ], `notice ${severity === 'error' ? 'bad' : 'warn'}`, { 'data-key': key });
+}
+
+function robotItem(robot) {
+  const activity = collection('activities').get(robot.robot);
+  const [tone, text] = trouble(robot) ?? [activity?.tone, activity?.text || 'online'];
+  const battery = robot.heard ? activity?.battery : null;
+  return make('li', [
+    link('robot', robot.robot),
+    make('span', tone ? chip(text, tone) : text, 'summary', { title: text }),
+    battery != null && make('span', `battery ${percent(battery)}`, 'aside'),
+  ], '', { 'data-key': robot.robot, 'data-state': robot.heard ? robot.state : 'unheard' });
+}
+
+// In a list that is cut, the robots that need attention come first.
+function ranked(robots) {
+  if (robots.length <= ROBOTS_SHOWN) return robots;
+  const rank = (robot) => (trouble(robot) ? 0
+    : { bad: 1, warn: 2, unknown: 3 }[collection('activities').get(robot.robot)?.tone] ?? 4);
+  return [...robots].sort((a, b) => rank(a) - rank(b));
+}
+
+function decisionItem([id, { subject, choice, confidence, status, time_s: time }]) {
+  const why = link('decision', id, 'why?');
+  why.ariaLabel = `why? ${subject}`;
+  return make('li', [
+    make('span', clock(time), 'aside'),
+    make('span', [
+      status !== 'DECIDED' && [chip(status.toLowerCase().replaceAll('_', ' '), 'warn'), ' '],
+      subject,
+      choice && [': ', make('b', choice)],
+    ], 'summary', { title: `${subject}: ${choice}` }),
+    choice && make('span', percent(confidence), 'aside'),
+    why,
+  ], '', { 'data-key': subject });
+}
+
+// Returns one decision per subject, so that a busy subject does not hide the others.
+function newestDecisions() {
+  const newest = new Map();
+  for (const entry of [...collection('decisions')].sort(([, a], [, b]) => b.time_s - a.time_s)) {
+    if (!newest.has(entry[1].subject)) newest.set(entry[1].subject, entry);
+  }
+  return [...newest.values()].slice(0, DECISIONS_SHOWN);
+}
+
+function draw() {
+  const swarm = collection('swarm').get('') ?? {};
+  const robots = [...collection('robots').values()].filter((robot) => robot.heard || robot.state !== 'left')
+    .sort((a, b) => byName(a.robot, b.robot));
+  const found = problems(swarm);
+  const [tone, sentence] = headline(swarm, robots, found);
+  showConnection(swarm, robots);
+  update(byId('headline'), sentence);
+  byId('headline').className = `notice ${tone}`;
+  document.title = `${sentence} – ${swarm.swarm || 'swarm'}`;
+  badge('problems', found.length, tone === 'bad' ? 'bad' : 'warn');
+
+  const [findings, moreFindings] = foldFindings(found);
+  section('findings', 'Needs attention', findings.map(findingItem), moreFindings);
+  const [shown, moreRobots] = foldRobots(ranked(robots));
+  section('robots', connected ? 'Robots' : 'Robots, as last known', shown.map(robotItem), moreRobots);
+  const decisions = newestDecisions();
+  const older = collection('decisions').size + swarm.decisions_left_out - decisions.length;
+  section('newest', 'Newest decisions', decisions.map(decisionItem),
+    older > 0 && make('a', `${older} more`, '', { href: '#/decisions' }));
+}
+
+export function startOverview() {
+  watch(['connection', 'swarm', 'findings', 'robots', 'activities', 'decisions'], draw);
+}
