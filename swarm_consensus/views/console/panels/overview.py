@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from aiohttp import web
+
 from swarm_consensus.views.console.panel import Collections, Panel
 from swarm_consensus.views.evidence.ids import decision_id
-from swarm_consensus.views.text import headline, network
+from swarm_consensus.views.findings import alarm_lines
+from swarm_consensus.views.text import network
 from swarm_consensus.views.values import DecisionLine, RobotRow, SwarmView
 
 DECISIONS_MAX = 20
@@ -30,16 +33,25 @@ class OverviewPanel(Panel):
             'decisions': {decision_id(line): _decision(line) for line in newest},
         }
 
+    def routes(self) -> list[web.RouteDef]:
+        """Return the route with which the page checks a token when it is entered."""
+        return [web.post('/api/token', self._check_token)]
+
+    async def _check_token(self, request: web.Request) -> web.StreamResponse:
+        await self.context.authorize(request)
+        return web.json_response({})
+
     def _swarm(self, view: SwarmView) -> Mapping[str, object]:
+        findings = alarm_lines(view.findings)
         return {
             'swarm': view.swarm,
-            'headline': headline(view),
             'leader': view.leader,
             'term': view.term,
             'has_quorum': view.has_quorum,
             'quorum_size': view.quorum_size,
             'stops': view.stops,
-            'alarms': view.alarms,
+            # The alarms that are not findings, such as why a robot must not move.
+            'notices': [line for line in view.alarms if line not in findings],
             'network': network(view),
             'other_swarms': view.other_swarms,
             'in_process': self.context.in_process,

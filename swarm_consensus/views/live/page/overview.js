@@ -9,7 +9,9 @@ const FINDINGS_SHOWN = 3;
 const ROBOTS_SHOWN = 10;
 const DECISIONS_SHOWN = 5;
 const NAMES_SHOWN = 3;
+const ACTIVITY_TONES = { working: 'busy', held: 'warn', unavailable: 'warn', unknown: 'unknown' };
 
+const activityOf = (robot) => collection('activities').get(robot);
 const foldFindings = folding(FINDINGS_SHOWN, draw);
 const foldRobots = folding(ROBOTS_SHOWN, draw);
 
@@ -30,7 +32,7 @@ function headline(swarm, robots, found) {
   if (!heard.length) return ['unknown', `No robot is heard${swarm.swarm ? '' : ' yet'}.`];
   const all = heard.length === robots.length;
   const online = `${heard.length} of ${counted(robots.length, 'robot')} online`;
-  const working = heard.filter(({ robot }) => collection('activities').get(robot)?.tone === 'busy').length;
+  const working = heard.filter(({ robot }) => activityOf(robot)?.kind === 'working').length;
   const start = working ? `${online}, ${working} working` : online;
   const stop = swarm.stops.length ? 'a stop is in force' : '';
   if (!swarm.has_quorum) {
@@ -41,7 +43,7 @@ function headline(swarm, robots, found) {
   const rest = [stop, attention].filter(Boolean).join(', and ');
   if (found.some(({ severity }) => severity === 'error')) return ['bad', `${start}; ${rest}.`];
   if (rest) return ['warn', `${start}; ${rest}.`];
-  const fine = all && heard.every((robot) => !trouble(robot));
+  const fine = all && heard.every((robot) => !trouble(robot) && ACTIVITY_TONES[activityOf(robot.robot)?.kind] !== 'warn');
   return fine ? ['good', `${start}; no problem is reported.`] : ['warn', `${start}; see the marked robots.`];
 }
 
@@ -93,12 +95,12 @@ function findingItem({ key, text, fix, severity, robots }) {
 }
 
 function robotItem(robot) {
-  const activity = collection('activities').get(robot.robot);
-  const [tone, text] = trouble(robot) ?? [activity?.tone, activity?.text || 'online'];
+  const activity = activityOf(robot.robot);
+  const [tone, text] = trouble(robot) ?? [ACTIVITY_TONES[activity?.kind], activity?.text || 'online'];
   const battery = robot.heard ? activity?.battery : null;
   return make('li', [
     link('robot', robot.robot),
-    make('span', tone ? chip(text, tone) : text, 'summary', { title: text }),
+    make('span', tone ? chip(text, tone) : text, 'summary', { title: (robot.heard && activity?.reason) || text }),
     battery != null && make('span', `battery ${percent(battery)}`, 'aside'),
   ], '', { 'data-key': robot.robot, 'data-state': robot.heard ? robot.state : 'unheard' });
 }
@@ -107,7 +109,7 @@ function robotItem(robot) {
 function ranked(robots) {
   if (robots.length <= ROBOTS_SHOWN) return robots;
   const rank = (robot) => (trouble(robot) ? 0
-    : { bad: 1, warn: 2, unknown: 3 }[collection('activities').get(robot.robot)?.tone] ?? 4);
+    : { unavailable: 1, held: 2, working: 3 }[activityOf(robot.robot)?.kind] ?? 4);
   return [...robots].sort((a, b) => rank(a) - rank(b));
 }
 
