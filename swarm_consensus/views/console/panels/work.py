@@ -1,9 +1,265 @@
-"""Panel for tasks and missions."""
+"""
+Panel for tasks and missions.
+
+The collections hold only unfinished work, up to a limit. The page fetches lists a page at a time,
+and again when the version in the collection `work` changes.
+"""
 
 from __future__ import annotations
 
-from swarm_consensus.views.console.panel import Panel
+import asyncio
+from collections.abc import Callable, Sequence
+from itertools import islice, takewhile
+import json
+from typing import Any
+import uuid
+
+from aiohttp import web
+
+from swarm_consensus.client import (
+    AsyncioSwarmClient,
+    MissionChange,
+    MissionEntry,
+    MissionReport,
+    MissionStatus,
+    TaskOutcome,
+    TaskStatus,
+)
+from swarm_consensus.views.console.panel import Collections, Panel, PanelContext
+from swarm_consensus.views.console.web_requests import json_response, refusal, request_fields
+from swarm_consensus.views.mission_timeline import timeline
+from swarm_consensus.views.values import MissionLine, SwarmView, TaskLine, WorkView
+from swarm_consensus.views.work import Line
+
+# Maximum number of items in the collections.
+TASKS_SENT = 500
+MISSIONS_SENT = 50
+PAGE_SIZE = 50
+# Number of missions whose history is cached, so that only new events are read.
+HISTORIES_MAX = 8
+ANSWER_S = 10.0
+CANCEL_REASON = 'cancelled in the dashboard'
 
 
 class WorkPanel(Panel):
-    """Serves tasks and missions."""
+    """Serves tasks and missions, and changes them for users who have the token."""
+
+    def __init__(self, context: PanelContext) -> None:
+        super().__init__(context)
+        self._work = WorkView()
+        self._versions = {'tasks': 0, 'missions': 0}
+        self._histories: dict[str, list[MissionEntry]] = {}
+
+    def collections(self, view: SwarmView) -> Collections:
+        """Return the counts, and the first unfinished tasks and missions."""
+        work, before = view.work, self._work
+        self._work = work
+        self._versions['tasks'] += work.tasks is not before.tasks
+        self._versions['missions'] += work.missions is not before.missions
+        tasks = {
+            line.task: {
+                'x': round(line.place_m[0], 2),
+                'y': round(line.place_m[1], 2),
+                'status': line.status,
+                'robots': () if line.status == 'OPEN' else line.robots,
+            }
+            for line in _unfinished(work.tasks, TASKS_SENT)
+        }
+        missions = {
+            line.mission: {'status': line.status, 'under_way': line.under_way}
+            for line in _unfinished(work.missions, MISSIONS_SENT)
+        }
+        live = sum(n for status, n in work.task_counts.items() if not TaskStatus[status].ended)
+        summary = {
+            'robot': work.robot,
+            'problem': work.problem,
+            'tasks': dict(work.task_counts),
+            'missions': dict(work.mission_counts),
+            'tasks_left_out': max(0, live - len(tasks)),
+            'versions': dict(self._versions),
+        }
+        return {'work': {'': summary}, 'tasks': tasks, 'missions': missions}
+
+    def routes(self) -> list[web.RouteDef]:
+        """Return the routes; names are parameters, since they may contain slashes."""
+        return [
+            web.get('/api/tasks', self._tasks),
+            web.get('/api/task', self._task),
+            web.get('/api/missions', self._missions),
+            web.get('/api/mission', self._mission),
+            web.post('/api/task/add', self._add_task),
+            web.post('/api/task/cancel', self._cancel_task),
+            web.post('/api/mission/signal', self._signal_mission),
+            web.post('/api/mission/cancel', self._cancel_mission),
+        ]
+
+    # -- reading -----------------------------------------------------------------------------------
+
+    async def _current(self) -> WorkView:
+        view = self.context.last_view if self.context.watched else None
+        return (view or await self.context.look()).work
+
+    async def _tasks(self, request: web.Request) -> web.StreamResponse:
+        work = await self._current()
+        return _list_response(request, work, work.tasks, TaskStatus.__members__, _task_words)
+
+    async def _missions(self, request: web.Request) -> web.StreamResponse:
+        work = await self._current()
+        statuses = MissionStatus.__members__
+        return _list_response(request, work, work.missions, statuses, _mission_words)
+
+    async def _task(self, request: web.Request) -> web.StreamResponse:
+        name, work = request.query.get('name', ''), await self._current()
+        return json_response(_find(work, 'task', work.tasks, name))
+
+    async def _mission(self, request: web.Request) -> web.StreamResponse:
+        name, work = request.query.get('name', ''), await self._current()
+        page = _page_number(request)
+        line = _find(work, 'mission', work.missions, name)
+        try:
+            _, (report, history) = await self.context.ask(
+                work.robot, lambda client: self._read_history(client, name)
+            )
+        except web.HTTPServiceUnavailable as error:
+            # The last known state is still worth showing.
+            return json_response({'line': line, 'problem': json.loads(error.text or '')['error']})
+        # The first page has the newest steps.
+        steps = (await asyncio.to_thread(timeline, history))[::-1]
+        found = _page(steps, page)
+        found['items'].reverse()
+        last_s = round(history[-1].time - history[0].time, 3) if history else 0.0
+        return json_response({'line': line, 'result': report.result, 'last_s': last_s, **found})
+
+    async def _read_history(
+        self, client: AsyncioSwarmClient, name: str
+    ) -> tuple[MissionReport, list[MissionEntry]]:
+        history = self._histories.get(name, [])
+        while True:
+            # Read the last known event again: it differs after a new run or a reuse of the name.
+            page = await client.mission(name, history_from=len(history) or 1, timeout=ANSWER_S)
+            page.raise_for_status()
+            if history and page.history[:1] != (history[-1],):
+                history = []
+                continue
+            history = [*history[:-1], *page.history]
+            if not page.more:
+                break
+        self._histories.pop(name, None)
+        self._histories[name] = history
+        if len(self._histories) > HISTORIES_MAX:
+            del self._histories[next(iter(self._histories))]
+        return page.missions[0], history
+
+    # -- changing ----------------------------------------------------------------------------------
+
+    async def _fields(
+        self, request: web.Request, required: Sequence[str], **kinds: type
+    ) -> dict[str, Any]:
+        await self.context.authorize(request)
+        fields = await request_fields(request, **kinds, request_id=str)
+        for name in required:
+            if not fields.get(name):
+                raise refusal(web.HTTPBadRequest, f"'{name}' must not be empty")
+        # The same id goes to each robot that is tried.
+        fields['request_id'] = fields.get('request_id') or uuid.uuid4().hex
+        return {**fields, 'timeout': ANSWER_S}
+
+    async def _add_task(self, request: web.Request) -> web.StreamResponse:
+        fields = await self._fields(
+            request, ['task'], task=str, x=float, y=float, object=str, work=float, capabilities=list
+        )
+        if not all(isinstance(each, str) and each for each in fields.get('capabilities', ())):
+            raise refusal(web.HTTPBadRequest, "'capabilities' must be a list of names")
+        at = fields.pop('object', '')
+        try:
+            outcome = await self.context.ask_any(lambda client: client.tasks.add(at=at, **fields))
+        except OverflowError as error:
+            raise refusal(web.HTTPBadRequest, f'a number is out of range: {error}') from None
+        return _outcome_response(outcome)
+
+    async def _cancel_task(self, request: web.Request) -> web.StreamResponse:
+        fields = await self._fields(request, ['task'], task=str, reason=str)
+        why = fields.pop('reason', '') or CANCEL_REASON
+        return _outcome_response(
+            await self.context.ask_any(lambda client: client.tasks.cancel(why=why, **fields))
+        )
+
+    async def _signal_mission(self, request: web.Request) -> web.StreamResponse:
+        fields = await self._fields(
+            request, ['mission', 'name'], mission=str, name=str, payload=str
+        )
+        try:
+            fields['payload'] = json.loads(fields.get('payload', '').strip() or 'null')
+        except (ValueError, RecursionError) as error:
+            reason = f'the payload is not valid JSON (text needs double quotes): {error}'
+            raise refusal(web.HTTPBadRequest, reason) from None
+        return _outcome_response(
+            await self.context.ask_any(lambda client: client.signal_mission(**fields))
+        )
+
+    async def _cancel_mission(self, request: web.Request) -> web.StreamResponse:
+        fields = await self._fields(request, ['mission'], mission=str, reason=str)
+        fields['reason'] = fields.get('reason') or CANCEL_REASON
+        return _outcome_response(
+            await self.context.ask_any(lambda client: client.cancel_mission(**fields))
+        )
+
+
+def _unfinished(lines: Sequence[Line], count_max: int) -> list[Line]:
+    return list(takewhile(lambda line: not line.ended, islice(lines, count_max)))
+
+
+def _task_words(line: TaskLine) -> tuple[str, ...]:
+    return line.task, line.reason, *line.robots
+
+
+def _mission_words(line: MissionLine) -> tuple[str, ...]:
+    return line.mission, line.name, line.worker, line.reason, *line.under_way
+
+
+def _find(work: WorkView, kind: str, lines: Sequence[Line], name: str) -> Line:
+    for line in lines:
+        if getattr(line, kind) == name:
+            return line
+    if not work.robot or work.problem:
+        why = work.problem or 'no robot has answered yet'
+        raise refusal(web.HTTPServiceUnavailable, f"{kind} '{name}' is unknown here: {why}")
+    raise refusal(web.HTTPNotFound, f"{work.robot} has no {kind} '{name}', or has forgotten it")
+
+
+def _page_number(request: web.Request) -> int:
+    given = request.query.get('page', '1')
+    if not (given.isdecimal() and len(given) < 10 and int(given) >= 1):
+        raise refusal(web.HTTPBadRequest, f"'page' is '{given}'; give a number from 1")
+    return int(given)
+
+
+def _page(items: Sequence[object], page: int) -> dict[str, Any]:
+    """Return a page; past the end it is the last page, since a list may shrink."""
+    pages = max(1, -(-len(items) // PAGE_SIZE))
+    page = min(page, pages)
+    first = (page - 1) * PAGE_SIZE
+    shown = list(items[first : first + PAGE_SIZE])
+    return {'items': shown, 'page': page, 'pages': pages, 'first': first, 'matching': len(items)}
+
+
+def _list_response(
+    request: web.Request,
+    work: WorkView,
+    lines: Sequence[Line],
+    statuses: Any,
+    words: Callable[[Line], tuple[str, ...]],
+) -> web.Response:
+    wanted = set(filter(None, request.query.get('status', '').split(',')))
+    if unknown := wanted - set(statuses):
+        reason = f"there is no status '{min(unknown)}'; use {', '.join(statuses)}"
+        raise refusal(web.HTTPBadRequest, reason)
+    found = [line for line in lines if line.status in wanted] if wanted else lines
+    if search := request.query.get('search', '').strip().casefold():
+        found = [line for line in found if search in '\n'.join(words(line)).casefold()]
+    source = {'robot': work.robot, 'problem': work.problem, 'total': len(lines)}
+    return json_response({**source, **_page(found, _page_number(request))})
+
+
+def _outcome_response(outcome: TaskOutcome | MissionChange) -> web.Response:
+    return json_response({'status': outcome.status.name, 'reason': outcome.reason})

@@ -1,3 +1,178 @@
-// Tasks and missions.
+// Tasks and missions: their pages and sheets.
 
-export function addTaskAt() {}
+import { chip, facts, make, update } from './elements.js';
+import { counted } from './format.js';
+import { detail, link, page } from './router.js';
+import { actionForm, addTaskButton, field } from './work_forms.js';
+import { age, follow, listPage, pager, sourceNotice, time, TIMES_NOTE } from './work_list.js';
+import { timeline } from './work_timeline.js';
+
+export { addTaskAt } from './work_forms.js';
+
+// Text and tone by status.
+const STATUSES = {
+  OPEN: ['Waiting', ''],
+  AWARDED: ['Assigned', 'busy'],
+  STARTED: ['Running', 'busy'],
+  STOPPING: ['Stopping', 'warn'],
+  DONE: ['Done', 'good'],
+  FAILED: ['Failed', 'bad'],
+  CANCELLED: ['Cancelled', ''],
+  EXPIRED: ['Expired', 'bad'],
+  RUNNING: ['Running', 'busy'],
+  COMPLETED: ['Completed', 'good'],
+  NONDETERMINISTIC: ['Stuck: code differs', 'bad'],
+};
+const ENDED = ['DONE', 'FAILED', 'CANCELLED', 'EXPIRED', 'COMPLETED'];
+
+const ended = (line) => ENDED.includes(line.status);
+const place = ({ place_m: [x, y] }) => `${x.toFixed(1)}, ${y.toFixed(1)} m`;
+const robotLinks = (names) => names.filter(Boolean).map((name, at) => [at ? ', ' : '', link('robot', name)]);
+// A task that is open again still names the robots of its last attempt.
+const taskRobots = (task) => [task.status === 'OPEN' && task.robots.length ? 'last: ' : '', robotLinks(task.robots)];
+const failures = (task) => (task.failures ? counted(task.failures, 'failed attempt') : '');
+const lines = (texts) => texts.filter(Boolean).map((text) => make('div', text));
+
+function status(line) {
+  if (line.cancel_requested && line.status === 'RUNNING') return chip('Cancelling', 'warn');
+  return chip(...STATUSES[line.status]);
+}
+
+/** Return the time from the addition to the end, or until now. */
+const total = (line) => (ended(line) && line.since_s == null ? '-' : age(line.added_s, ended(line) ? line.since_s : null));
+
+page('tasks', 'Tasks', (element) => listPage(element, {
+  name: 'tasks',
+  title: 'Tasks',
+  action: addTaskButton(),
+  none: 'There are no tasks. Add one here, by a click on the map, or with "swarm tasks add".',
+  filters: [
+    ['Running', ['STARTED', 'AWARDED', 'STOPPING']],
+    ['Waiting', ['OPEN']],
+    ['Done', ['DONE']],
+    ['Failed', ['FAILED', 'EXPIRED']],
+    ['Cancelled', ['CANCELLED']],
+  ],
+  headings: ['Task', 'Status', 'Robots', 'Since', 'Total time', 'Place', 'Details'],
+  key: (task) => task.task,
+  cells: (task) => [link('task', task.task), status(task), taskRobots(task), time(task.since_s), total(task),
+    make('span', place(task), 'nowrap'), lines([task.reason, failures(task)])],
+}));
+
+page('missions', 'Missions', (element) => listPage(element, {
+  name: 'missions',
+  title: 'Missions',
+  none: 'There are no missions. Start one with "swarm missions begin".',
+  filters: [
+    ['Running', ['RUNNING']],
+    ['Stuck', ['NONDETERMINISTIC']],
+    ['Completed', ['COMPLETED']],
+    ['Failed', ['FAILED']],
+    ['Cancelled', ['CANCELLED']],
+  ],
+  headings: ['Mission', 'Status', 'Code', 'Worker', 'Since', 'Total time', 'Details'],
+  key: (mission) => mission.mission,
+  cells: (mission) => [link('mission', mission.mission), status(mission), mission.name, robotLinks([mission.worker]),
+    time(mission.since_s), total(mission), lines([...mission.under_way, mission.reason])],
+}));
+
+function times(line) {
+  const known = line.added_s != null || line.since_s != null;
+  return [
+    ['Added', line.added_s != null && time(line.added_s)],
+    [ended(line) ? 'Ended' : 'Status since', line.since_s != null && time(line.since_s)],
+    ['Total time', line.added_s != null && total(line)],
+    ['Times', make('span', known ? "By the dashboard's clock" : TIMES_NOTE, 'muted')],
+  ];
+}
+
+/**
+ * Fill a sheet with what `path()` returns. `draw` returns the content, and `lineOf` the task or mission.
+ * The forms are shown while it has not ended; their results stay.
+ */
+function sheet(element, id, { list, path, lineOf, draw, forms }) {
+  const body = make('div', make('p', 'Loading…', 'muted'), 'stack');
+  element.append(make('h2', id), make('div', [body, forms.map((form) => form.element)], 'stack'));
+  const following = follow(list, path, (result, error) => {
+    update(body, error && make('p', error, 'notice warn'), sourceNotice(), result && draw(result));
+    for (const form of forms) form.offer(Boolean(result) && !ended(lineOf(result)));
+  });
+  return {
+    reload: following.reload,
+    close() {
+      following.stop();
+      for (const form of forms) form.close();
+    },
+  };
+}
+
+detail('task', (element, id) => sheet(element, id, {
+  list: 'tasks',
+  path: () => `/api/task?${new URLSearchParams({ name: id })}`,
+  lineOf: (task) => task,
+  draw: (task) => facts([
+    ['Status', status(task)],
+    ['Robots', taskRobots(task)],
+    ['Place', place(task)],
+    ['Reason', task.reason],
+    ['Failures', failures(task)],
+    ...times(task),
+  ]),
+  forms: [actionForm({
+    path: '/api/task/cancel',
+    fields: [field('Reason for cancelling (optional)', 'reason')],
+    submit: ['Cancel task', 'danger'],
+    body: (values) => ({ task: id, ...values }),
+    done: 'The cancellation is recorded. The task ends when its robots have stopped.',
+  })],
+}).close);
+
+detail('mission', (element, id) => {
+  let stepPage = 1;
+  const turn = (number) => {
+    stepPage = number;
+    shown.reload();
+  };
+  const shown = sheet(element, id, {
+    list: 'missions',
+    path: () => `/api/mission?${new URLSearchParams({ name: id, page: stepPage })}`,
+    lineOf: (result) => result.line,
+    draw: ({ line, problem, ...history }) => [
+      facts([
+        ['Status', status(line)],
+        ['Code', line.name],
+        ['Worker', robotLinks([line.worker])],
+        ['Part of', line.parent && link('mission', line.parent)],
+        ['Run', line.run > 1 && `${line.run}; earlier runs are not kept`],
+        ['In progress', lines(line.under_way)],
+        ['Reason', line.reason],
+        ['Result', history.result != null && make('code', JSON.stringify(history.result))],
+        ...times(line),
+      ]),
+      make('section', [
+        make('h3', 'Timeline'),
+        problem ? make('p', `The history is unavailable: ${problem}`, 'notice warn') : [
+          history.pages > 1 && pager(history, 'steps, counted from the newest', turn, ['Newer', 'Older']),
+          timeline(history, ended(line)),
+        ],
+      ]),
+    ],
+    forms: [
+      actionForm({
+        path: '/api/mission/signal',
+        fields: [field('Signal', 'name', { required: true }), field('Payload as JSON (optional)', 'payload')],
+        submit: ['Send signal', 'primary'],
+        body: (values) => ({ mission: id, ...values }),
+        done: 'The signal is recorded.',
+      }),
+      actionForm({
+        path: '/api/mission/cancel',
+        fields: [field('Reason for cancelling (optional)', 'reason')],
+        submit: ['Cancel mission', 'danger'],
+        body: (values) => ({ mission: id, ...values }),
+        done: 'The request is recorded. The mission ends when its code has cleaned up.',
+      }),
+    ],
+  });
+  return shown.close;
+});

@@ -1,0 +1,111 @@
+// Forms that change tasks and missions, and the dialog that adds a task.
+
+import { ApiError, mayChange, post, watchAccess, whyReadOnly } from './api.js';
+import { button, make } from './elements.js';
+import { open } from './router.js';
+import { collection } from './store.js';
+
+// crypto.randomUUID is missing on a page without TLS.
+const randomHex = (bytes) => [...crypto.getRandomValues(new Uint8Array(bytes))]
+  .map((byte) => byte.toString(16).padStart(2, '0')).join('');
+
+export function field(label, name, attributes = {}) {
+  return make('label', [label, make('input', '', '', { name, autocomplete: 'off', ...attributes })], 'field');
+}
+
+/** Return the [text, tone] of the swarm's response, or of an `ApiError`. */
+function outcome(answer, done) {
+  const retry = 'Sending it again unchanged is safe: it is applied at most once.';
+  if (answer instanceof ApiError) {
+    // Only a 4xx status proves that no robot got the request.
+    const rejected = answer.status >= 400 && answer.status < 500;
+    return rejected ? [`Not sent: ${answer.message}`, 'bad'] : [`Outcome unknown: ${answer.message}. ${retry}`, 'unknown'];
+  }
+  if (answer.status === 'DECIDED') return [done, 'good'];
+  if (answer.status === 'REFUSED') return [`Refused: ${answer.reason}`, 'bad'];
+  if (answer.status === 'NO_QUORUM') return [`No quorum: ${answer.reason}. ${retry}`, 'warn'];
+  return [`Outcome unknown: ${answer.reason}. ${retry}`, 'unknown'];
+}
+
+/**
+ * Return a form that posts `body(values)`: its `element`, `offer(shown)` and `close()`.
+ * A request keeps its id until the swarm has applied or refused it, so that a retry is applied once.
+ */
+export function actionForm({ path, fields, submit: [text, className], more, body, done, onDone }) {
+  const send = make('button', text, className, { type: 'submit' });
+  const why = make('p', '', 'muted');
+  const controls = make('div', [fields, make('div', [send, more], 'toolbar'), why], 'stack', { hidden: true });
+  const result = make('output');
+  const form = make('form', [controls, result], 'work-form', { 'aria-label': text });
+  const ids = new Map();
+  let busy = false;
+  const show = (message, tone) => result.replaceChildren(make('span', message, `notice ${tone}`));
+  form.onsubmit = async (event) => {
+    event.preventDefault();
+    if (busy) return;
+    const request = body(Object.fromEntries(new FormData(form)));
+    const key = JSON.stringify(request);
+    if (!ids.has(key)) ids.set(key, randomHex(16));
+    busy = true;
+    show('Sending…', 'busy');
+    const answer = await post(path, { ...request, request_id: ids.get(key) }).catch((error) => {
+      if (error instanceof ApiError) return error;
+      throw error;
+    });
+    busy = false;
+    if (answer.status === 'DECIDED' || answer.status === 'REFUSED') ids.delete(key);
+    show(...outcome(answer, done));
+    if (answer.status !== 'DECIDED') return;
+    // A second click must not send a signal twice.
+    form.reset();
+    onDone?.(request);
+  };
+  const close = watchAccess(() => {
+    send.disabled = !mayChange();
+    why.textContent = whyReadOnly();
+    why.hidden = mayChange();
+  });
+  return { element: form, offer: (shown) => { controls.hidden = !shown; }, close };
+}
+
+/** Open the dialog for a new task at `{x, y}` in m, at `{object}`, or at a place that the user enters. */
+export function addTaskAt({ x, y, object } = {}) {
+  const number = { type: 'number', step: 'any', required: true };
+  const label = collection('objects').get(object)?.label;
+  const where = object
+    ? make('p', `At ${object}${label ? ` (${label})` : ''}. The task follows the object when it moves.`)
+    : make('div', [field('x in m', 'x', { ...number, value: x?.toFixed(2) }), field('y in m', 'y', { ...number, value: y?.toFixed(2) })], 'work-pair');
+  const form = actionForm({
+    path: '/api/task/add',
+    fields: [
+      field('Name', 'task', { required: true, value: `task_${randomHex(3)}` }),
+      where,
+      field('Amount of work (seconds at rate 1)', 'work', { ...number, min: 0, value: '0' }),
+      field('Required capabilities, separated by commas (optional)', 'capabilities'),
+    ],
+    submit: ['Add task', 'primary'],
+    more: button('Close', () => dialog.close()),
+    body: (values) => ({
+      task: values.task,
+      ...(object ? { object } : { x: Number(values.x), y: Number(values.y) }),
+      work: Number(values.work),
+      capabilities: values.capabilities.split(',').map((name) => name.trim()).filter(Boolean),
+    }),
+    done: 'The task is added.',
+    onDone({ task }) {
+      dialog.close();
+      open('task', task);
+    },
+  });
+  const dialog = make('dialog', [make('h2', 'Add a task'), form.element], 'work-dialog', { 'aria-label': 'Add a task' });
+  dialog.onclose = () => {
+    form.close();
+    dialog.remove();
+  };
+  form.offer(true);
+  document.body.append(dialog);
+  dialog.showModal();
+  dialog.querySelector('input').select();
+}
+
+export const addTaskButton = () => button('Add a task', () => addTaskAt(), 'primary');

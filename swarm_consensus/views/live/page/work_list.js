@@ -1,0 +1,145 @@
+// The list of tasks or missions, with search, filters and pages. The dashboard serves one page at a time.
+
+import { ApiError, get } from './api.js';
+import { button, make, row, table, update } from './elements.js';
+import { clock, duration } from './format.js';
+import { collection, connected, now, updatedAt, watch } from './store.js';
+
+const TICK_MS = 1000;
+const TYPING_MS = 200;
+
+export const TIMES_NOTE = 'Robots report no times, so only changes that this dashboard saw have one, by its clock.';
+
+const summary = () => collection('work').get('');
+
+/** Return the time between two Unix times; without an end, it stands still while the data is old. */
+export function age(from, until) {
+  if (from == null || (until == null && summary()?.problem)) return '-';
+  return make('span', duration((until ?? (connected ? now() : updatedAt)) - from), 'nowrap');
+}
+
+/** Return the time of day, with the date if it is not today. */
+export function time(seconds) {
+  if (seconds == null) return '-';
+  const date = new Date(1e3 * seconds);
+  const today = date.toDateString() === new Date(1e3 * now()).toDateString();
+  return today ? clock(seconds) : `${date.toLocaleDateString()} ${clock(seconds)}`;
+}
+
+export function sourceNotice() {
+  const { robot, problem } = summary() ?? {};
+  return problem && make('p', `This list from ${robot} may be incomplete or out of date: ${problem}`, 'notice warn');
+}
+
+/**
+ * Fetch `path()` now, and at most once a second after the list `name` has changed or a fetch has failed.
+ * `draw(result, error)` is also called each second, for ages. A failure keeps the last result.
+ */
+export function follow(name, path, draw) {
+  let result = null;
+  let error = '';
+  let loaded = null;
+  let requests = 0;
+  let pending = false;
+  const state = () => `${connected} ${summary()?.versions[name]} ${summary()?.robot} ${summary()?.problem}`;
+  async function reload() {
+    const request = ++requests;
+    loaded = state();
+    pending = true;
+    const answer = await get(path()).catch((failure) => {
+      if (failure instanceof ApiError) return failure;
+      throw failure;
+    });
+    if (request !== requests) return;
+    pending = false;
+    const failed = answer instanceof ApiError;
+    error = failed ? answer.message : '';
+    if (!failed) result = answer;
+    else if (answer.status === 404) result = null;
+    if (failed ? answer.status !== 404 : answer.line && answer.problem) loaded = null;
+    draw(result, error);
+  }
+  const timer = setInterval(() => {
+    if (document.hidden) return;
+    if (connected && !pending && loaded !== state()) reload();
+    if (result) draw(result, error);
+  }, TICK_MS);
+  reload();
+  return {
+    reload,
+    stop() {
+      clearInterval(timer);
+      requests += 1;
+    },
+  };
+}
+
+export function pager({ page, pages, first, items, matching }, noun, turn, [back, on] = ['Previous', 'Next']) {
+  const range = `${(first + 1).toLocaleString()}–${(first + items.length).toLocaleString()}`;
+  return make('div', [
+    make('span', `${range} of ${matching.toLocaleString()} ${noun}`, 'muted'),
+    pages > 1 && [
+      button(back, () => turn(page - 1), '', { disabled: page === 1 }),
+      button(on, () => turn(page + 1), '', { disabled: page === pages }),
+    ],
+  ], 'toolbar work-pager');
+}
+
+/** Fill a page with a list and return its clean-up. `filters` are [text, statuses] pairs. */
+export function listPage(element, { name, title, action, none, filters, headings, key, cells }) {
+  const query = { search: '', status: '', page: 1 };
+  const search = make('input', '', 'work-search', { type: 'search', placeholder: 'Search names, robots, reasons', 'aria-label': `Search ${name}` });
+  const choices = make('div', '', 'toolbar', { role: 'group', 'aria-label': 'Filter by status' });
+  const body = make('div', make('p', 'Loading…', 'muted'), 'stack');
+  element.append(make('section', [
+    make('div', [make('h2', title), action], 'toolbar work-title'),
+    make('div', [search, choices], 'toolbar'),
+    body,
+  ], 'card stack work-list'));
+
+  function change(fields) {
+    Object.assign(query, { page: 1 }, fields);
+    drawChoices();
+    following.reload();
+  }
+
+  function drawChoices() {
+    const counts = summary()?.robot ? summary()[name] : null;
+    update(choices, [['All', []], ...filters].map(([text, statuses]) => {
+      const count = counts && Object.entries(counts)
+        .reduce((sum, [status, n]) => sum + (!statuses.length || statuses.includes(status) ? n : 0), 0);
+      const status = statuses.join(',');
+      return button(counts ? `${text} ${count.toLocaleString()}` : text, () => change({ status }), '',
+        { 'aria-pressed': String(query.status === status) });
+    }));
+  }
+
+  function content(result, error) {
+    if (result.items.length) {
+      const stale = error || result.problem ? 'stale' : '';
+      return [
+        pager(result, result.matching < result.total ? `matches among ${result.total.toLocaleString()}` : name, (page) => change({ page })),
+        table(title, headings, result.items.map((item) => row(key(item), cells(item), stale))),
+        make('p', TIMES_NOTE, 'muted'),
+      ];
+    }
+    if (result.total) return make('p', `None of the ${result.total.toLocaleString()} ${name} match.`, 'empty');
+    if (result.problem) return null;
+    return make('p', result.robot ? none : `No robot has reported its ${name} yet.`, 'empty');
+  }
+
+  const following = follow(name, () => `/api/${name}?${new URLSearchParams(query)}`, (result, error) => {
+    update(body, error && make('p', error, 'notice warn'), sourceNotice(), result && content(result, error));
+  });
+  let typing;
+  search.oninput = () => {
+    clearTimeout(typing);
+    typing = setTimeout(() => change({ search: search.value }), TYPING_MS);
+  };
+  const unwatch = watch('work', drawChoices);
+  return () => {
+    clearTimeout(typing);
+    unwatch();
+    following.stop();
+  };
+}
