@@ -54,6 +54,19 @@ async def work(mission: Mission, given: Any) -> object:
     return await mission.activity(given.get('activity', 'work'), given['goal'], **options)
 
 
+async def retry_then_wait(mission: Mission, given: Any) -> object:
+    """Run a step that needs a retry, then return the payload of the `go` signal."""
+    await mission.activity('fail_once', given, retry=SOON)
+    return await mission.wait_signal('go')
+
+
+def fail_once(context: ActivityContext, given: Any) -> object:
+    """Fail in the first attempt, with the input as the message."""
+    if context.attempt == 1:
+        raise RuntimeError(given)
+    return given
+
+
 def step(context: ActivityContext, given: Any) -> object:
     """Log the attempt, wait, and record the effect in one file per token."""
     folder = Path(given['folder'])

@@ -163,11 +163,11 @@ class MissionMethods(ClientMethods):
         return self._change_mission(operation, mission, name, json_of(payload), timeout, request_id)
 
     def cancel_mission(
-        self, mission: str, reason: str = '', *, timeout: float = 5.0
+        self, mission: str, reason: str = '', *, timeout: float = 5.0, request_id: str = ''
     ) -> PollingFuture[MissionChange]:
-        """Request cancellation of a mission."""
+        """Request cancellation of a mission; the request is applied once per request id."""
         operation = ChangeMission.Request.CANCEL
-        return self._change_mission(operation, mission, '', reason, timeout, '')
+        return self._change_mission(operation, mission, '', reason, timeout, request_id)
 
     def forget_mission(self, mission: str, *, timeout: float = 5.0) -> PollingFuture[MissionChange]:
         """Delete a mission that has ended."""
