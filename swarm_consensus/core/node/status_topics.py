@@ -48,6 +48,7 @@ class StatusTopics(NodePart):
         self._findings_of_parts = context.findings
         self._observers = context.status_observers
         self._values = context.values
+        self._version = f'{config.profile.version} {config.profile.commit}'.strip()
         context.findings.append(lambda: self._machine.findings())
         self._logged: tuple[str, ...] = ()
         self._status: RobotStatus | None = None
@@ -131,6 +132,7 @@ class StatusTopics(NodePart):
             name = self._node.get_fully_qualified_name()
             status = diagnosis(output.status, name, name_conflicts.conflict, problems)
             status.values.append(KeyValue(key=MACHINE, value=self._machine.report().to_text()))
+            status.values.append(KeyValue(key='version', value=self._version))
             array = DiagnosticArray(status=[status])
             array.header.stamp = stamp
             self._diagnostics.publish(array)

@@ -20,8 +20,11 @@ from swarm_consensus.core.client.loops import Loop
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
+from swarm_consensus.core.ros.cdr import ORDERS, CdrReader
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
+from swarm_consensus.features.agents.images import jpeg
+from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.inference.node.image_messages import pixels_from_serialized
 from swarm_consensus.inference.pixels import Pixels
 
@@ -37,6 +40,19 @@ LOOK_S = 0.05
 
 class CameraError(Exception):
     """The camera does not exist or sent no image; the message is for users and models."""
+
+    @property
+    def reason(self) -> str:
+        """The message without the keyword in capitals with which it begins."""
+        return str(self).partition(': ')[2]
+
+
+class MissingCameraError(CameraError):
+    """The robot or the camera does not exist."""
+
+
+class CameraRefusedError(CameraError):
+    """The station lacks the right `look`."""
 
 
 @value
@@ -63,6 +79,18 @@ class Shot:
         :raises FrameError: the image cannot be decoded.
         """
         return pixels_from_serialized(self.kind, self.data)
+
+    def jpeg(self, side_max: int) -> tuple[bytes, int]:
+        """
+        Return the image as JPEG, and its stamp in ns.
+
+        :raises CameraError: the image cannot be decoded.
+        """
+        try:
+            image, _ = jpeg(self.pixels(), side_max)
+        except FrameError as error:
+            raise CameraError(f'NO PICTURE: {self.camera} cannot be read: {error}') from None
+        return image, CdrReader(self.data, ORDERS[self.data[:2]]).stamp_ns()
 
 
 class Cameras(ClientMethods):
@@ -98,7 +126,7 @@ async def _look(cameras: Cameras, loop: Loop, robot: str, camera: str, timeout: 
     deadline = time.monotonic() + FIND_S
     while not found or (camera and camera not in found):
         if time.monotonic() > deadline:
-            raise CameraError(_missing(node, namespace, camera, found))
+            raise MissingCameraError(_missing(node, namespace, camera, found))
         found = cameras_of_robot(namespace, _published(node), _heard(node, namespace))
         await loop.sleep(LOOK_S)
     camera = camera or next(iter(found))
@@ -118,7 +146,7 @@ async def _look(cameras: Cameras, loop: Loop, robot: str, camera: str, timeout: 
         deadline = time.monotonic() + timeout
         while not came:
             if refusals:
-                raise CameraError(f'REFUSED: {refusals[0]}')
+                raise CameraRefusedError(f'REFUSED: {refusals[0]}')
             if time.monotonic() > deadline:
                 raise CameraError(
                     f'NO PICTURE: {found[camera]} is there, but sent none within {timeout:g} s'

@@ -14,6 +14,7 @@ from swarm_consensus.core.ros.context import SPIN_PERIOD, make_context, make_exe
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.views.live.swarm_observer import SwarmObserver
 from swarm_consensus.views.picture import Picture
+from swarm_consensus.views.robot_reports import RobotDetails
 from swarm_consensus.views.values import SwarmView
 
 
@@ -45,7 +46,7 @@ class Listener:
                 enable_rosout=False,
                 start_parameter_services=False,
             )
-            self._observer = SwarmObserver(self._node, self._swarm, self._picture)
+            self._observer = SwarmObserver(self._node, self._swarm, self._picture, logs=True)
             self._extend(self._node)
             self._executor = make_executor(self._context)
         except BaseException:
@@ -89,6 +90,10 @@ class Listener:
         if self._failure is not None:
             raise RuntimeError('listening to the swarm has failed') from self._failure
         return self._observer.look()
+
+    def details_of(self, robot: str) -> RobotDetails:
+        """Return the version, range and recent warnings of a robot."""
+        return self._observer.details_of(robot)
 
     def namespace_of(self, robot: str) -> str:
         """Return the namespace of a robot, or '' if it was never discovered."""

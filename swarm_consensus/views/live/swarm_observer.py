@@ -18,6 +18,7 @@ from typing import Any
 from diagnostic_msgs.msg import DiagnosticArray
 from geometry_msgs.msg import Point
 from nav_msgs.msg import Odometry
+from rcl_interfaces.msg import Log
 from rclpy.clock import Clock, ClockType
 from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
@@ -33,10 +34,12 @@ from swarm_consensus.core.ros.convert import (
 from swarm_consensus.msg import Belief, Decision, RadioStatus, StopState, SwarmStatus, WorkerState
 from swarm_consensus.views.detectors import Detectors
 from swarm_consensus.views.live.graph import topics_of
+from swarm_consensus.views.live.report_messages import report_log, report_status, report_worker
 from swarm_consensus.views.live.stage_statuses import stage_status
 from swarm_consensus.views.live.work_follower import WorkFollower
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.places import Place
+from swarm_consensus.views.robot_reports import RobotDetails, RobotReports
 from swarm_consensus.views.values import ObjectLine, SwarmView, WorkView
 
 LOOK_AROUND_S = 0.5
@@ -99,8 +102,6 @@ class _Station:
     :param early_radio: a radio status that waits for the first status of its boot.
     :param odom_m: odometry position in `odom_frame`; None if none was received yet.
     :param worker_m: position reported for tasks; `worker_s` is its steady-clock time.
-    :param stops: stops that are active on the robot.
-    :param hold: why the robot must not move; '' if it may.
     """
 
     namespace: str
@@ -114,8 +115,6 @@ class _Station:
     odom_frame: str = ''
     worker_m: Place | None = None
     worker_s: float = -math.inf
-    stops: tuple[str, ...] = ()
-    hold: str = ''
 
 
 class SwarmObserver:
@@ -127,6 +126,7 @@ class SwarmObserver:
     :param picture: the `Picture` to update; None creates a new one.
     :param odom: odometry topic relative to each robot's namespace; '' disables it.
     :param frame_id: target frame for positions.
+    :param logs: whether to keep the warnings on /rosout, for `details_of`.
     """
 
     def __init__(
@@ -136,6 +136,7 @@ class SwarmObserver:
         picture: Picture | None = None,
         odom: str = '',
         frame_id: str = '',
+        logs: bool = False,
     ) -> None:
         self._node = node
         self._swarm = swarm
@@ -152,6 +153,7 @@ class SwarmObserver:
         # Keyed by (swarm, robot), for all swarms.
         self._sights: dict[tuple[str, str], Sighted] = {}
         self._detectors = Detectors()
+        self._reports = RobotReports()
         self._odd: set[str] = set()
         self._closed = False
         # Use the steady clock so that the view keeps updating while a simulation is paused.
@@ -162,6 +164,8 @@ class SwarmObserver:
             node.create_timer(WORK_S, lambda: self._work.step(), clock=clock),
         ]
         self._hear(DiagnosticArray, '/diagnostics', self._on_diagnostics, _MANY)
+        if logs:
+            self._hear(Log, '/rosout', self._on_log, _MANY)
 
     def close(self) -> None:
         """Remove all subscriptions and timers; do not call this while a callback runs."""
@@ -185,10 +189,23 @@ class SwarmObserver:
             detectors = self._detectors.rows(namespaces, time.monotonic())
             picture = self._picture.look(time.monotonic_ns(), sorted(others), detectors)
             since = time.monotonic() - ENDED_S
-            heard = [each for each in self._ours() if each.heard_s >= since]
-            stops = {stop for each in heard for stop in each.stops}
-            alarms = picture.alarms + hold_alarms({each.robot: each.hold for each in heard})
-        return replace(picture, places=self.places(), stops=tuple(sorted(stops)), alarms=alarms)
+            duties = {
+                each.robot: self._reports.duty(each.namespace, time.monotonic())
+                for each in self._ours()
+                if each.heard_s >= since
+            }
+        stops = tuple(sorted({stop for each in duties.values() for stop in each.stops}))
+        alarms = picture.alarms + hold_alarms({robot: each.hold for robot, each in duties.items()})
+        return replace(picture, places=self.places(), stops=stops, alarms=alarms, duties=duties)
+
+    def details_of(self, robot: str) -> RobotDetails:
+        """Return the details of a robot; they are empty if it was never discovered."""
+        namespace = self.namespace_of(robot)
+        if not namespace:
+            return RobotDetails()
+        with self._lock:
+            namespaces = [each.namespace for each in self._stations.values()]
+            return self._reports.details(namespace, namespaces, time.monotonic())
 
     def namespace_of(self, robot: str) -> str:
         """Return the namespace of a robot, or '' if it was never discovered."""
@@ -322,8 +339,11 @@ class SwarmObserver:
         station.early_radio = None if taken else message
 
     def _on_diagnostics(self, message: DiagnosticArray) -> None:
+        stamp_s = stamp_to_ns(message.header.stamp) / 1e9
         for each in message.status:
             seen = sighted(each)
+            with self._lock:
+                report_status(self._reports, each, seen, stamp_s, time.monotonic())
             if seen is not None:
                 if len(self._sights) >= SIGHTS_MAX:
                     self._sights.clear()
@@ -334,6 +354,10 @@ class SwarmObserver:
             elif (stage := stage_status(each)) is not None:
                 with self._lock:
                     self._detectors.add(stage, time.monotonic())
+
+    def _on_log(self, message: Log) -> None:
+        with self._lock:
+            report_log(self._reports, message, time.monotonic())
 
     def _on_decision(self, station: _Station, message: Decision) -> None:
         with self._lock:
@@ -365,14 +389,14 @@ class SwarmObserver:
 
     def _on_worker(self, station: _Station, message: WorkerState) -> None:
         place = _place(message)
-        if message.on_duty and place is not None:
-            with self._lock:
+        with self._lock:
+            report_worker(self._reports, station.namespace, message, time.monotonic())
+            if message.on_duty and place is not None:
                 station.worker_m, station.worker_s = place, time.monotonic()
 
     def _on_stop(self, station: _Station, message: StopState) -> None:
         with self._lock:
-            station.stops = tuple(message.stops)
-            station.hold = message.reason
+            self._reports.add_hold(station.namespace, message.stops, message.reason)
 
     def _on_odom(self, station: _Station) -> Callable[[Odometry], None]:
         def take(message: Odometry) -> None:

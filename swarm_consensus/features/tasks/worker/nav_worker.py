@@ -312,6 +312,8 @@ class NavWorker(ManagedNode):
         elif refusal:
             level, text = DiagnosticStatus.WARN, f'takes no tasks: {refusal}'
         values = [KeyValue(key='task', value=task)]
+        if (battery := self._duty.level(self._now_ns())) is not None:
+            values.append(KeyValue(key='battery', value=f'{battery:.2f}'))
         if level == DiagnosticStatus.WARN and refusal == self._located:
             values.append(findings_value([missing_transform(text)]))
         message = DiagnosticArray(

@@ -78,6 +78,10 @@ class Duty:
     def _silent(self, now_ns: int) -> bool:
         return self._heard_ns is not None and now_ns - self._heard_ns > BATTERY_SILENCE_NS
 
+    def level(self, now_ns: int) -> float | None:
+        """Return the charge of the battery, 0..1; None without a recent, usable reading."""
+        return self._level if self._measured and not self._silent(now_ns) else None
+
     @property
     def needs_charge(self) -> bool:
         """Whether the battery fell below its reserve and has not been charged since."""
