@@ -242,7 +242,7 @@ topics:
 # Parameters of consensus_node.
 consensus:
   # Record the robot's events in the streams `decisions`, `evidence`, `objects`, `tasks`,
-  # `missions`, `mission_steps` and `members`.
+  # `missions`, `mission_steps`, `members`, `positions` and `stops`.
   #event_streams: true
   # Configure and activate at start, without a lifecycle manager.
   #autostart: true

@@ -262,6 +262,7 @@ class Picture:
             ),  # fmt: skip
             lost=status.lost,
             health=status.health,
+            incarnation=status.incarnation,
             sees=status.sees,
             blind=is_blind(status.sees),
             admission=status.admission,

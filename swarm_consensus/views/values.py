@@ -111,6 +111,7 @@ class RobotRow:
     :param diagnosed: whether its findings have arrived; otherwise only some are known.
     :param sends: send rates; None if not known yet.
     :param problem: why it makes no progress, as reported by itself or by a peer.
+    :param incarnation: number of its boot; 0 if no status was ever received.
     """
 
     robot: str
@@ -136,6 +137,7 @@ class RobotRow:
     sends: SendRate | None = None
     problem: str = ''
     diagnosed: bool = False
+    incarnation: int = 0
 
 
 @value

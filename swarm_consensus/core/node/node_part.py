@@ -47,6 +47,7 @@ class PartContext:
     :param remember: callbacks that store memories for parts created later; empty without recall.
     :param map_observers: called with each `object_map` and a function that returns its sources.
     :param audit: the event log's function that writes the stream `audit`; empty on a shared link.
+    :param positions: callbacks for each position that the worker reports; None means unknown.
     :param format_in_force: returns the format that the swarm currently uses; thread-safe.
     :param link_problems: returns what impairs the link, given the robots that are reachable; for
         the runtime thread.
@@ -66,6 +67,7 @@ class PartContext:
     remember: list[Callable[[Any], None]] = field(default_factory=list)
     map_observers: list[Callable[[bytes, Any], None]] = field(default_factory=list)
     audit: list[Callable[[bytes, Callable[[str], None]], None]] = field(default_factory=list)
+    positions: list[Callable[[Any], None]] = field(default_factory=list)
     format_in_force: Callable[[], int] = lambda: 1
     link_problems: Callable[[Sequence[str]], tuple[str, ...]] = lambda _heard: ()
     keyring: Keyring | None = None

@@ -50,7 +50,7 @@ class EventLogSettings(FeatureSettings):
     """Names of the streams of the event log; `stream.<name>.<key>` sets the settings of each."""
     event_streams: bool = True
     """Record the robot's events in the streams `decisions`, `evidence`, `objects`, `tasks`,
-    `missions`, `mission_steps` and `members`."""
+    `missions`, `mission_steps`, `members`, `positions` and `stops`."""
     # Whether any stream is replicated to other robots.
     copies: Annotated[bool, DERIVED] = False
 
@@ -80,9 +80,7 @@ EVENT_STREAMS: Mapping[str, str] = {
     'tasks': 'task_events',
     'missions': 'mission_events',
     'members': 'member_events',
-    'evidence': '',
-    'mission_steps': '',
-    'objects': '',
+    **dict.fromkeys(('evidence', 'mission_steps', 'objects', 'positions', 'stops'), ''),
 }
 EVENT_STREAM_BYTES_MAX = 16 << 20
 # The changes that stations make. Only the gateway writes it.

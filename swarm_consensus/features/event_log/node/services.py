@@ -38,13 +38,15 @@ from swarm_consensus.features.event_log.settings import (
     is_audited,
     stream_settings,
 )
+from swarm_consensus.msg import StopState
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
 if TYPE_CHECKING:
+    from swarm_consensus.features.event_log.node.robot_records import Position
     from swarm_consensus.features.event_log.node.streams import Sources, StreamStore
 
 FOLDER = 'streams'
-# Interval for checking for new publishers and for object map changes.
+# Interval for checking for new publishers, for object map changes and for a silent worker.
 LOOK_S = 1.0
 # Maximum numbers of topic and peer messages buffered until the thread starts.
 EARLY_MAX, EARLY_NEWS_MAX = 10_000, 100
@@ -86,6 +88,12 @@ class StreamServices(NodePart):
             context.map_observers.append(
                 lambda data, sources: self._newest_map.append((data, sources, time.time_ns()))
             )
+        self._stops: list[str] = []
+        self._is_located = False
+        if self._keeps_trail:
+            context.positions.append(self._keep_position)
+            stop_state = self._node.resolve_topic_name('stop_state')
+            self._taps.add(stop_state, self._keep_stops, listens=False)
         for topic in self._topics:
             self._taps.add(topic, self._taker(topic))
         self._is_audited = is_audited(context.values)
@@ -116,7 +124,7 @@ class StreamServices(NodePart):
         if others:
             self._capture = Capture(self._node, others, self._keep_captured)
             self._every(POLL_S, self._capture.poll)
-        if others or self._sees:
+        if others or self._keeps_trail:
             self._every(LOOK_S, self._look)
 
     def _every(self, period_s: float, call: Callable[[], None]) -> None:
@@ -140,6 +148,7 @@ class StreamServices(NodePart):
             self._capture.destroy()
             self._capture = None
         self._look()
+        self._keep_position(None)
         if self._early:
             self._begun()
         super().end()
@@ -170,7 +179,21 @@ class StreamServices(NodePart):
         time_ns = time.time_ns()
         self._hand_over(lambda store: store.keep_audit(record, time_ns, done))
 
+    def _keep_position(self, position: Position | None) -> None:
+        if position is not None or self._is_located:
+            self._is_located, time_ns = position is not None, time.time_ns()
+            self._hand_over(lambda store: store.keep_position(position, time_ns))
+
+    def _keep_stops(self, _kind: type, state: StopState) -> None:
+        before, now, time_ns = self._stops, list(state.stops), time.time_ns()
+        if now != before:
+            self._stops = now
+            self._hand_over(lambda store: store.keep_stops(before, now, time_ns))
+
     def _look(self) -> None:
+        if self._is_located:
+            time_ns = time.time_ns()
+            self._hand_over(lambda store: store.check_position(time_ns))
         if self._capture is not None:
             self._capture.look_around()
         if self._newest_map:

@@ -31,6 +31,11 @@ from swarm_consensus.features.event_log.node.convert import (
     fill_read_response,
 )
 from swarm_consensus.features.event_log.node.player import Player
+from swarm_consensus.features.event_log.node.robot_records import (
+    Position,
+    PositionRecords,
+    stops_append,
+)
 from swarm_consensus.features.event_log.node.trail import evidence_append, steps_append
 from swarm_consensus.features.event_log.protocol.records import (
     PRODUCER_CHARACTERS_MAX,
@@ -73,9 +78,14 @@ Sources = Callable[[], Mapping[str, Mapping[str, Any]]]
 
 
 class ObjectRecords:
-    """Compares each map with the last recorded state of its objects."""
+    """
+    Compares each map with the last recorded state of its objects.
 
-    def __init__(self) -> None:
+    :param incarnation: number of this boot.
+    """
+
+    def __init__(self, incarnation: int = 0) -> None:
+        self._incarnation = incarnation
         # Last recorded state, frame and sources, by object ID.
         self._written: dict[str, tuple[MapObject, str, Mapping[str, Any]]] = {}
 
@@ -84,13 +94,15 @@ class ObjectRecords:
         message = deserialize_message(serialized, ObjectMap)
         frame, records = message.header.frame_id, []
         by_object = sources()
+        # With these, a reader that goes backwards knows when it has seen the whole map.
+        whole = {'count': len(message.objects), 'incarnation': self._incarnation}
         for each in message.objects:
             state = (each, frame, by_object[each.id])
             if event := self._change(*state):
                 self._written[each.id] = state
-                records.append(_record(event, *state, time_ns))
+                records.append(_record(event, *state, time_ns, whole))
         for name in sorted(self._written.keys() - {each.id for each in message.objects}):
-            records.append(_record('gone', *self._written.pop(name), time_ns))
+            records.append(_record('gone', *self._written.pop(name), time_ns, whole))
         return RecordAppend(tuple(records))
 
     def _change(self, now: MapObject, frame: str, sources: Mapping[str, Any]) -> str:
@@ -109,7 +121,12 @@ def _identity(thing: MapObject, sources: Mapping[str, Any]) -> object:
 
 
 def _record(
-    event: str, thing: MapObject, frame: str, sources: Mapping[str, Any], time_ns: int
+    event: str,
+    thing: MapObject,
+    frame: str,
+    sources: Mapping[str, Any],
+    time_ns: int,
+    whole: Mapping[str, int],
 ) -> NewRecord:
     fields = {
         'event': event,
@@ -121,7 +138,9 @@ def _record(
         'voters': thing.voters,
         'frame': frame,
         'position': (thing.x, thing.y, thing.z),
+        'covariance': [float(f'{each:.3g}') for each in thing.covariance],
         **sources,
+        **whole,
     }
     return NewRecord(msgspec.json.encode(fields), OBJECTS, thing.id, time_ns)
 
@@ -153,7 +172,8 @@ class StreamStore:
         self._topics = topics
         self._failed = failed
         self._config = config
-        self._objects = ObjectRecords()
+        self._objects = ObjectRecords(incarnation)
+        self._positions = PositionRecords(incarnation)
         self._players: list[Player] = []
         self._copies = {name: each.copies for name, each in settings.items()}
         self._acks = {name: each.acks for name, each in settings.items()}
@@ -245,6 +265,22 @@ class StreamStore:
     def keep_map(self, serialized: bytes, sources: Sources, time_ns: int) -> None:
         """Queue the changes in an object map for writing."""
         self._worker.keep('objects', partial(self._objects.append, serialized, sources, time_ns))
+
+    def keep_position(self, position: Position | None, time_ns: int) -> None:
+        """Queue a reported position for writing, if the robot has moved."""
+        self._keep_any('positions', self._positions.report(position, time_ns))
+
+    def check_position(self, time_ns: int) -> None:
+        """Record that the position is unknown if the reports have ceased."""
+        self._keep_any('positions', self._positions.check(time_ns))
+
+    def keep_stops(self, before: Sequence[str], now: Sequence[str], time_ns: int) -> None:
+        """Queue the changes of the stops that hold on this robot for writing."""
+        self._keep_any('stops', stops_append(before, now, time_ns))
+
+    def _keep_any(self, stream: str, append: RecordAppend) -> None:
+        if append.records:
+            self._worker.keep(stream, lambda: append)
 
     def play(self, node: Node, stream: str, topic: str, speed: float) -> None:
         """Publish the messages of a stream on a topic, until `close`."""

@@ -67,6 +67,7 @@ class TaskServices(NodePart):
         self._handed_back = threading.Event()
         self._deadline: DepartureDeadline | None = None
         self._worker_refused = ''
+        self._positions = context.positions
         self._events, self._orders = events, orders
 
     def begin(self, driver: Driver) -> None:
@@ -112,6 +113,8 @@ class TaskServices(NodePart):
             return
         self._worker_refused = ''
         driver.put(WorkerPause() if task_convert.is_pause(message) else WorkerUpdate(worker))
+        for record in self._positions:
+            record(None if worker is None else (message.x, message.y, message.z))
 
     async def on_add(
         self, request: AddTask.Request | AddTaskWithData.Request, response: Any

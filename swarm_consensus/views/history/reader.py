@@ -1,0 +1,206 @@
+"""
+Bounded, cached reads of the robots' built-in streams (docs/event-log.md).
+
+A record never changes once it is written, so records are cached in blocks by offset. Only streams
+whose content is public (docs/roles.md) can be read, because the dashboard shows it without a token.
+"""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+import time
+from typing import Any
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.features.event_log.protocol.records import Reason
+
+PUBLIC_STREAMS = frozenset(
+    {'decisions', 'evidence', 'members', 'mission_steps', 'missions', 'objects', 'positions'}
+    | {'stops', 'tasks'}
+)
+BLOCK_RECORDS = 100
+# Limits the size of the cached records as they are stored; decoded, they take several times more.
+CACHE_BYTES_MAX = 8 << 20
+# Time for which the first record of a stream is cached. Retention or a new disk changes it.
+START_S = 30.0
+# A robot writes a record up to about 2 s after the event, and seeks by the time of writing.
+WRITE_DELAY_S = 3.0
+# Number of records that `around` reads beyond that.
+FOLLOWING = 10
+ANSWER_S = 3.0
+
+# Reads a page: `read(robot, stream, **arguments)`, with the arguments of the client's `log.read`.
+ReadPage = Callable[..., Awaitable[Any]]
+
+
+class EventLogError(Exception):
+    """A stream cannot be read; the message gives the reason."""
+
+
+@value
+class LoggedRecord:
+    """
+    A decoded record.
+
+    :param time_s: when the robot learned of it, in s since 1970. This is the robot's wall clock,
+        also with simulated time.
+    :param value: a JSON value or a ROS message.
+    """
+
+    offset: int
+    time_s: float
+    value: Any
+
+
+@value
+class RecordSpan:
+    """
+    Consecutive records of a stream, oldest first.
+
+    :param first: offset at which the span begins; older records exist if it is above `start`.
+    :param start: offset of the oldest retained record; above 0 if older ones have expired.
+    :param begins_s: time of that record; None if the stream is empty.
+    :param damaged: number of records in the span that are damaged or cannot be decoded.
+    """
+
+    records: tuple[LoggedRecord, ...]
+    first: int
+    start: int
+    begins_s: float | None
+    damaged: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class _Block:
+    """The records from a multiple of `BLOCK_RECORDS` up to `end`."""
+
+    end: int
+    records: tuple[LoggedRecord, ...] = ()
+    damaged: tuple[int, ...] = ()
+    size_bytes: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class _Start:
+    """The oldest record of a stream; `read_s` is on the monotonic clock."""
+
+    offset: int
+    time_s: float | None
+    read_s: float
+
+
+class EventLogReader:
+    """
+    Reader for use in one event loop. All methods raise `EventLogError`.
+
+    :param read: reads one page; raises `EventLogError` if the robot cannot be asked.
+    """
+
+    def __init__(self, read: ReadPage) -> None:
+        self._read = read
+        self._starts: dict[tuple[str, str], _Start] = {}
+        self._blocks: OrderedDict[tuple[str, str, float | None, int], _Block] = OrderedDict()
+        self._size_bytes = 0
+
+    async def read(self, robot: str, stream: str, **arguments: Any) -> Any:
+        """Return an uncached `LogPage`; the arguments are those of the client's `log.read`."""
+        if stream not in PUBLIC_STREAMS:
+            raise EventLogError(f"the stream '{stream}' is not public")
+        page = await self._read(robot, stream, timeout=ANSWER_S, **arguments)
+        if not page.status.answered:
+            raise EventLogError(page.reason)
+        return page
+
+    async def before(
+        self,
+        robot: str,
+        stream: str,
+        *,
+        time_s: float | None = None,
+        offset: int | None = None,
+        count: int = BLOCK_RECORDS,
+    ) -> RecordSpan:
+        """Return the last `count` records before an offset, a time of writing, or else the end."""
+        start = await self._start(robot, stream)
+        if offset is None:
+            offset, _ = await self._seek(robot, stream, time_s)
+        return await self._span(robot, stream, start, offset - count, offset)
+
+    async def around(self, robot: str, stream: str, time_s: float, count: int) -> RecordSpan:
+        """Return about `count` records up to a time, and a few that follow it."""
+        start = await self._start(robot, stream)
+        middle, end = await self._seek(robot, stream, time_s + WRITE_DELAY_S)
+        return await self._span(robot, stream, start, middle - count, min(middle + FOLLOWING, end))
+
+    async def oldest(self, robot: str, stream: str) -> tuple[int, float | None]:
+        """Return the offset and time of the oldest record; the time is None if there is none."""
+        start = await self._start(robot, stream)
+        return start.offset, start.time_s
+
+    async def _seek(self, robot: str, stream: str, time_s: float | None) -> tuple[int, int]:
+        """Return the offset of the first record written at or after a time, and the end."""
+        begin = {'new': True} if time_s is None else {'since': max(time_s, 0.0)}
+        page = await self.read(robot, stream, count_max=1, **begin)
+        return page.records[0].offset if page.records else page.end, page.end
+
+    async def _start(self, robot: str, stream: str) -> _Start:
+        start, now_s = self._starts.get((robot, stream)), time.monotonic()
+        if start is None or start.time_s is None or now_s - start.read_s > START_S:
+            page = await self.read(robot, stream, count_max=1)
+            start = _Start(page.end, None, now_s)
+            if page.records:
+                start = _Start(page.records[0].offset, page.records[0].published_ns * 1e-9, now_s)
+            self._starts[robot, stream] = start
+        return start
+
+    async def _span(
+        self, robot: str, stream: str, start: _Start, first: int, end: int
+    ) -> RecordSpan:
+        first, end = max(first, start.offset), max(end, start.offset)
+        records: list[LoggedRecord] = []
+        damaged = 0
+        if first < end:
+            for base in range(first - first % BLOCK_RECORDS, end, BLOCK_RECORDS):
+                block = await self._block(robot, stream, start, base, end)
+                records += [each for each in block.records if first <= each.offset < end]
+                damaged += sum(first <= offset < end for offset in block.damaged)
+        return RecordSpan(tuple(records), first, start.offset, start.time_s, damaged)
+
+    async def _block(self, robot: str, stream: str, start: _Start, base: int, end: int) -> _Block:
+        """Return the block that begins at `base`, filled at least up to `end`."""
+        # A new disk reuses offsets, but its first record has another time.
+        key = (robot, stream, start.time_s, base)
+        block = self._blocks.get(key) or _Block(max(base, start.offset))
+        limit = base + BLOCK_RECORDS
+        while block.end < min(end, limit):
+            page = await self.read(robot, stream, offset=block.end, count_max=limit - block.end)
+            if page.next <= block.end:
+                break
+            block = _extended(block, page, limit)
+        self._size_bytes += block.size_bytes - self._blocks.pop(key, _Block(0)).size_bytes
+        self._blocks[key] = block
+        while self._size_bytes > CACHE_BYTES_MAX:
+            self._size_bytes -= self._blocks.popitem(last=False)[1].size_bytes
+        return block
+
+
+def _extended(block: _Block, page: Any, limit: int) -> _Block:
+    """Return a block with the records of the next page that lie below `limit`."""
+    records, size_bytes = list(block.records), block.size_bytes
+    damaged = list(block.damaged)
+    for gap in page.missing:
+        if gap.reason is Reason.DAMAGED:
+            damaged += range(max(gap.first, block.end), min(gap.end, limit))
+    for record in page.records:
+        if record.offset < limit:
+            size_bytes += len(record.data)
+            try:
+                records.append(
+                    LoggedRecord(record.offset, record.published_ns * 1e-9, record.value)
+                )
+            except (ValueError, RuntimeError):
+                # rclpy raises a RuntimeError for invalid CDR.
+                damaged.append(record.offset)
+    return _Block(min(page.next, limit), tuple(records), tuple(damaged), size_bytes)
