@@ -3,18 +3,28 @@
 from __future__ import annotations
 
 import argparse
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import partial
+import math
 from pathlib import Path
 import statistics
 import sys
 import tempfile
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli._support.dashboard_flag import add_dashboard_flag, dashboard_command
+from swarm_consensus.cli._support.dashboard_flag import (
+    add_dashboard_flag,
+    dashboard_command,
+    dashboard_port,
+)
 from swarm_consensus.core.cli.arguments import file_name, seconds
 
 if TYPE_CHECKING:
     from swarm_consensus.core.processes.child_process import ProcessCommand
     from swarm_consensus.core.settings.swarm import Swarm
+    from swarm_consensus.examples.demo.search.mission import Search
+    from swarm_consensus.simulation.in_process import InProcessSwarm
 
 GROUP = 'try'
 
@@ -53,7 +63,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--factor',
         type=float,
-        help='with --ros or --gazebo: real-time factor (default: as in the file)',
+        help='with --ros, --gazebo or --dashboard: real-time factor '
+        '(default: as in the file, or 1)',
     )
     parser.add_argument(
         '--tasks',
@@ -100,8 +111,10 @@ def run(arguments: argparse.Namespace) -> int:
         _refuse(arguments, 'gui world model bridge animation', 'goes with --gazebo')
         if arguments.ros:
             return _ros(arguments)
-        if arguments.factor is not None:
-            raise ValueError('--factor goes with --ros or --gazebo: other runs are not paced')
+        if arguments.factor is not None and not arguments.dashboard:
+            raise ValueError(
+                '--factor goes with --ros, --gazebo or --dashboard: other runs are not paced'
+            )
         if arguments.tasks:
             raise ValueError('--tasks goes with --ros or --gazebo: the search has its own tasks')
         if arguments.file is None:
@@ -207,6 +220,27 @@ def _gazebo(arguments: argparse.Namespace) -> int:
         )
 
 
+@contextmanager
+def _watched(
+    arguments: argparse.Namespace, swarm: InProcessSwarm, search: Search | None = None
+) -> Iterator[None]:
+    """Serve a dashboard for an in-process swarm if the flag is given, and print its address."""
+    if not arguments.dashboard:
+        yield
+        return
+    factor = 1.0 if arguments.factor is None else arguments.factor
+    if not 0.01 <= factor < math.inf:
+        raise ValueError(f'--factor is {factor:g}, give a number from 0.01 up')
+    port = dashboard_port()
+    from swarm_consensus.cli._support.simulation_dashboard import search_scene, watched_simulation
+    from swarm_consensus.views.console.scene import SimulationScene
+
+    survey = SimulationScene if search is None else partial(search_scene, search)
+    with watched_simulation(swarm, port, factor, survey) as address:
+        print(f'dashboard: {address} (read only; it ends with the run)', flush=True)
+        yield
+
+
 def _search(arguments: argparse.Namespace) -> int:
     from swarm_consensus.simulation.embedded.physics import missing
 
@@ -229,7 +263,10 @@ def _search(arguments: argparse.Namespace) -> int:
         limit_s=240.0 if arguments.seconds is None else arguments.seconds,
     )
     console = Console()
-    with Search(options, lambda text: console.print(text, highlight=False)) as search:
+    with (
+        Search(options, lambda text: console.print(text, highlight=False)) as search,
+        _watched(arguments, search.swarm, search),
+    ):
         outcome = search.run()
     picture = arguments.output / 'search.png'
     report.draw(outcome, picture)
@@ -252,7 +289,7 @@ def _file(arguments: argparse.Namespace) -> int:
         swarm = resized(swarm, arguments.robots)
     settings = settings_of(swarm)
     robots = InProcessSwarm(settings, _seed(arguments), loss=arguments.loss or 0.0)
-    with tamed_garbage_collector():
+    with _watched(arguments, robots), tamed_garbage_collector():
         report = watch(
             robots,
             settings[0].config.policies,

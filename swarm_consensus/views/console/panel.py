@@ -153,10 +153,10 @@ class Panel:
         """Add subscriptions and timers to the listener's node; called once, on its thread."""
 
     def hear(self, time_ns: int, robot: str, output: Output) -> None:
-        """Handle an output of a robot of the in-process simulation."""
+        """Handle an output of a robot of the in-process simulation, at a virtual time."""
 
     def simulate(self, scene: SimulationScene) -> None:
-        """Handle the state of the in-process simulation's world, about twice a second."""
+        """Handle the state of the in-process simulation's world, four times a second."""
 
     def collections(self, view: SwarmView) -> Collections:
         """Return what the first screen needs; called twice a second while a page is open."""

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import field
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.views.values import ObjectLine
 
 
 @value
@@ -13,13 +14,15 @@ class SimulationScene:
     """
     The simulated world at one moment; lengths are in m.
 
-    :param time_ns: virtual time, counted from the wall-clock time at which the simulation started.
     :param poses: (x, y, yaw in rad) by robot; empty if the simulation has no bodies.
     :param routes: remaining waypoints by robot.
     :param walls: axis-aligned boxes, as (x_min, y_min, x_max, y_max).
+    :param objects: the shared object map; the snapshot has them too.
+    :param workers: robots that are on duty for tasks.
     """
 
-    time_ns: int
     poses: Mapping[str, tuple[float, float, float]] = field(default_factory=dict)
     routes: Mapping[str, tuple[tuple[float, float], ...]] = field(default_factory=dict)
     walls: tuple[tuple[float, float, float, float], ...] = ()
+    objects: tuple[ObjectLine, ...] = ()
+    workers: tuple[str, ...] = ()

@@ -171,26 +171,26 @@ class Search:
         self._options = options
         self._say = say
         names = tuple(f'robot_{number + 1}' for number in range(options.robots))
-        self._arena = draw(options.seed, names, options.objects, moving=options.moving)
+        self.arena = draw(options.seed, names, options.objects, moving=options.moving)
         text = FILE.format(robots=options.robots, memory=str(options.memory).lower())
         settings = settings_of(parse_swarm(text, 'search.yaml'))
         policy = Policies(settings[0].config.policies).find(SUBJECT)
         assert policy is not None
-        self._radio = ShadowedRadio(self._arena)
+        self._radio = ShadowedRadio(self.arena)
         self.swarm = InProcessSwarm(
             settings, options.seed, loss=options.loss, reach=self._radio.reach
         )
         detector = load_detector()
-        self._physics = Physics(self._arena, PICTURE)
+        self.physics = Physics(self.arena, PICTURE)
         self._centre = Tracker(TrackerSettings(detection_probability=DETECTED))
-        self._map = Map(self._arena)
+        self._map = Map(self.arena)
         random = Random(f'{options.seed}/cameras')
         self.robots = {
             name: SearchRobot(
                 name,
                 names,
                 self._map,
-                Eyes(detector, self._physics, np.random.default_rng(random.getrandbits(63))),
+                Eyes(detector, self.physics, np.random.default_rng(random.getrandbits(63))),
                 policy,
                 self._map.meeting_place(number, len(names)),
                 lambda item, name=name: self.swarm.put(name, item),  # type: ignore[misc]
@@ -198,9 +198,9 @@ class Search:
             )
             for number, name in enumerate(names)
         }
-        self._movers = Movers(self._physics, self._map, Random(f'{options.seed}/movers'))
+        self._movers = Movers(self.physics, self._map, Random(f'{options.seed}/movers'))
         # Position of each object, sampled every second.
-        self._stood: list[list[tuple[float, float]]] = [[] for _ in self._arena.things]
+        self._stood: list[list[tuple[float, float]]] = [[] for _ in self.arena.things]
         self._decided: dict[str, DecisionMade] = {}
         self._choices: dict[tuple[str, int], str] = {}
         self._contradictions: set[str] = set()
@@ -213,7 +213,7 @@ class Search:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._physics.close()
+        self.physics.close()
 
     def run(self, watch: Callable[[Physics, float], object] = lambda *_: None) -> SearchOutcome:
         """
@@ -233,7 +233,7 @@ class Search:
             step += 1
             now_s = step * STEP_S
             self._movers.step(STEP_S, now_s)
-            self._physics.run(STEP_S)
+            self.physics.run(STEP_S)
             self._move()
             self._cut(now_s)
             self.swarm.run(offset_s + now_s - self.swarm.now_s)
@@ -241,11 +241,11 @@ class Search:
             for name, output in told:
                 self.robots[name].hear(output, now_s)
             for robot in self.robots.values():
-                robot.act(self._physics, now_s)
-            watch(self._physics, now_s)
+                robot.act(self.physics, now_s)
+            watch(self.physics, now_s)
             if step % 10 == 0:
                 for number, places in enumerate(self._stood):
-                    places.append(self._physics.thing(number))
+                    places.append(self.physics.thing(number))
                 quiet_s = quiet_s + 1.0 if self._is_quiet() else 0.0
                 complete = quiet_s >= QUIET_S
         return self._outcome(step * STEP_S, time.perf_counter() - began_s, complete)
@@ -253,7 +253,7 @@ class Search:
     # -- the world --------------------------------------------------------------------------------
 
     def _places(self) -> dict[str, tuple[float, float]]:
-        return {name: self._physics.pose(name)[:2] for name in self.robots}
+        return {name: self.physics.pose(name)[:2] for name in self.robots}
 
     def _move(self) -> None:
         """Update the radio model with the robots' positions."""
@@ -341,7 +341,7 @@ class Search:
         }
         return SearchOutcome(
             options=self._options,
-            arena=self._arena,
+            arena=self.arena,
             things=tuple(self._things(self.robots[best])),
             central=self._score(self._centre.tracks(now_ns, 0.5)),
             alone={
@@ -357,7 +357,7 @@ class Search:
             parts_max=self._parts_max,
             contradictions=tuple(sorted(self._contradictions)),
             trails={name: robot.trail for name, robot in self.robots.items()},
-            top=self._physics.look_down(),
+            top=self.physics.look_down(),
             links=tuple(sorted(self._radio.links)),
         )
 
@@ -389,7 +389,7 @@ class Search:
         truths = [''] * len(places)
         for pair in assign(pairs):
             row, number, _ = pairs[pair]
-            truths[row] = self._arena.things[number].label
+            truths[row] = self.arena.things[number].label
         return truths
 
     def _score(self, tracks: Tracks) -> SearchScore:

@@ -1,0 +1,98 @@
+"""A read-only dashboard for an in-process simulation, served from a thread of that process."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+import sys
+import threading
+import time
+from typing import TYPE_CHECKING
+
+from aiohttp import web
+
+from swarm_consensus.cli._support.dashboard_flag import HOST
+from swarm_consensus.cli._support.simulation_source import SimulationSource, object_lines
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.simulation.in_process import InProcessSwarm
+from swarm_consensus.views.console.panel import Panel
+from swarm_consensus.views.console.scene import SimulationScene
+from swarm_consensus.views.live.access import Access
+from swarm_consensus.views.live.server import Dashboard, Settings
+
+if TYPE_CHECKING:
+    from swarm_consensus.examples.demo.search.mission import Search
+
+STEP_NS = SECOND // 4
+# The server waits this long for the interpreter after each system call. The default is 5 ms.
+SWITCH_S = 0.0005
+
+
+@contextmanager
+def watched_simulation(
+    swarm: InProcessSwarm,
+    port: int,
+    factor: float = 1.0,
+    survey: Callable[[], SimulationScene] = SimulationScene,
+) -> Iterator[str]:
+    """
+    Serve a dashboard for a swarm that has not run yet, and yield its address.
+
+    :param factor: the swarm runs at most this many times as fast as real time.
+    :param survey: returns the state of the world; called between the steps of the robots.
+    """
+    source = SimulationSource(swarm)
+    dashboard = Dashboard(source, Access(), Settings(), in_process=True)
+    for panel in dashboard.panels:
+        # A hundred robots have many outputs, so skip the panels that ignore them.
+        if type(panel).hear is not Panel.hear:
+            swarm.listen(panel.hear)
+    due_s = time.monotonic()
+
+    def step() -> None:
+        nonlocal due_s
+        scene = survey()
+        source.show(scene)
+        for panel in dashboard.panels:
+            panel.simulate(scene)
+        time.sleep(max(0.0, due_s - time.monotonic()))
+        # A run that has fallen behind does not hurry to catch up.
+        due_s = time.monotonic() + STEP_NS / SECOND / factor
+        swarm.world.at(swarm.world.now_ns + STEP_NS, step)
+
+    swarm.world.at(swarm.world.now_ns, step)
+    with _served(dashboard.app(), port) as address:
+        yield address
+
+
+@contextmanager
+def _served(app: web.Application, port: int) -> Iterator[str]:
+    with ExitStack() as undo:
+        loop = asyncio.new_event_loop()
+        undo.callback(loop.close)
+        thread = threading.Thread(target=loop.run_forever, name='dashboard', daemon=True)
+        thread.start()
+        undo.callback(thread.join)
+        undo.callback(loop.call_soon_threadsafe, loop.stop)
+        undo.callback(sys.setswitchinterval, sys.getswitchinterval())
+        sys.setswitchinterval(SWITCH_S)
+        runner = web.AppRunner(app, access_log=None)
+        asyncio.run_coroutine_threadsafe(runner.setup(), loop).result()
+        undo.callback(lambda: asyncio.run_coroutine_threadsafe(runner.cleanup(), loop).result())
+        asyncio.run_coroutine_threadsafe(web.TCPSite(runner, HOST, port).start(), loop).result()
+        yield f'http://{HOST}:{runner.addresses[0][1]}/'
+
+
+def search_scene(search: Search) -> SimulationScene:
+    """Return the state of a search, with the object map of its leader."""
+    robots = search.robots
+    mapper = robots.get(search.swarm.leader) or next(iter(robots.values()))
+    return SimulationScene(
+        poses={name: search.physics.pose(name) for name in robots},
+        walls=tuple(
+            (wall.left_m, wall.bottom_m, wall.right_m, wall.top_m) for wall in search.arena.walls
+        ),
+        objects=object_lines(mapper.sharing),
+        workers=tuple(robots),
+    )

@@ -1,0 +1,145 @@
+"""
+Snapshots of an in-process simulation, built from the outputs of its robots.
+
+Unlike an observer on a network, this one hears every robot, also across a partition. Staleness is
+measured in virtual time; the times that the page shows are on the wall clock.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+import threading
+import time
+
+from swarm_consensus.core.decisions.messages import DecisionMade
+from swarm_consensus.core.runtime.events import Output, StatusReport
+from swarm_consensus.features.missions.messages import (
+    MissionNotification,
+    MissionView,
+    MissionWatchRequest,
+)
+from swarm_consensus.features.missions.node.convert import state_to_message
+from swarm_consensus.features.objects.runtime.labels import label_scores, object_name
+from swarm_consensus.features.objects.runtime.sharing import MapSharing
+from swarm_consensus.features.tasks.messages import TaskChanged
+from swarm_consensus.features.tasks.protocol.record import TaskRecord
+from swarm_consensus.simulation.in_process import InProcessSwarm
+from swarm_consensus.views.console.scene import SimulationScene
+from swarm_consensus.views.picture import Picture
+from swarm_consensus.views.values import (
+    DutyRow,
+    MissionLine,
+    ObjectLine,
+    SwarmView,
+    TaskLine,
+    WorkerDuty,
+)
+from swarm_consensus.views.work import MissionCopy, TaskCopy, work_view
+
+# The simulated programs count their keys from 1.
+WATCH_KEY = -1
+
+
+class SimulationSource:
+    """A `ViewSource` for a swarm that has not run yet; other threads may call `look`."""
+
+    def __init__(self, swarm: InProcessSwarm) -> None:
+        self._swarm = swarm
+        self._lock = threading.Lock()
+        self._picture = Picture()
+        self._scene = SimulationScene()
+        self._tasks, self._missions = TaskCopy(), MissionCopy()
+        self._task_indexes: dict[str, tuple[int, int]] = {}
+        swarm.listen(self._hear)
+        for robot in swarm.robots:
+            swarm.put(robot, MissionWatchRequest(WATCH_KEY, ''))
+
+    def show(self, scene: SimulationScene) -> None:
+        """Take the state of the world, and the changes of tasks and missions since the last."""
+        work = work_view(self._swarm.leader, self._tasks, self._missions)
+        with self._lock:
+            self._scene = scene
+            self._picture.tell_work(work)
+            self._picture.tell_objects(scene.objects)
+
+    def look(self) -> SwarmView:
+        """Return the current snapshot."""
+        with self._lock:
+            view, scene = self._picture.look(self._swarm.world.now_ns), self._scene
+        return replace(
+            view,
+            places={robot: (x, y, 0.0) for robot, (x, y, _) in scene.poses.items()},
+            duties=dict.fromkeys(scene.workers, DutyRow(WorkerDuty.ON)),
+        )
+
+    def namespace_of(self, robot: str) -> str:
+        """Return '', because the robots have no ROS nodes."""
+        return ''
+
+    def _hear(self, now_ns: int, robot: str, output: Output) -> None:
+        if isinstance(output, TaskChanged):
+            # Every robot reports each change; only the first report is converted.
+            record = output.record
+            version = record.changed_index, record.revision
+            if version > self._task_indexes.get(record.name, (0, 0)):
+                self._task_indexes[record.name] = version
+                self._tasks.add_event(_task_line(record), time.time())
+        elif isinstance(output, StatusReport):
+            with self._lock:
+                self._picture.tell_status(output.status, now_ns)
+        elif isinstance(output, DecisionMade):
+            with self._lock:
+                self._picture.tell_decision(robot, output.decision, time.time_ns())
+        elif isinstance(output, MissionNotification) and output.view is not None:
+            self._missions.add_event(_mission_line(output.view), time.time())
+
+
+def object_lines(sharing: MapSharing) -> tuple[ObjectLine, ...]:
+    """Return the objects in one robot's copy of the shared map."""
+    objects = sharing.map.objects()
+    if objects is None:
+        return ()
+    lines = []
+    for index, scores in enumerate(label_scores(objects, sharing.labels.decided)):
+        identity = objects.identities[index]
+        label, probability = next(iter(scores.items()), ('', 0.0))
+        lines.append(
+            ObjectLine(
+                object_name(identity.id),
+                label,
+                probability,
+                tuple(objects.positions[index].tolist()),
+                tuple(objects.sizes[index].tolist()),
+                tuple(objects.velocities[index].tolist()),
+                objects.voters[index],
+            )
+        )
+    return tuple(lines)
+
+
+def _task_line(record: TaskRecord) -> TaskLine:
+    return TaskLine(
+        record.name,
+        record.status.name,
+        record.holders or tuple(robot for robot, _ in record.robots),
+        record.reason,
+        (record.task.x_m, record.task.y_m, record.task.z_m),
+        record.revision,
+        record.changed_index,
+        record.failures,
+    )
+
+
+def _mission_line(view: MissionView) -> MissionLine:
+    return MissionLine(
+        view.mission,
+        view.name,
+        view.status.name,
+        view.worker,
+        tuple(state_to_message(view).under_way),
+        view.reason or view.kind,
+        view.run,
+        view.length,
+        view.parent,
+        view.cancel_asked,
+    )

@@ -1,0 +1,114 @@
+"""Tests of `--dashboard` for the in-process simulation, and of the dashboard's child process."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+import json
+from pathlib import Path
+import socket
+from typing import Any
+from urllib.error import HTTPError
+from urllib.request import Request, urlopen
+
+import pytest
+from swarm_testing.patience import WAIT_S
+
+from swarm_consensus.cli._support import dashboard_flag
+from swarm_consensus.cli._support.simulation_dashboard import watched_simulation
+from swarm_consensus.cli._support.simulation_source import SimulationSource
+from swarm_consensus.cli.dashboard import TOKEN_VARIABLE
+from swarm_consensus.cli.main import main
+from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.features.missions.messages import MissionRequest
+from swarm_consensus.features.missions.protocol.operations import BeginMission
+from swarm_consensus.features.tasks.messages import TaskRequest, WorkerUpdate
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.operations import AddTask
+from swarm_consensus.missions import Mission, Registry
+from swarm_consensus.simulation.in_process import InProcessSwarm
+from swarm_consensus.simulation.robot_settings import RobotSettings, settings_of
+from swarm_consensus.simulation.synthetic_beliefs import SyntheticBeliefs
+from swarm_consensus.views.console.scene import SimulationScene
+from swarm_consensus.views.live.access import Access
+
+FILE = """
+swarm: team
+robots: 3
+consensus: {name_probe: 0}
+subjects:
+  sign: {labels: [stop, yield, go]}
+"""
+SETTINGS = settings_of(parse_swarm(FILE, 'swarm.yaml'))
+
+
+@pytest.fixture
+def taken_port(monkeypatch: pytest.MonkeyPatch) -> Iterator[int]:
+    """Make the dashboard's usual port one that is in use."""
+    with socket.create_server((dashboard_flag.HOST, 0)) as server:
+        monkeypatch.setattr(dashboard_flag, 'PORT', server.getsockname()[1])
+        yield server.getsockname()[1]
+
+
+async def nothing(_mission: Mission, _argument: Any) -> object:
+    return 'done'
+
+
+def test_the_page_gets_robots_places_tasks_missions_and_decisions_and_is_read_only() -> None:
+    registry = Registry({'nothing': nothing}, {})
+    swarm = InProcessSwarm([RobotSettings(each.config, None, registry) for each in SETTINGS])
+    scene = SimulationScene(poses={'robot_2': (1.0, 2.0, 0.5)}, workers=('robot_2',))
+    with watched_simulation(swarm, 0, 1e6, lambda: scene) as address:
+        leader = swarm.run_until_led()
+        SyntheticBeliefs(swarm, SETTINGS[0].config.policies, seed=1).show(5.0)
+        swarm.put(leader, TaskRequest(1, AddTask(Task('look', 3.0, 4.0)), '', 2 * SECOND))
+        swarm.put(leader, MissionRequest(2, BeginMission('m', 'nothing', b'0'), '', 2 * SECOND))
+        for _ in range(6):
+            swarm.put('robot_2', WorkerUpdate(Worker('robot_2', 1.0, 2.0)))
+            swarm.run(1.0)
+        with urlopen(f'{address}api/picture', timeout=WAIT_S) as response:
+            view = json.load(response)
+        with pytest.raises(HTTPError) as refused:
+            urlopen(Request(f'{address}api/stop', b'{}'), timeout=WAIT_S)
+        with refused.value:
+            assert 'in-process simulation takes no requests' in json.load(refused.value)['error']
+    assert view['leader'] == leader and [row['heard'] for row in view['robots']] == [True] * 3
+    assert view['places'] == {'robot_2': [1.0, 2.0, 0.0]}
+    (task,), (mission,) = view['work']['tasks'], view['work']['missions']
+    assert (task['task'], task['status'], task['robots']) == ('look', 'STARTED', ['robot_2'])
+    assert (mission['mission'], mission['status']) == ('m', 'COMPLETED')
+    assert any(len(line['known_by']) == 3 for line in view['decisions'])
+
+
+def test_a_crashed_robot_is_not_heard() -> None:
+    swarm = InProcessSwarm(SETTINGS)
+    source = SimulationSource(swarm)
+    swarm.run_until_led()
+    swarm.crash('robot_1')
+    swarm.run(4.0)
+    assert [row.heard for row in source.look().robots] == [False, True, True]
+
+
+def test_the_flag_prints_an_address_and_leaves_the_result_as_it_is(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], taken_port: int
+) -> None:
+    file = tmp_path / 'swarm.yaml'
+    file.write_text(FILE)
+    words = ['sim', str(file), '--seconds', '5', '--loss', '0.1']
+    assert main(words) == 0
+    _speed, *plain = capsys.readouterr().out.splitlines()
+    assert main([*words, '--dashboard', '--factor', '1000']) == 0
+    address, _speed, *watched = capsys.readouterr().out.splitlines()
+    assert address.startswith('dashboard: http://127.0.0.1:') and f':{taken_port}/' not in address
+    assert watched == plain
+    assert main([*words, '--dashboard', '--factor', '0']) == 2
+    assert '--factor is 0' in capsys.readouterr().err
+
+
+def test_the_address_has_the_token_of_the_child_and_its_arguments_do_not(taken_port: int) -> None:
+    command, address = dashboard_flag.dashboard_command('team')
+    token = address.partition('#token=')[2]
+    assert Access(command.environment[TOKEN_VARIABLE]).allows(f'Bearer {token}')
+    assert token not in ' '.join(command.arguments)
+    port = command.arguments[command.arguments.index('--port') + 1]
+    assert f':{port}/' in address and int(port) != taken_port
