@@ -1,0 +1,92 @@
+"""Reads a map file of Nav2's map_server: a YAML file that names an image."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated, Literal
+
+import msgspec
+import numpy as np
+from numpy.typing import NDArray
+from PIL import Image
+import yaml
+
+from swarm_consensus.core.geometry.occupancy import FREE, OCCUPIED, UNKNOWN
+from swarm_consensus.views.fleet_map.floor import FloorPlan, floor_of_grid
+
+_Share = Annotated[float, msgspec.Meta(ge=0.0, le=1.0)]
+
+
+class _Description(msgspec.Struct):
+    image: str
+    resolution: float
+    origin: tuple[float, float, float]
+    negate: bool
+    occupied_thresh: _Share
+    free_thresh: _Share
+    mode: Literal['trinary', 'scale', 'raw'] = 'trinary'
+
+
+def read_map_file(path: Path) -> FloorPlan:
+    """
+    Return the floor plan of a map file.
+
+    :raises ValueError: the file or its image is missing or invalid.
+    """
+    try:
+        described = _read_description(path)
+        cells = _read_cells(path.parent / described.image, described)
+        return floor_of_grid(cells, described.resolution, described.origin)
+    except ValueError as error:
+        raise ValueError(f'cannot use the map {path}: {error}') from None
+
+
+def _read_description(path: Path) -> _Description:
+    try:
+        content = yaml.safe_load(path.read_bytes())
+    except OSError as error:
+        raise ValueError(error.strerror) from None
+    except yaml.MarkedYAMLError as error:
+        raise ValueError(f'invalid YAML: {error}') from None
+    except yaml.YAMLError:
+        content = None
+    if not isinstance(content, dict):
+        raise ValueError('give the YAML file that has `image`, `resolution` and `origin`')
+    try:
+        # Lax conversion accepts `negate: 0`, and `5e-2`, which PyYAML reads as text.
+        described = msgspec.convert(content, _Description, strict=False)
+    except msgspec.ValidationError as error:
+        raise ValueError(str(error).replace('`$.', '`')) from None
+    if described.free_thresh >= described.occupied_thresh:
+        raise ValueError('`free_thresh` must be below `occupied_thresh`')
+    return described
+
+
+def _read_cells(path: Path, described: _Description) -> NDArray[np.int8]:
+    try:
+        with Image.open(path) as image:
+            if image.mode.startswith('I'):
+                # Pillow would clip 16-bit values instead of scaling them.
+                shades, opaque = np.asarray(image) >> 8, np.True_
+            else:
+                pixels = np.asarray(image.convert('RGBA'))
+                shades = pixels[..., :3].sum(axis=2, dtype=np.uint16) // 3
+                opaque = pixels[..., 3] == 255
+    except (OSError, ValueError, SyntaxError, Image.DecompressionBombError) as error:
+        reason = getattr(error, 'strerror', None) or error
+        raise ValueError(f'cannot read its image {path}: {reason}') from None
+    cells = _values(described)[shades.astype(np.uint8)]
+    cells[~opaque] = UNKNOWN
+    return cells[::-1]
+
+
+def _values(described: _Description) -> NDArray[np.int8]:
+    """Return the cell value of each of the 256 shades."""
+    shades = np.arange(256)
+    if described.mode == 'raw':
+        return np.where(shades <= OCCUPIED, shades, UNKNOWN).astype(np.int8)
+    occupancy = shades / 255 if described.negate else 1 - shades / 255
+    low, high = described.free_thresh, described.occupied_thresh
+    scaled = np.rint(OCCUPIED * (occupancy - low) / (high - low))
+    between = scaled if described.mode == 'scale' else UNKNOWN
+    return np.select([occupancy > high, occupancy < low], [OCCUPIED, FREE], between).astype(np.int8)
