@@ -9,18 +9,20 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Collection, Sequence
+from dataclasses import astuple
 import math
 import sys
 
 from builtin_interfaces.msg import Time
-from geometry_msgs.msg import Quaternion, TransformStamped
-from nav_msgs.msg import Odometry
+from geometry_msgs.msg import PoseStamped, PoseWithCovarianceStamped, Quaternion, TransformStamped
+from nav_msgs.msg import OccupancyGrid, Odometry, Path
 import numpy as np
 from numpy.typing import NDArray
 from sensor_msgs.msg import CameraInfo, Image, LaserScan
 
+from swarm_consensus.core.geometry.occupancy import grid_of_walls
 from swarm_consensus.msg import RadioLinks, RadioReach
-from swarm_consensus.simulation.embedded.arena import Pose
+from swarm_consensus.simulation.embedded.arena import Arena, Place, Pose
 from swarm_consensus.simulation.embedded.model import (
     CAMERA_AHEAD_M,
     CAMERA_DOWN,
@@ -88,6 +90,37 @@ def localization(
     message.transform.translation.x = x_m - cos * wheels_x_m + sin * wheels_y_m
     message.transform.translation.y = y_m - sin * wheels_x_m - cos * wheels_y_m
     message.transform.rotation = _turned(turned)
+    return message
+
+
+def pose(at: Time, map_frame: str, true_pose: Pose) -> PoseWithCovarianceStamped:
+    """Return the pose of an error-free localization."""
+    message = PoseWithCovarianceStamped()
+    message.header.stamp, message.header.frame_id = at, map_frame
+    message.pose.pose.position.x, message.pose.pose.position.y, yaw = true_pose
+    message.pose.pose.orientation = _turned(yaw)
+    return message
+
+
+def floor_plan(at: Time, map_frame: str, arena: Arena) -> OccupancyGrid:
+    """Return the walls of an arena as a grid."""
+    cells, cell_m = grid_of_walls(map(astuple, arena.walls), astuple(arena.area))
+    message = OccupancyGrid(data=array('b', cells.tobytes()))
+    message.header.stamp, message.header.frame_id = at, map_frame
+    info = message.info
+    info.resolution, (info.height, info.width) = cell_m, cells.shape
+    info.origin.position.x, info.origin.position.y = arena.area.left_m, arena.area.bottom_m
+    return message
+
+
+def plan(at: Time, map_frame: str, places: Sequence[Place]) -> Path:
+    """Return a route as Nav2 publishes it, but without orientations."""
+    message = Path()
+    message.header.stamp, message.header.frame_id = at, map_frame
+    for place in places:
+        step = PoseStamped()
+        step.pose.position.x, step.pose.position.y = place
+        message.poses.append(step)
     return message
 
 

@@ -19,7 +19,8 @@ from numpy.typing import NDArray
 from rclpy.action import ActionServer, CancelResponse, GoalResponse
 from rclpy.node import Node
 
-from swarm_consensus.simulation.embedded.arena import Arena, Pose
+from swarm_consensus.simulation.embedded.arena import Arena, Place, Pose
+from swarm_consensus.simulation.node import messages
 from swarm_consensus.simulation.node.pilot import Map
 from swarm_consensus.simulation.node.trip import Trip
 from swarm_consensus.simulation.node.world import Timer
@@ -31,6 +32,9 @@ UNKNOWN = 9000
 
 class Bodies(Protocol):
     """Interface that the navigator requires of a simulator."""
+
+    def has_pose(self, robot: str, now_s: float) -> bool:
+        """Return whether the robot's pose is up to date."""
 
     def is_current(self, robot: str, now_s: float) -> bool:
         """Return whether the robot's pose and scan are up to date."""
@@ -62,6 +66,7 @@ class Navigation:
     :param frame: required frame of the goals; '' accepts any frame.
     :param namespaces: absolute namespace of each robot.
     :param wheels: velocity publisher of each robot.
+    :param plans: publisher of each robot's route.
     """
 
     def __init__(
@@ -71,11 +76,13 @@ class Navigation:
         frame: str,
         namespaces: Mapping[str, str],
         wheels: Mapping[str, Any],
+        plans: Mapping[str, Any],
     ) -> None:
         self._node = node
         self._ways = Map(arena)
         self._frame = frame
         self._wheels = wheels
+        self._plans = plans
         self._goals: dict[str, _Goal] = {}
         self._driving, self._telling = Timer(DRIVE_HZ), Timer(FEEDBACK_HZ)
         self._servers = [self._server(robot, space) for robot, space in namespaces.items()]
@@ -158,12 +165,18 @@ class Navigation:
             if problem is not None and executor is not None:
                 # `_ended` ignores the goal if a newer one has just preempted it.
                 executor.create_task(self._ended, robot, goal, problem)
+                self._publish_plan(robot, [], now_s)
             elif telling and goal.trip is not None:
                 feedback = NavigateToPose.Feedback(distance_remaining=float(goal.trip.left_m))
                 feedback.current_pose.header.frame_id = self._frame
                 at = feedback.current_pose.pose.position
                 at.x, at.y, _ = bodies.pose(robot)
                 goal.handle.publish_feedback(feedback)
+                if self._plans[robot].get_subscription_count():
+                    self._publish_plan(robot, goal.trip.route((at.x, at.y)), now_s)
+
+    def _publish_plan(self, robot: str, places: list[Place], now_s: float) -> None:
+        self._plans[robot].publish(messages.plan(messages.stamp(now_s), self._frame, places))
 
     def _drive(
         self, bodies: Bodies, robot: str, goal: _Goal, now_s: float

@@ -17,7 +17,7 @@ from scipy.ndimage import distance_transform_edt
 from scipy.sparse import coo_matrix, csr_matrix
 from scipy.sparse.csgraph import dijkstra
 
-from swarm_consensus.simulation.embedded.arena import Arena, Pose
+from swarm_consensus.simulation.embedded.arena import Arena, Place, Pose
 from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M, RAYS
 
 CELL_M, CLEAR_M = 0.2, 0.32
@@ -98,6 +98,17 @@ class Map:
             return to_x_m, to_y_m
         x_m, y_m = self._centres[here]
         return float(x_m), float(y_m)
+
+    def route(self, start: Place, goal: Place, plan: Plan) -> list[Place]:
+        """Return the waypoints of a plan from `around`, or [] if the goal is unreachable."""
+        distances, previous = plan
+        cells = [self.cell(*start)]
+        if not math.isfinite(distances[cells[0]]):
+            return []
+        while previous[cells[-1]] >= 0:
+            cells.append(int(previous[cells[-1]]))
+        # Skipping cells hides the stairs of the grid, which the robot does not follow either.
+        return [start, *((x_m, y_m) for x_m, y_m in self._centres[cells[2:-1:2]].tolist()), goal]
 
     def way_m(self, x_m: float, y_m: float, to_x_m: float, to_y_m: float) -> float:
         """Return the path length to a position, or inf if it is unreachable."""
@@ -205,6 +216,10 @@ class Pilot:
             self._seen_s[hit] = now_s
             self._plan = self._map.around(*place, now_s - self._seen_s < REMEMBERED_S)
         return steer(pose, self._map.aim(*pose[:2], *place, self._plan), scan)
+
+    def route(self, start: Place) -> list[Place]:
+        """Return the waypoints from a position to the newest goal; [] if there are none."""
+        return [] if self._plan is None else self._map.route(start, self._place, self._plan)
 
 
 def steer(pose: Pose, aim: tuple[float, float], scan: NDArray[np.float64]) -> tuple[float, float]:

@@ -7,7 +7,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.simulation.embedded.arena import Pose
+from swarm_consensus.simulation.embedded.arena import Place, Pose
 from swarm_consensus.simulation.node.pilot import Map, Pilot
 
 # Goal tolerances, similar to the Nav2 default of 0.25 m; an occupied goal is reached next to it.
@@ -40,6 +40,10 @@ class Trip:
         x_m, y_m, _ = place
         if not ways.area.contains(x_m, y_m):
             self.outcome = f'the place {x_m:.2f}, {y_m:.2f} is outside the map'
+
+    def route(self, start: Place) -> list[Place]:
+        """Return the remaining waypoints."""
+        return [] if self._there else self._pilot.route(start)
 
     def drive(self, pose: Pose, scan: NDArray[np.float64], now_s: float) -> tuple[float, float]:
         """

@@ -8,6 +8,7 @@ from typing import Any
 
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 from geometry_msgs.msg import Twist
+from nav_msgs.msg import Path
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rosgraph_msgs.msg import Clock
 from tf2_msgs.msg import TFMessage
@@ -18,6 +19,7 @@ from swarm_consensus.msg import RadioLinks
 from swarm_consensus.simulation.embedded.arena import Arena, Place
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 from swarm_consensus.simulation.node import messages
+from swarm_consensus.simulation.node.localization import TrueLocalization
 from swarm_consensus.simulation.node.navigation import Bodies, Navigation
 from swarm_consensus.simulation.node.pace import Pace
 from swarm_consensus.simulation.node.parameters import SimulationSettings
@@ -62,12 +64,21 @@ class WorldNode(ManagedNode):
         self._diagnostics = self._publisher(DiagnosticArray, '/diagnostics', DEPTH)
         self._transforms = self._publisher(TFMessage, '/tf', TF_DEPTH)
         self._mounts = self._publisher(TFMessage, '/tf_static', TF_STATIC_QOS)
+        self._localization = (
+            TrueLocalization(arena, self._map_frame, namespaces, self._publisher)
+            if self._map_frame
+            else None
+        )
         if topic := given.navigator:
             wheels = {
                 robot: self._publisher(Twist, f'{namespace}/{topic}', DEPTH)
                 for robot, namespace in namespaces.items()
             }
-            self._navigation = Navigation(self, arena, self._map_frame, namespaces, wheels)
+            plans = {
+                robot: self._publisher(Path, f'{namespace}/plan', DEPTH)
+                for robot, namespace in namespaces.items()
+            }
+            self._navigation = Navigation(self, arena, self._map_frame, namespaces, wheels, plans)
             self._entities.callback(self._navigation.destroy)
 
     def _publisher(self, kind: type, topic: str, qos: QoSProfile | int) -> Any:
@@ -87,7 +98,7 @@ class WorldNode(ManagedNode):
         self._entities.callback(self.destroy_subscription, subscription)
 
     def _advance(self, bodies: Bodies, place_of: Callable[[str], Place], now_s: float) -> None:
-        """Publish the time and any change of the radio links, and drive the robots."""
+        """Publish the time and any change of radio links and poses, and drive the robots."""
         at = messages.stamp(now_s)
         self._clock_publisher.publish(Clock(clock=at))
         if self._published_links is None or self._radio_timer.due(now_s):
@@ -95,6 +106,8 @@ class WorldNode(ManagedNode):
             if self._radio.links != self._published_links:
                 self._published_links = self._radio.links
                 self._links.publish(messages.radio_links(at, self._robots, self._radio.links))
+        if self._localization is not None:
+            self._localization.step(bodies, now_s)
         if self._navigation is not None:
             self._navigation.step(bodies, now_s)
 

@@ -125,7 +125,10 @@ class FleetMap:
             'poses': poses,
             'routes': routes,
             'objects': {each.id: object_item(each) for each in objects},
-            'links': {f'{first} {second}': {'ends': (first, second), 'quality': quality} for first, second, quality in links[:LINKS_MAX]},
+            'links': {
+                f'{first} {second}': {'ends': (first, second), 'quality': quality}
+                for first, second, quality in links[:LINKS_MAX]
+            },
             'map': {'': {'notes': notes}},
         }
 
@@ -145,7 +148,7 @@ class FleetMap:
             return []
         points, at_s = self._routes[robot]
         if now_s - at_s > FRESH_S and not any(
-            task.status == 'RUNNING'
+            task.status == 'STARTED'
             and robot in task.robots
             and math.dist(task.place_m[:2], points[-1]) <= SAME_GOAL_M
             for task in view.work.tasks

@@ -131,7 +131,7 @@ class MapTopics:
     def _notes(self, sources: list[_Source]) -> Iterator[str]:
         if private := [each.topic for each in sources if each.private]:
             more = f' and {len(private) - 1} more' if len(private) > 1 else ''
-            yield f'Private topics of the station are not shown without --public-map: {private[-1]}{more}.'
+            yield f'Start with --public-map to show private topics: {private[-1]}{more}.'
         for each in reversed(sources):
             if not self._fits(each):
                 yield wrong_frame(each.topic, self._frames[each.topic], self._frame)
@@ -177,7 +177,11 @@ class MapTopics:
 
     def _receive_grid(self, topic: str, message: OccupancyGrid) -> None:
         info, cells = message.info, np.asarray(message.data, np.int8)
-        origin = info.origin.position.x, info.origin.position.y, _yaw(info.origin.orientation) or 0.0
+        origin = (
+            info.origin.position.x,
+            info.origin.position.y,
+            _yaw(info.origin.orientation) or 0.0,
+        )
         self._problems.pop(topic, None)
         try:
             if len(cells) != info.width * info.height:
