@@ -16,6 +16,7 @@ from swarm_consensus.cli.asking import add_file_arguments
 from swarm_consensus.core.cli.silence import warn_of_silence
 
 if TYPE_CHECKING:
+    from swarm_consensus.views.fleet_map.state import FleetMapOptions
     from swarm_consensus.views.live.access import Access
 
 GROUP = 'watch'
@@ -50,6 +51,27 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument('--certificate', type=Path, help='PEM certificate file; enables TLS')
     parser.add_argument('--key', type=Path, help="PEM file with the certificate's private key")
+    floor = parser.add_mutually_exclusive_group()
+    floor.add_argument(
+        '--map', type=Path, metavar='FILE', help='Nav2 map file (YAML) with the floor plan'
+    )
+    floor.add_argument(
+        '--map-topic',
+        default='',
+        metavar='TOPIC',
+        help="topic with the floor plan (default: /map, /floor_plan or a robot's map)",
+    )
+    parser.add_argument(
+        '--map-frame',
+        default='',
+        metavar='FRAME',
+        help='frame of the map and of the tasks (default: that of the objects, or `map`)',
+    )
+    parser.add_argument(
+        '--public-map',
+        action='store_true',
+        help='show floor plan, poses and plans from `station_topics` to every reader of the page',
+    )
 
 
 def is_loopback(host: str) -> bool:
@@ -83,7 +105,8 @@ def run(arguments: argparse.Namespace) -> int:
         if arguments.certificate:
             tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
             tls.load_cert_chain(arguments.certificate, arguments.key)
-    except (AccessError, OSError) as error:
+        map_options = _map_options(arguments)
+    except (AccessError, OSError, ValueError) as error:
         print(error, file=sys.stderr)
         return 2
     if not is_loopback(arguments.host):
@@ -95,13 +118,29 @@ def run(arguments: argparse.Namespace) -> int:
                 file=sys.stderr,
             )
     try:
-        return asyncio.run(_serve(arguments, access, tls))
+        return asyncio.run(_serve(arguments, access, tls, map_options))
     except OSError as error:
         print(f'cannot serve at {arguments.host}:{arguments.port}: {error}', file=sys.stderr)
         return 1
 
 
-async def _serve(arguments: argparse.Namespace, access: Access, tls: ssl.SSLContext | None) -> int:
+def _map_options(arguments: argparse.Namespace) -> FleetMapOptions:
+    from swarm_consensus.core.graph.topic_names import validate_topic
+    from swarm_consensus.views.fleet_map.map_file import read_map_file
+    from swarm_consensus.views.fleet_map.state import FleetMapOptions
+
+    topic = arguments.map_topic and f'/{arguments.map_topic.removeprefix("/")}'
+    validate_topic('--map-topic', topic)
+    floor = None if arguments.map is None else read_map_file(arguments.map)
+    return FleetMapOptions(floor, topic, arguments.map_frame, arguments.public_map)
+
+
+async def _serve(
+    arguments: argparse.Namespace,
+    access: Access,
+    tls: ssl.SSLContext | None,
+    map_options: FleetMapOptions,
+) -> int:
     from aiohttp import web
 
     from swarm_consensus.views.live.listener import Listener
@@ -113,7 +152,7 @@ async def _serve(arguments: argparse.Namespace, access: Access, tls: ssl.SSLCont
     for number in (signal.SIGINT, signal.SIGTERM):
         loop.add_signal_handler(number, stop.set)
     with Listener(arguments.swarm) as listener:
-        dashboard = Dashboard(listener, access, Settings(hosts=hosts))
+        dashboard = Dashboard(listener, access, Settings(hosts=hosts, map_options=map_options))
         runner = web.AppRunner(dashboard.app(), access_log=None)
         await runner.setup()
         silence = warn_of_silence(

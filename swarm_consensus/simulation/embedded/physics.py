@@ -140,6 +140,10 @@ class Physics:
         self.data.ctrl[left] = (speed - turn * TRACK_M / 2) / WHEEL_M
         self.data.ctrl[right] = (speed + turn * TRACK_M / 2) / WHEEL_M
 
+    def has_pose(self, robot: str, now_s: float) -> bool:
+        """Return True, as `is_current` does."""
+        return True
+
     def is_current(self, robot: str, now_s: float) -> bool:
         """Return True: `pose` and `scan` are computed on demand, and never stale."""
         return True

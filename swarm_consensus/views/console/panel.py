@@ -18,6 +18,7 @@ from swarm_consensus.client import AsyncioSwarmClient, SwarmClientError
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.console.web_requests import refusal
+from swarm_consensus.views.fleet_map.state import FleetMapOptions
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.client_pool import ClientPool
 from swarm_consensus.views.text import NO_ROBOT
@@ -58,6 +59,7 @@ class PanelContext:
         self.access = access
         self.in_process = in_process
         self.clients = ClientPool()
+        self.map_options = FleetMapOptions()
         self.watched = False
         self.last_view: SwarmView | None = None
 

@@ -21,7 +21,7 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.ros.qos import latched_qos
-from swarm_consensus.features.stations.manifest import STATION_NODE
+from swarm_consensus.features.stations.node.demand import MIRROR_NODE
 from swarm_consensus.views.fleet_map.floor import floor_of_grid
 from swarm_consensus.views.fleet_map.state import FleetMap, FleetMapOptions, wrong_frame
 
@@ -57,6 +57,8 @@ class MapTopics:
         self._fleet = fleet
         self._options = options
         self._frame = ''
+        # The namespaces in which a station mirrors a robot, each with a trailing slash.
+        self._mirrors: tuple[str, ...] = ()
         self._subscriptions: dict[_Source, Any] = {}
         self._received: set[_Source] = set()
         # The frame of each topic's newest message, and why that message was invalid.
@@ -69,6 +71,8 @@ class MapTopics:
             # Latched messages must arrive again.
             self.pause()
             self._frame = frame
+        nodes = self._node.get_node_names_and_namespaces()
+        self._mirrors = tuple(f'{space}/' for name, space in nodes if name == MIRROR_NODE)
         sources = list(self._robot_sources(namespaces))
         localized = {
             each.robot
@@ -107,8 +111,9 @@ class MapTopics:
             for each in publishers
         )
         public = self._options.public or (robot and topic.rpartition('/')[2] in PUBLIC_TOPICS)
-        private = not public and any(each.node_name.startswith(STATION_NODE) for each in publishers)
-        return _Source(topic, kind, robot, latched, private)
+        # Discovery may report a publisher before the name of its node.
+        mirrored = topic.startswith(self._mirrors) or publishers[0].node_name == MIRROR_NODE
+        return _Source(topic, kind, robot, latched, mirrored and not public)
 
     def _robot_sources(self, namespaces: Mapping[str, str]) -> Iterator[_Source]:
         for robot, namespace in namespaces.items():

@@ -29,6 +29,7 @@ from swarm_consensus.views.console.panels.overview import OverviewPanel
 from swarm_consensus.views.console.panels.robot import RobotPanel
 from swarm_consensus.views.console.panels.work import WorkPanel
 from swarm_consensus.views.console.web_requests import json_response, refusal, request_fields
+from swarm_consensus.views.fleet_map.state import FleetMapOptions
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.client_pool import ClientPool
 from swarm_consensus.views.live.listener import Listener
@@ -61,10 +62,12 @@ class Settings:
 
     :param period_s: interval between snapshots.
     :param hosts: allowed host names; empty allows any.
+    :param map_options: sources and frame of the map.
     """
 
     period_s: float = 0.5
     hosts: Collection[str] = LOOPBACK_HOSTS
+    map_options: FleetMapOptions = FleetMapOptions()
 
 
 def plotly_file() -> Path | None:
@@ -94,6 +97,7 @@ class Dashboard:
     ) -> None:
         self._settings = settings
         self._context = PanelContext(listener, access, in_process)
+        self._context.map_options = settings.map_options
         # The stop button has its own clients, so other requests cannot delay or break it.
         self._stop_clients = ClientPool()
         self.panels = tuple(kind(self._context) for kind in PANELS)
