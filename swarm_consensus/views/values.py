@@ -297,6 +297,9 @@ class ObjectLine:
     :param probability: probability that the object exists and has this label.
     :param size_m: extent along the axes of the frame; 0 if unknown.
     :param voters: robots that see it, or have seen it.
+    :param covariance: of the position, 3 x 3 in row-major order, m^2; empty if unknown.
+    :param decided: whether the swarm is confident enough of the label.
+    :param frame: coordinate frame of the position; '' if unknown.
     """
 
     id: str
@@ -306,6 +309,9 @@ class ObjectLine:
     size_m: tuple[float, float, float]
     velocity_mps: tuple[float, float, float]
     voters: tuple[str, ...]
+    covariance: tuple[float, ...] = ()
+    decided: bool = False
+    frame: str = ''
 
 
 class DetectorState(Enum):

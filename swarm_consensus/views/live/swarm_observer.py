@@ -23,7 +23,7 @@ from rclpy.clock import Clock, ClockType
 from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
-from swarm_consensus.client import ObjectList, SwarmClient
+from swarm_consensus.client import ObjectList, Status, SwarmClient
 from swarm_consensus.core.node.consensus_diagnostics import Sighted, sighted
 from swarm_consensus.core.ros.convert import (
     decision_from_message,
@@ -467,6 +467,9 @@ def _object_lines(found: ObjectList) -> tuple[ObjectLine, ...]:
             each.size,
             each.velocity,
             each.voters,
+            each.covariance,
+            each.status is Status.DECIDED,
+            found.frame,
         )
         for each in found.objects
     )
