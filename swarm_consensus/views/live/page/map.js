@@ -278,11 +278,17 @@ export const createMap = (element, onAdd = null) => new MapView(element, onAdd);
 
 page('map', 'Map', (element) => {
   const map = createMap(element, addTaskAt);
-  const names = ['poses', 'routes', 'objects', 'links', 'tasks', 'robots'];
+  const names = ['poses', 'routes', 'objects', 'links', 'tasks', 'robots', 'activities'];
   const unwatch = watch([...names, 'map', 'work', 'connection'], () => {
     const shown = Object.fromEntries(names.map((name) => [name, collection(name)]));
     if (!connected) shown.poses = new Map([...shown.poses].map(([id, pose]) => [id, { ...pose, stale: true }]));
-    map.show({ ...shown, notes: collection('map').get('')?.notes });
+    const { problem, tasks_left_out: leftOut } = collection('work').get('') ?? {};
+    const notes = [
+      ...collection('map').get('')?.notes ?? [],
+      leftOut && `${counted(leftOut, 'more task')} not drawn; the page Tasks has all.`,
+      problem && shown.tasks.size && `The tasks may be out of date: ${problem}`,
+    ];
+    map.show({ ...shown, notes });
   });
   return () => {
     unwatch();

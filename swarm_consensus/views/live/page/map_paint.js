@@ -13,7 +13,7 @@ const OPEN_TASKS_MAX = 1500;
 const NOTES_MAX = 15;
 const LINE_PX = 15;
 const TEXT_MAX = 28;
-const LABEL_ORDER = ['troubled', 'stale', 'working', 'idle', 'decided', 'undecided', 'taken', 'open'];
+const LABEL_ORDER = ['troubled', 'stale', 'held', 'working', 'idle', 'decided', 'undecided', 'taken', 'open'];
 
 export const isSame = (one, other) => one?.kind === other?.kind && one?.id === other?.id;
 

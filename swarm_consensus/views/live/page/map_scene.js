@@ -5,13 +5,14 @@ import { percent } from './format.js';
 const asMap = (items) => (items instanceof Map ? items : new Map(Object.entries(items ?? {})));
 const placed = (items) => [...asMap(items)].filter(([, { x, y }]) => Number.isFinite(x) && Number.isFinite(y));
 
-function robotState(pose, row, task) {
+function robotState(pose, row, task, activity) {
   if (row && !row.heard) return ['stale', row.state === 'dead' ? 'dead' : 'not heard'];
   if (pose.stale) return ['stale', 'last known position'];
   if (row?.state === 'suspect') return ['troubled', 'suspect'];
   if (row?.problem) return ['troubled', 'no progress'];
   if (row?.blind) return ['troubled', 'sees nothing'];
-  return task ? ['working', task.id] : ['idle', ''];
+  if (activity?.kind === 'held') return ['held', activity.text];
+  return task ? ['working', task.id] : ['idle', activity?.text ?? ''];
 }
 
 function objectMark([id, item]) {
@@ -29,13 +30,13 @@ function taskMark([id, { x, y, status, robots = [] }]) {
 
 /** Return {robots, tasks, objects, lines, unplaced}; `unplaced` names robots without a position. */
 export function buildScene(given) {
-  const [rows, routes] = [asMap(given.robots), asMap(given.routes)];
+  const [rows, routes, activities] = [given.robots, given.routes, given.activities].map(asMap);
   const tasks = placed(given.tasks).map(taskMark);
   const taskOf = new Map();
   for (const task of tasks) for (const robot of task.holders) if (!taskOf.has(robot)) taskOf.set(robot, task);
 
   const robots = new Map(placed(given.poses).map(([id, pose]) => {
-    const [style, note] = robotState(pose, rows.get(id), taskOf.get(id));
+    const [style, note] = robotState(pose, rows.get(id), taskOf.get(id), activities.get(id));
     return [id, { kind: 'robot', id, x: pose.x, y: pose.y, yaw: pose.yaw, style, text: id, note }];
   }));
 

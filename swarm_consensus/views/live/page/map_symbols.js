@@ -24,6 +24,7 @@ export const SYMBOLS = {
   working: { title: 'Robot with a task', radius: 11, color: 'blue', filled: true },
   idle: { title: 'Robot', radius: 11, color: 'blue' },
   troubled: { title: 'Robot with a problem', radius: 11, color: 'warn', filled: true, sign: '!' },
+  held: { title: 'Robot told to stop', radius: 11, color: 'bad', filled: true, sign: '‖' },
   stale: { title: 'Last known position', radius: 11, color: 'faint', dash: [3, 3], sign: '?' },
   taken: { title: 'Assigned task', radius: 10, color: 'blue', diamond: true, filled: true },
   open: { title: 'Open task', radius: 7, color: 'faint', diamond: true },
