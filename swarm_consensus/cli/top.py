@@ -21,6 +21,7 @@ from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.cli.arguments import seconds
 from swarm_consensus.core.cli.printing import print_json, unescaped
 from swarm_consensus.core.cli.silence import silence_hint
+from swarm_consensus.views.activities import activities
 from swarm_consensus.views.text import NO_ROBOT
 from swarm_consensus.views.top.report import render
 from swarm_consensus.views.top.screen import TopScreen
@@ -85,7 +86,8 @@ def run(arguments: argparse.Namespace) -> int:
         print(f'{NO_ROBOT}; {_advice(snapshot, hint)}', file=sys.stderr)
         return 1
     if arguments.json:
-        print_json(json_text(msgspec.to_builtins(snapshot)))
+        doing = msgspec.to_builtins(activities(snapshot))
+        print_json(json_text(msgspec.to_builtins(snapshot) | {'activities': doing}))
     else:
         (console if terminal else Console(width=WIDTH)).print(render(snapshot))
     return 0
@@ -103,7 +105,7 @@ def _watch(listener: Listener, console: Console, hint: str, period_s: float) -> 
     if isinstance(stdout := unescaped(sys.stdout), io.TextIOWrapper):
         # Escapes for characters that the terminal cannot encode would make lines too long.
         stdout.reconfigure(errors='replace')
-    screen, due_s = TopScreen(console, listener.look()), 0.0
+    screen, due_s = TopScreen(console, listener.look(), listener.details_of), 0.0
     with (
         suppress(EOFError),
         keyboard() as read_keys,
@@ -120,7 +122,7 @@ def _watch(listener: Listener, console: Console, hint: str, period_s: float) -> 
 
 
 def _listen(listener: Listener) -> SwarmView:
-    """Return a snapshot once all expected robots have reported, or after a timeout."""
+    """Return a snapshot once all expected robots and their work are known, or after a timeout."""
     begun = time.monotonic()
     while True:
         snapshot = listener.look()
@@ -128,6 +130,7 @@ def _listen(listener: Listener) -> SwarmView:
         missing = not (snapshot.robots or snapshot.other_swarms) or any(
             not row.heard and row.state not in AWAY for row in snapshot.robots
         )
-        if listened >= LISTEN_S and (not missing or listened >= LISTEN_MAX_S):
+        unread = snapshot.swarm and not snapshot.work.robot
+        if listened >= LISTEN_S and (not (missing or unread) or listened >= LISTEN_MAX_S):
             return snapshot
         time.sleep(0.1)

@@ -6,14 +6,18 @@ import asyncio
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import replace
+import json
 import os
 import pty
+import select
 import signal
 import subprocess
 import sys
+import termios
 import time
 
 from builtin_interfaces.msg import Time
+import pytest
 from rclpy.qos import DurabilityPolicy, QoSProfile
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.node_probe import NodeProbe
@@ -140,6 +144,11 @@ def test_the_command_prints_what_there_is(swarm, probe):
     rows = {line.split()[0]: line for line in out.splitlines() if line.strip()}
     assert all('alive' in rows[robot] for robot in swarm.names)
     assert any('goal' in line and 'dock' in line and 'DECIDED' in line for line in out.splitlines())
+    while (found := top('--json'))[0]:
+        assert time.monotonic() < deadline, found
+    document = json.loads(found[1])
+    assert document['swarm'] == 'test_swarm'
+    assert [row['robot'] for row in document['robots']] == list(document['activities'])
     nobody = 'no robot is heard on a swarm_status topic'
     while 'swarm doctor' in (found := top('--swarm', 'other'))[2]:
         assert time.monotonic() < deadline
@@ -153,32 +162,41 @@ def test_where_nobody_is_it_says_so_and_a_senseless_period_is_refused(ros_enviro
     assert top('--period', '0') == (2, '', '--period is 0 s, give 0.05 to 60\n')
 
 
-def test_in_a_terminal_it_goes_on_until_it_is_told_to_end(swarm, probe):
+@pytest.mark.parametrize(
+    ('ending', 'code'), [(b'q', 0), (signal.SIGINT, 130), (signal.SIGTERM, 143)]
+)
+def test_in_a_terminal_it_takes_keys_and_restores_the_terminal(swarm, probe, ending, code):
     leader = probe.leader()
     ours, theirs = pty.openpty()
-    environment = {**os.environ, 'TERM': 'xterm', 'COLUMNS': '150', 'LINES': '60'}
+    mode = termios.tcgetattr(theirs)
+    environment = {**os.environ, 'TERM': 'xterm', 'COLUMNS': '80', 'LINES': '24'}
     command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'top', '--period', '0.1']
+
+    def read_until(*wanted: str) -> None:
+        seen, deadline = b'', time.monotonic() + WAIT_S
+        while not all(text.encode() in seen for text in wanted):
+            assert time.monotonic() < deadline, seen[-4_000:]
+            if select.select([ours], [], [], 0.1)[0]:
+                seen += os.read(ours, 65_536)
+
     with subprocess.Popen(
         command, stdin=theirs, stdout=theirs, stderr=theirs, env=environment
     ) as process:
-        os.close(theirs)
-        seen = b''
         try:
-            deadline = time.monotonic() + WAIT_S
-            while f'{leader} leads'.encode() not in seen or b'3 of 3 robots heard' not in seen:
-                assert time.monotonic() < deadline, seen
-                seen += os.read(ours, 65_536)
-            process.send_signal(signal.SIGINT)
-            while True:
-                try:
-                    # Drain the output, so that the process does not block on it.
-                    if not os.read(ours, 65_536):
-                        break
-                except OSError:
-                    break  # Linux raises this once the other end is closed
-            assert process.wait(WAIT_S) == 130
+            read_until('\x1b[?1049h', 'q quit')
+            assert termios.tcgetattr(theirs) != mode
+            if isinstance(ending, bytes):
+                read_until(f'{leader} leads', '3 of 3 robots heard')
+                os.write(ours, b'2/robot_2 alive\r\x1b[B\r')
+                read_until('[2 robots]', 'version', 'esc back')
+                os.write(ours, ending)
+            else:
+                process.send_signal(ending)
+            # It leaves the alternate screen and shows the cursor.
+            read_until('\x1b[?1049l', '\x1b[?25h')
+            assert process.wait(WAIT_S) == code
+            assert termios.tcgetattr(theirs) == mode
         finally:
             process.kill()
             os.close(ours)
-    # The command uses the terminal's alternate screen.
-    assert b'\x1b[?1049h' in seen
+            os.close(theirs)

@@ -14,7 +14,7 @@ HEADER_LINES = 2
 _GAP = 2
 # A column is not cut below this width to make room for the columns after it.
 _WIDTH_KEPT = 20
-_WIDTHS_KEPT = {'finding': 80, 'doing': 40, 'sends': 60}
+_WIDTHS_KEPT = {'finding': 80, 'doing': 40, 'sends': 60, 'reason': 40}
 
 
 def shares(wanted: Sequence[int], available: int) -> list[int]:
@@ -47,13 +47,16 @@ def table_lines(
     """
     Return the header and `count` rows of a table, beginning with the row `first`.
 
+    Columns that are empty in these rows are omitted.
+
     :param selected: index of the row with the cursor; None if another table has it.
     """
     rows = listing.rows[first : first + count]
-    cells = [[cell_text(row.cells.get(name, '')) for name in listing.columns] for row in rows]
-    names = [Text(name) for name in listing.columns]
+    columns = [name for name in listing.columns if any(row.cells.get(name) for row in rows)]
+    cells = [[cell_text(row.cells.get(name, '')) for name in columns] for row in rows]
+    names = [Text(name) for name in columns]
     needed = [max(cell.cell_len for cell in column) for column in zip(names, *cells, strict=True)]
-    widths = _widths(listing.columns, needed, width - _GAP)
+    widths = _widths(columns, needed, width - _GAP)
     title = f'{listing.title}: {extent(first, len(rows), len(listing.rows) + listing.unlisted)}'
     if hidden := len(needed) - len(widths):
         title += f' (+{hidden} column{"s" * (hidden > 1)})'

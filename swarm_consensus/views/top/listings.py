@@ -12,7 +12,9 @@ from rich.text import Text
 
 from swarm_consensus.core.decisions.belief_health import listed
 from swarm_consensus.core.health.finding import Severity
+from swarm_consensus.views.activities import ActivityKind, RobotActivity, activities
 from swarm_consensus.views.findings import alarm_lines
+from swarm_consensus.views.robot_reports import RobotDetails
 from swarm_consensus.views.text import budget, network, plain, sight, styled
 from swarm_consensus.views.values import (
     DecisionLine,
@@ -35,9 +37,11 @@ _DETECTOR_STYLES = {
     DetectorState.WAITING: 'yellow',
     DetectorState.WORKING: 'green',
 }
-# The statuses of tasks and missions that have not ended, in the order in which they are shown.
-_ACTIVE = ('NONDETERMINISTIC', 'RUNNING', 'STARTED', 'STOPPING', 'AWARDED', 'OPEN')
-_RANKS = {status: rank for rank, status in enumerate(_ACTIVE)}
+_ACTIVITY_STYLES = {
+    ActivityKind.WORKING: 'bold',
+    ActivityKind.HELD: 'red',
+    ActivityKind.UNAVAILABLE: 'yellow',
+}
 _BAR = 12
 
 # A `str` is untrusted and is sanitized when it is drawn; a `Text` comes from `styled`.
@@ -65,7 +69,7 @@ class Listing:
     A table.
 
     :param columns: the cells to show; rows may have more, which show when a row is opened.
-    :param unlisted: the number of further rows that the snapshot does not hold.
+    :param unlisted: the number of further rows that `rows` leaves out.
     """
 
     title: str
@@ -85,12 +89,13 @@ def cell_text(cell: Cell) -> Text:
 
 def robots(view: SwarmView) -> Listing:
     """Return the robots, by name."""
-    rows = [_robot(row, '') for row in view.robots]
+    doing = activities(view)
+    rows = [_robot(row, doing[row.robot]) for row in view.robots]
     columns = 'robot', 'state', 'sees', 'part', 'role', 'quorum', 'term', 'commit', 'applied'
     return Listing('robots', (*columns, 'sends'), rows)
 
 
-def _robot(row: RobotRow, doing: str) -> ListingRow:
+def _robot(row: RobotRow, activity: RobotActivity) -> ListingRow:
     state = row.state if row.heard or row.age_s < 0 else f'{row.state}, {row.age_s:.0f} s ago'
     if row.health:
         state += ', slow'
@@ -99,7 +104,9 @@ def _robot(row: RobotRow, doing: str) -> ListingRow:
     cells: dict[str, Cell] = {
         'robot': styled(row.robot, 'bold' if row.role == 'leader' and row.heard else ''),
         'state': styled(state, 'red' if row.problem else _STYLES[row.state]),
-        'doing': doing,
+        'doing': styled(activity.text, _ACTIVITY_STYLES.get(activity.kind, '')),
+        'why': activity.reason,
+        'battery': '' if activity.battery is None else f'{100 * activity.battery:.0f} %',
         'sees': sight(row),
         'part': row.part,
         'role': row.role.replace('_', '-'),
@@ -211,12 +218,8 @@ def decisions(found: Sequence[DecisionLine]) -> Listing:
     return Listing('decisions', columns, rows)
 
 
-def _rank(line: TaskLine | MissionLine) -> int:
-    return _RANKS.get(line.status, len(_RANKS))
-
-
-def tasks(view: SwarmView) -> Listing:
-    """Return the tasks: running ones, then open ones, then those that have ended."""
+def tasks(found: Iterable[TaskLine]) -> Listing:
+    """Return the tasks, in the given order."""
     rows = [
         ListingRow(
             each.task,
@@ -226,16 +229,16 @@ def tasks(view: SwarmView) -> Listing:
                 'robots': ', '.join(each.robots),
                 'reason': each.reason,
             },
-            '' if each.status in _RANKS else 'dim',
+            'dim' if each.ended else '',
             each.robots,
         )
-        for each in sorted(view.work.tasks, key=_rank)
+        for each in found
     ]
     return Listing('tasks', ('task', 'status', 'robots', 'reason'), rows)
 
 
-def missions(view: SwarmView) -> Listing:
-    """Return the missions; those that have ended come last."""
+def missions(found: Iterable[MissionLine]) -> Listing:
+    """Return the missions, in the given order."""
     rows = [
         ListingRow(
             each.mission,
@@ -247,10 +250,10 @@ def missions(view: SwarmView) -> Listing:
                 'under way': '; '.join(each.under_way),
                 'reason': each.reason,
             },
-            '' if each.status in _RANKS else 'dim',
+            'dim' if each.ended else '',
             (each.worker,),
         )
-        for each in sorted(view.work.missions, key=_rank)
+        for each in found
     ]
     return Listing('missions', ('mission', 'code', 'status', 'worker', 'under way', 'reason'), rows)
 
@@ -272,11 +275,29 @@ def objects(found: Iterable[ObjectLine]) -> Listing:
     return Listing('objects', ('object', 'label', 'p', 'x, y, z', 'm/s', 'seen by'), rows)
 
 
+def warnings(details: RobotDetails) -> Listing:
+    """Return the recent warnings of a robot's nodes."""
+    rows = [
+        ListingRow(
+            each.text,
+            {
+                'last': f'{each.last_age_s:.0f} s ago',
+                'level': each.severity.value,
+                'node': each.node,
+                'message': each.text,
+            },
+        )
+        for each in details.warnings
+    ]
+    columns = 'last', 'level', 'node', 'message'
+    return Listing('warnings', columns, rows, details.warnings_left_out)
+
+
 def work_problem(view: SwarmView) -> list[str]:
-    """Return a line that says why tasks and missions are out of date, if they are."""
-    work = view.work
-    line = f'{work.robot} tells nothing of its tasks and missions: {work.problem}'
-    return [line] if work.problem else []
+    """Return a line that says why tasks and missions are missing or out of date, if they are."""
+    if view.work.problem:
+        return [f'tasks and missions are incomplete or old: {view.work.problem}']
+    return ['tasks and missions are not read yet'] if view.swarm and not view.work.robot else []
 
 
 def notes(view: SwarmView) -> list[str]:

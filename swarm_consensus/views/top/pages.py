@@ -37,21 +37,27 @@ def _subjects(view: SwarmView) -> Listing:
 
 
 def _work(view: SwarmView) -> list[Listing]:
-    return [listings.tasks(view), listings.missions(view)]
+    return [listings.tasks(view.work.tasks), listings.missions(view.work.missions)]
 
 
 def _overview(view: SwarmView) -> list[Listing]:
+    tasks = listings.tasks(each for each in view.work.tasks if not each.ended)
+    missions = listings.missions(each for each in view.work.missions if not each.ended)
     return [
-        _robots(view).showing('robot', 'state', 'doing', 'sees', 'role'),
+        _robots(view).showing('robot', 'state', 'doing', 'battery', 'sees', 'role', 'why'),
         listings.findings(view).showing('level', 'finding'),
         _decisions(view),
-        *_work(view),
+        replace(tasks, title='active tasks'),
+        replace(missions, title='active missions'),
     ]
 
 
 def _robot_list(view: SwarmView) -> list[Listing]:
-    columns = 'robot', 'state', 'doing', 'sees', 'role', 'part', 'quorum', 'term', 'commit'
-    return [_robots(view).showing(*columns, 'applied'), _detectors(view)]
+    robots = _robots(view).showing(
+        'robot', 'state', 'doing', 'battery', 'sees', 'role', 'part', 'quorum', 'term', 'commit',
+        'applied',
+    )  # fmt: skip
+    return [robots, _detectors(view)]
 
 
 def _network(view: SwarmView) -> list[Listing]:
@@ -81,6 +87,5 @@ def robot_page(view: SwarmView, robot: str) -> list[Listing]:
         listings.links(view.link_rows),
     ]
     return [
-        replace(each, rows=[row for row in each.rows if robot in row.robots], unlisted=0)
-        for each in tables
+        replace(each, rows=[row for row in each.rows if robot in row.robots]) for each in tables
     ]

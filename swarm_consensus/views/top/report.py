@@ -35,13 +35,13 @@ def render(view: SwarmView) -> RenderableType:
         *_table(replace(subjects, unlisted=len(view.subjects[SUBJECTS_SHOWN:]))),
         *_first(listings.objects(view.objects)),
         *(styled(line, 'red') for line in listings.work_problem(view)),
-        *_first(listings.tasks(view)),
-        *_first(listings.missions(view)),
+        *_first(listings.tasks(view.work.tasks)),
+        *_first(listings.missions(view.work.missions)),
     )
 
 
 def _first(listing: Listing) -> list[Table]:
-    unlisted = listing.unlisted + len(listing.rows[ROWS_SHOWN:])
+    unlisted = len(listing.rows[ROWS_SHOWN:])
     return _table(replace(listing, rows=listing.rows[:ROWS_SHOWN], unlisted=unlisted))
 
 

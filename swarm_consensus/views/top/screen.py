@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from rich.console import Console
 from rich.text import Text
 
+from swarm_consensus.views.robot_reports import RobotDetails
 from swarm_consensus.views.text import headline, styled
 from swarm_consensus.views.top import listings
 from swarm_consensus.views.top.layout import HEADER_LINES, extent, shares, table_lines, title_line
@@ -49,10 +51,17 @@ class _Opened:
 
 
 class TopScreen:
-    """The state of the screen: page, filter, cursor and opened row."""
+    """
+    The state of the screen: page, filter, cursor and opened row.
 
-    def __init__(self, console: Console, view: SwarmView) -> None:
+    :param details_of: returns the details of a robot; it is called only while that robot is open.
+    """
+
+    def __init__(
+        self, console: Console, view: SwarmView, details_of: Callable[[str], RobotDetails]
+    ) -> None:
         self.ended = False
+        self._details_of = details_of
         self._console = console
         self._view = view
         self._hint = ''
@@ -62,8 +71,7 @@ class TopScreen:
         self._cursor = _Cursor()
         self._opened: _Opened | None = None
         self._rows_shown = 1
-        # The rows of the page before the filter, and those that the snapshot does not hold.
-        self._searched = self._unlisted = 0
+        self._unfiltered_rows = 0
         self._tables: list[Listing] | None = None
 
     def update(self, view: SwarmView, hint: str = '') -> None:
@@ -127,8 +135,7 @@ class TopScreen:
         """Return the tables of the page that have rows which match the filter."""
         if self._tables is None:
             tables = PAGES[self._page](self._view)
-            self._searched = sum(len(each.rows) for each in tables)
-            self._unlisted = sum(each.unlisted for each in tables)
+            self._unfiltered_rows = sum(len(each.rows) for each in tables)
             if words := self._filter.casefold().split():
                 tables = [_filtered(each, words) for each in tables]
             self._tables = [each for each in tables if each.rows]
@@ -207,9 +214,8 @@ class TopScreen:
             lines += [styled(line, 'red') for line in listings.work_problem(self._view)]
         matching = sum(len(each.rows) for each in self._listed())
         if self._filter:
-            rest = f'; {self._unlisted} more are not searched' if self._unlisted else ''
-            lines.append(Text(f'{matching} of {self._searched} rows match{rest}', 'bold'))
-        elif not matching:
+            lines.append(Text(f'{matching} of {self._unfiltered_rows} rows match', 'bold'))
+        elif not matching and not lines:
             lines.append(Text(f'{self._page}: none reported'))
         return lines
 
@@ -239,18 +245,21 @@ class TopScreen:
         row = next((row for each in tables for row in each.rows if row.key == opened.key), None)
         if row is None:
             return [Text(f'this row is no longer among the {opened.table}')]
+        cells, related = row.cells, []
+        if opened.table in _ROBOT_TABLES:
+            details = self._details_of(row.key)
+            cells = cells | {'version': details.version or 'not reported'}
+            related = [*robot_page(self._view, row.key), listings.warnings(details)]
         lines = []
-        for name, cell in row.cells.items():
+        for name, cell in cells.items():
             if name and cell:
                 wrapped = self._wrapped(cell_text(cell), width - _LABEL_WIDTH)
                 for index, line in enumerate(wrapped):
                     label = ('' if index else name).ljust(_LABEL_WIDTH)
                     lines.append(Text.assemble((label, 'bold'), line))
-        if opened.table in _ROBOT_TABLES:
-            for table in robot_page(self._view, opened.key):
-                if table.rows:
-                    count = min(len(table.rows), _RELATED_ROWS_MAX)
-                    lines += table_lines(table, 0, count, width, None)
+        for table in related:
+            if table.rows:
+                lines += table_lines(table, 0, _RELATED_ROWS_MAX, width, None)
         count = self._rows_shown = max(0, min(len(lines), space - 1))
         first = self._cursor.first = min(self._cursor.first, len(lines) - count)
         title = 'details'
@@ -270,4 +279,4 @@ def _filtered(listing: Listing, words: list[str]) -> Listing:
         text = ' '.join(map(str, row.cells.values())).casefold()
         return all(word in text for word in words)
 
-    return replace(listing, rows=list(filter(matches, listing.rows)), unlisted=0)
+    return replace(listing, rows=list(filter(matches, listing.rows)))
