@@ -49,6 +49,7 @@ MODULES = {
     'link': 'bench.link',
     'stations': 'bench.features.stations.stations',
     'in_process': 'bench.in_process',
+    'dashboard': 'bench.dashboard',
     'overload': 'bench.overload',
     'models': 'bench.features.models.models',
     'membership': 'bench.membership',

@@ -29,8 +29,14 @@ _connected: tuple[asyncio.AbstractEventLoop, Any]
 
 
 @contextmanager
-def swarm_up(hosts: Hosts, link: Link = SHARED, **sections: Any) -> Iterator[None]:
-    """Create the hosts and run a swarm: all robots on the only host, or one robot on each."""
+def swarm_up(
+    hosts: Hosts, link: Link = SHARED, spare_hosts: int = 0, **sections: Any
+) -> Iterator[None]:
+    """
+    Create the hosts and run a swarm: all robots on the only host, or one robot on each.
+
+    :param spare_hosts: number of hosts, at the end, that get no robot.
+    """
     with hosts, tempfile.TemporaryDirectory() as folder, process_group() as group:
         for name in ('CYCLONEDDS_URI', *UNWANTED):
             os.environ.pop(name, None)
@@ -40,7 +46,7 @@ def swarm_up(hosts: Hosts, link: Link = SHARED, **sections: Any) -> Iterator[Non
         network = {'discovery': 'subnet', 'transport': 'udp', **link}
         file.write_text(json.dumps({'swarm': 'radio', 'network': network, **sections}))
         command = [str(Path(sys.executable).with_name('swarm')), 'up', str(file)]
-        for host in range(hosts.count):
+        for host in range(hosts.count - spare_hosts):
             only = ['--robots', f'robot_{host + 1}'] if hosts.count > 1 else []
             with hosts.entered(host):
                 group.start([*command, '--ready-timeout', str(READY_S), *only])

@@ -1,0 +1,149 @@
+"""
+The dashboard in headless Chromium: its speed with a large fleet, and its traffic with a quiet one.
+
+docs/dashboard.md describes the method. The traffic needs root, `ip` and `nft`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+import json
+from pathlib import Path
+import re
+import subprocess
+import sys
+import tempfile
+import time
+from typing import Any
+from urllib.request import urlopen
+
+from swarm_testing.browser import browser_page
+from swarm_testing.dashboard import Served
+from swarm_testing.namespaces import Namespaces, NamespacesUnavailable
+
+from bench.as_tested import process_group
+from bench.dashboard_fleet import OBJECTS, ROBOTS, TASKS
+from bench.radio_hosts import swarm_up
+from bench.rows import row
+
+FLEET_S = 1800.0
+ROUTES = ('map', 'map/robot/robot_7', 'tasks', 'decisions', 'consensus')
+ROUTE_S = 8.0
+QUIET_ROBOTS = 5
+SETTLE_S, TRAFFIC_S = 8.0, 20.0
+# Resolves in the frame after the one in which the page has drawn the whole first state.
+PAINTED = """async () => {
+  const store = await import('/page/store.js');
+  await new Promise((done) => store.watch('connection', () => store.connected && done()));
+  await new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)));
+  return [performance.now(), store.collection('poses').size, store.collection('objects').size];
+}"""
+
+
+def rows() -> list[dict[str, Any]]:
+    """Measure and return the rows."""
+    with process_group() as group:
+        fleet = group.start([sys.executable, '-m', 'bench.dashboard_fleet'])
+        found = speed(fleet.wait_for_output('http://', FLEET_S).strip())
+    try:
+        return found + traffic()
+    except NamespacesUnavailable as error:
+        print(f'the traffic is not measured: {error}', file=sys.stderr)
+        return found
+
+
+def speed(address: str) -> list[dict[str, Any]]:
+    """Measure the first paint and the longest main-thread tasks on the page of the large fleet."""
+    with urlopen(f'{address}api/picture') as response:
+        tasks = sum(json.load(response)['work']['task_counts'].values())
+    found = []
+    with browser_page() as page:
+        browser = page.context.browser
+        for route in ROUTES:
+            browser.start_tracing(page=page, categories=['toplevel', '__metadata'])
+            page.goto(f'{address}#/{route}')
+            if route == ROUTES[0]:
+                painted_ms, *shown = page.evaluate(PAINTED)
+                if [*shown, tasks] != [ROBOTS, OBJECTS, TASKS]:
+                    raise RuntimeError(f'the page has {shown} robots and objects, {tasks} tasks')
+                first_ms = page.evaluate(
+                    "performance.getEntriesByName('first-contentful-paint')[0].startTime"
+                )
+                found.append(row('100 robots: first paint', first_ms / 1e3, 's', goal=2.0))
+                found.append(row('100 robots: with all data', painted_ms / 1e3, 's', goal=2.0))
+                _pan_and_zoom(page)
+            page.wait_for_timeout(ROUTE_S * 1e3)
+            wall_ms, cpu_ms = _longest_task(json.loads(browser.stop_tracing())['traceEvents'])
+            name = f'100 robots: longest task, {route}'
+            found.append(row(name, wall_ms, 'ms', goal=100.0, peer='CPU', peer_value=cpu_ms))
+    return found
+
+
+def _pan_and_zoom(page: Any) -> None:
+    page.mouse.move(500, 450)
+    for turn in (-300, -300, 300, 300):
+        page.mouse.wheel(0, turn)
+    page.mouse.down()
+    page.mouse.move(600, 500, steps=10)
+    page.mouse.up()
+
+
+def _longest_task(events: list[dict[str, Any]]) -> tuple[float, float]:
+    """Return the longest wall time and the longest CPU time of a main-thread task, in ms."""
+    main = {
+        (each['pid'], each['tid'])
+        for each in events
+        if each['name'] == 'thread_name' and each['args']['name'] == 'CrRendererMain'
+    }
+    tasks = [each for each in events if (each['pid'], each['tid']) in main and 'dur' in each]
+    return max(x['dur'] for x in tasks) / 1e3, max(x.get('tdur', 0) for x in tasks) / 1e3
+
+
+def traffic() -> list[dict[str, Any]]:
+    """Measure the traffic of a dashboard on its own host, beside five robots on theirs."""
+    hosts = Namespaces(QUIET_ROBOTS + 1)
+    with (
+        swarm_up(hosts, spare_hosts=1, robots=QUIET_ROBOTS),
+        hosts.entered(QUIET_ROBOTS),
+        tempfile.TemporaryDirectory() as folder,
+        process_group() as group,
+    ):
+        group.environment['ROS_AUTOMATIC_DISCOVERY_RANGE'] = 'SUBNET'
+        # The rules end with the namespace.
+        _nft(
+            'add table ip bench; '
+            'add chain ip bench counted { type filter hook postrouting priority 0; }; '
+            'add rule ip bench counted oif lo ip protocol tcp counter'
+        )
+        idle, _ = _rates(time.sleep)
+        served = Served(group, Path(folder) / 'token')
+        listening, _ = _rates(time.sleep)
+        with browser_page() as page:
+            page.goto(f'{served.url}/#token={served.token}')
+            page.get_by_text(f'robot_{QUIET_ROBOTS}').first.wait_for()
+            watched, browser = _rates(lambda seconds: page.wait_for_timeout(seconds * 1e3))
+    return [
+        row('5 quiet robots: server and browser', browser, 'kB/s', goal=5.0),
+        row('5 quiet robots: added by an open page', watched - listening, 'kB/s', goal=5.0),
+        row('5 quiet robots: listening without a page', listening - idle, 'kB/s'),
+    ]
+
+
+def _nft(command: str) -> str:
+    return subprocess.run(['nft', command], capture_output=True, text=True, check=True).stdout
+
+
+def _rates(wait: Callable[[float], None]) -> tuple[float, float]:
+    """Return the kB/s of this host's radio and of its local TCP: both directions, with headers."""
+
+    def counted() -> tuple[float, int, int]:
+        lines = Path('/proc/thread-self/net/dev').read_text().splitlines()
+        (fields,) = (line.split() for line in lines if f'{Namespaces.INTERFACE}:' in line)
+        (tcp,) = re.findall(r'bytes (\d+)', _nft('list table ip bench'))
+        return time.monotonic(), int(fields[1]) + int(fields[9]), int(tcp)
+
+    wait(SETTLE_S)
+    before = counted()
+    wait(TRAFFIC_S)
+    seconds, radio, tcp = (new - old for old, new in zip(before, counted(), strict=True))
+    return radio / seconds / 1e3, tcp / seconds / 1e3
