@@ -102,6 +102,7 @@ class Fleet:
                     (0.4, 0.4, 0.4),
                     (0.0, 0.0, 0.0),
                     ('robot_1',),
+                    (0.04, 0.01, 0.0, 0.01, 0.02, 0.0, 0.0, 0.0, 0.01),
                 )
                 for number, (x, y) in enumerate(self._objects)
             ),

@@ -90,6 +90,7 @@ def search_scene(search: Search) -> SimulationScene:
     mapper = robots.get(search.swarm.leader) or next(iter(robots.values()))
     return SimulationScene(
         poses={name: search.physics.pose(name) for name in robots},
+        routes={name: tuple(robot.route()) for name, robot in robots.items()},
         walls=tuple(
             (wall.left_m, wall.bottom_m, wall.right_m, wall.top_m) for wall in search.arena.walls
         ),

@@ -112,6 +112,8 @@ def object_lines(sharing: MapSharing) -> tuple[ObjectLine, ...]:
                 tuple(objects.sizes[index].tolist()),
                 tuple(objects.velocities[index].tolist()),
                 objects.voters[index],
+                tuple(objects.covariances[index].ravel().tolist()),
+                sharing.labels.decided(identity) is not None,
             )
         )
     return tuple(lines)

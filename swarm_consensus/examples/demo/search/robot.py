@@ -151,6 +151,11 @@ class SearchRobot:
             for place in np.flatnonzero(objects.existence >= EXISTENCE_MIN).tolist()
         ]
 
+    def route(self) -> list[tuple[float, float]]:
+        """Return the remaining waypoints to the current task; [] if it is not driving to one."""
+        driving = self._job is not None and self._job.arrived_s < 0
+        return self._pilot.route(self._pose[:2]) if driving else []
+
     def uninspected(self) -> list[Identity]:
         """Return the known objects that have no inspection task yet."""
         return [

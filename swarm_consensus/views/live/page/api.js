@@ -1,5 +1,7 @@
 // Requests to the dashboard, with the token that the user has entered.
 
+import { collection } from './store.js';
+
 const TIMEOUT_MS = 30_000;
 
 export class ApiError extends Error {
@@ -30,6 +32,9 @@ export const mayChange = () => !access.read_only && access.token !== '';
 
 /** Return what the user must do before changes are possible, or ''. */
 export function whyReadOnly() {
+  if (collection('swarm').get('')?.in_process) {
+    return 'Read only: run the simulation with --ros or --gazebo to make changes.';
+  }
   if (access.read_only) return 'Read only: start the dashboard with --token-file to make changes.';
   return access.token ? '' : 'Enter the token at the top of the page to make changes.';
 }
