@@ -93,7 +93,7 @@ function layout(lines, title, more) {
     hovermode: 'closest',
     // What people have zoomed to stays while data come.
     uirevision: title,
-    // Without lines plotly would label the axis with days of the year 2000.
+    // Without lines, plotly would label the axis with days of the year 2000.
     xaxis: { ...axis, type: 'date', nticks: 6, tickangle: 0, showticklabels: lines.length > 0 },
     yaxis: { ...axis, rangemode: 'tozero', title: { text: title }, ...more },
   };

@@ -218,16 +218,17 @@ def test_a_person_says_yes_in_the_browser(
 
     with browser_page() as page, ThreadPoolExecutor(1) as pool:
         page.goto(url)
-        page.wait_for_selector('#robots tr[data-state=alive]')
+        page.wait_for_selector('#robots li[data-state=alive]')
         page.fill('#token', (tmp_path / 'token').read_text().strip())
+        page.press('#token', 'Enter')
         asked = pool.submit(asyncio.run, asking())
         page.wait_for_selector('.question >> nth=1')
         keep_screenshot(page, 'dashboard_questions')
         assert page.locator('img').count() == 0
         evil = page.locator('.question', has_text='onerror')
         assert evil.locator('code').all_inner_texts() == ['subject: "mode"', f'choice: "{EVIL}"']
-        evil.locator('button:text-is("no")').click()
-        page.locator('.question', has_text='"night"').locator('button:text-is("yes")').click()
+        evil.locator('button:text-is("No")').click()
+        page.locator('.question', has_text='"night"').locator('button:text-is("Yes")').click()
         night, refused = asked.result(WAIT_S)
         assert 'night' in night and 'A PERSON HAS SAID NO' in refused
         page.wait_for_selector('.question', state='detached')

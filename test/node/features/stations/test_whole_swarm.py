@@ -327,15 +327,17 @@ def test_five_robots_work_through_a_station_as_on_a_shared_graph(
             site.propose(f'with {robot}', robot)
         site.show(model, 2)
         with hosts.entered(site.laptop), browser_page() as page:
-            page.goto(f'http://127.0.0.1:{PORT}')
+            page.goto(f'http://127.0.0.1:{PORT}/#/consensus')
             counts = {
-                '#robots tr[data-state=alive]': ROBOTS,
+                '#robots li[data-state=alive]': ROBOTS,
                 '#graph line.both': ROBOTS * (ROBOTS - 1) // 2,
-                '#detectors tr': ROBOTS,
-                '#objects tr': 1,
-                f'#decisions tr[data-subject=mode][data-choice="with {site.robots[-1]}"]': 1,
+                '#detectors tbody tr': ROBOTS,
+                f'#newest [data-key=mode] b:text-is("with {site.robots[-1]}")': 1,
             }
             until(lambda: all(page.locator(each).count() == n for each, n in counts.items()))
+            page.click('#tabs a[href="#/map"]')
+            page.click('.map-tools button:text-is("List")')
+            until(lambda: page.locator('.map-list [data-key=Objects] tbody tr').count() == 1)
             keep_screenshot(page, f'dashboard_on_a_{link}_station')
     assert len(packets) > 1000
     assert {n for n in graph_names(packets) if n[:1] != b'/' or b'diary' in n} == set()
