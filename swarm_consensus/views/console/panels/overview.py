@@ -13,6 +13,7 @@ from swarm_consensus.views.text import network
 from swarm_consensus.views.values import DecisionLine, RobotRow, SwarmView
 
 DECISIONS_MAX = 20
+_STOPPED = ' must not move: stopped: '
 # Fields of `RobotRow` that stay the same while nothing happens.
 ROBOT_FIELDS = (
     *('robot', 'heard', 'state', 'role', 'part', 'leader', 'has_quorum', 'lost', 'health'),
@@ -50,8 +51,8 @@ class OverviewPanel(Panel):
             'has_quorum': view.has_quorum,
             'quorum_size': view.quorum_size,
             'stops': view.stops,
-            # The alarms that are not findings, such as why a robot must not move.
-            'notices': [line for line in view.alarms if line not in findings],
+            # The other alarms, such as why a robot must not move; the page shows stops itself.
+            'notices': [x for x in view.alarms if x not in findings and _STOPPED not in x],
             'network': network(view),
             'other_swarms': view.other_swarms,
             'in_process': self.context.in_process,
