@@ -10,6 +10,7 @@ import time
 
 from swarm_consensus.cli._support.dashboard_flag import add_dashboard_flag, dashboard_command
 from swarm_consensus.core.cli.arguments import seconds
+from swarm_consensus.core.cli.printing import live_console
 
 GROUP = 'try'
 
@@ -48,7 +49,6 @@ def run(arguments: argparse.Namespace) -> int:
         print(f'{error.name} is missing: pip install matplotlib scikit-learn threadpoolctl',
               file=sys.stderr)  # fmt: skip
         return 2
-    from rich.console import Console
 
     from swarm_consensus.examples.demo.display import Display
     from swarm_consensus.examples.demo.report import plot, table
@@ -67,7 +67,7 @@ def run(arguments: argparse.Namespace) -> int:
     # Turn SIGTERM into SystemExit, so that the context managers stop the child processes.
     before = signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     began = time.monotonic()
-    console = Console()
+    console = live_console(sys.stdout)
     options = DemoOptions(
         robots=arguments.robots,
         signs=arguments.signs,

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from swarm_consensus.cli._feed.formats import open_source, require
 from swarm_consensus.cli._feed.source import SECOND, FeedError, FeedSource, SourceMessage
 from swarm_consensus.core.cli.arguments import quantity
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.cli.printing import escaped, live_console
 
 if TYPE_CHECKING:
     from swarm_consensus.cli._feed.player import FeedPlayer
@@ -176,10 +176,9 @@ def _open_videos(
 
 def _play(player: FeedPlayer, source: FeedSource, every_frame: bool, repeat: bool) -> None:
     from rich import progress
-    from rich.console import Console
     from rich.table import Column
 
-    console = Console(stderr=True)
+    console = live_console(sys.stderr)
     found = Column(no_wrap=True, overflow='ellipsis', ratio=1)
     with progress.Progress(
         progress.BarColumn(bar_width=25),

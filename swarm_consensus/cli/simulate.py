@@ -11,6 +11,7 @@ import sys
 from typing import Any
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.cli.printing import live_console
 from swarm_consensus.simulation import report as storm_report
 from swarm_consensus.simulation.adversary import arena
 from swarm_consensus.simulation.adversary import report as agreed_report
@@ -85,13 +86,12 @@ def run(arguments: argparse.Namespace) -> int:
 
 def _many(kind: _Kind, first: int, count: int, jobs: int) -> int:
     """Run many seeds with a progress bar and return the exit code."""
-    from rich.console import Console
     from rich.progress import BarColumn, MofNCompleteColumn, Progress, TimeRemainingColumn
 
     failed: list[SeedOutcome] = []
     totals: Counter[str] = Counter()
     done = 0
-    console = Console(stderr=True)
+    console = live_console(sys.stderr)
     try:
         with (
             soak(first, count, jobs, kind.outcome_of) as outcomes,

@@ -19,7 +19,7 @@ from swarm_consensus.cli._support.keyboard import keyboard
 from swarm_consensus.cli.asking import add_file_arguments
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.cli.arguments import seconds
-from swarm_consensus.core.cli.printing import print_json, unescaped
+from swarm_consensus.core.cli.printing import live_console, print_json
 from swarm_consensus.core.cli.silence import silence_hint
 from swarm_consensus.views.activities import activities
 from swarm_consensus.views.text import NO_ROBOT
@@ -75,7 +75,7 @@ def run(arguments: argparse.Namespace) -> int:
     # Imported late, so that `swarm --help` does not wait for ROS.
     from swarm_consensus.views.live.listener import Listener
 
-    console, hint = Console(), silence_hint(arguments.described)
+    console, hint = live_console(sys.stdout), silence_hint(arguments.described)
     terminal = sys.stdout.isatty()
     with Listener(arguments.swarm) as listener:
         if terminal and not (arguments.once or arguments.json or console.is_dumb_terminal):
@@ -102,9 +102,9 @@ def _watch(listener: Listener, console: Console, hint: str, period_s: float) -> 
     """Show the interactive screen until the user quits."""
     # Exit by an exception, so that the terminal is restored.
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
-    if isinstance(stdout := unescaped(sys.stdout), io.TextIOWrapper):
+    if isinstance(console.file, io.TextIOWrapper):
         # Escapes for characters that the terminal cannot encode would make lines too long.
-        stdout.reconfigure(errors='replace')
+        console.file.reconfigure(errors='replace')
     screen, due_s = TopScreen(console, listener.look(), listener.details_of), 0.0
     with (
         suppress(EOFError),

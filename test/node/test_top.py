@@ -17,7 +17,6 @@ import termios
 import time
 
 from builtin_interfaces.msg import Time
-import pytest
 from rclpy.qos import DurabilityPolicy, QoSProfile
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.node_probe import NodeProbe
@@ -162,11 +161,14 @@ def test_where_nobody_is_it_says_so_and_a_senseless_period_is_refused(ros_enviro
     assert top('--period', '0') == (2, '', '--period is 0 s, give 0.05 to 60\n')
 
 
-@pytest.mark.parametrize(
-    ('ending', 'code'), [(b'q', 0), (signal.SIGINT, 130), (signal.SIGTERM, 143)]
-)
-def test_in_a_terminal_it_takes_keys_and_restores_the_terminal(swarm, probe, ending, code):
+def test_in_a_terminal_it_takes_keys_and_restores_the_terminal(swarm, probe):
     leader = probe.leader()
+    for ending, code in ((b'q', 0), (signal.SIGINT, 130), (signal.SIGTERM, 143)):
+        run_in_terminal(leader, ending, code)
+
+
+def run_in_terminal(leader: str, ending: bytes | signal.Signals, code: int) -> None:
+    """Run `swarm top` in a pseudo-terminal, and end it by a key or a signal."""
     ours, theirs = pty.openpty()
     mode = termios.tcgetattr(theirs)
     environment = {**os.environ, 'TERM': 'xterm', 'COLUMNS': '80', 'LINES': '24'}
@@ -178,6 +180,7 @@ def test_in_a_terminal_it_takes_keys_and_restores_the_terminal(swarm, probe, end
             assert time.monotonic() < deadline, seen[-4_000:]
             if select.select([ours], [], [], 0.1)[0]:
                 seen += os.read(ours, 65_536)
+        assert b'\\x1b' not in seen
 
     with subprocess.Popen(
         command, stdin=theirs, stdout=theirs, stderr=theirs, env=environment

@@ -8,10 +8,11 @@ import sys
 
 import pytest
 import rich.console
+import rich.live
 
 from swarm_consensus.cli._support.console import Console
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.cli.printing import escaped_output, print_bytes
+from swarm_consensus.core.cli.printing import escaped_output, live_console, print_bytes
 
 
 class Terminal(io.StringIO):
@@ -39,6 +40,15 @@ def test_our_own_colours_pass(monkeypatch: pytest.MonkeyPatch) -> None:
         rich.console.Console(color_system='standard').print('a', style='red')
         Console([]).say('b')
     assert terminal.getvalue() == '\x1b[31ma\x1b[0m\n\x1b[1mswarm\x1b[0m | b\n'
+
+
+def test_the_cursor_codes_of_a_live_display_pass(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv('TERM', 'xterm')
+    monkeypatch.setattr(sys, 'stdout', terminal := Terminal())
+    with escaped_output(), rich.live.Live(console=live_console(sys.stdout)) as live:
+        live.update('a', refresh=True)
+        live.update('b', refresh=True)
+    assert '\x1b[2Kb' in terminal.getvalue() and '\\x1b' not in terminal.getvalue()
 
 
 def test_a_line_of_a_node_keeps_only_its_log_colour(monkeypatch: pytest.MonkeyPatch) -> None:
