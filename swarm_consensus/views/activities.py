@@ -17,6 +17,8 @@ _REFUSALS = (
     ('its battery', 'battery unknown'),
     ('is Nav2 running', 'Nav2 missing'),
     ('the navigator', 'Nav2 does not answer'),
+    ('nobody publishes where', 'not localized'),
+    ('transform from', 'not localized'),
     ('it is starting', 'starting'),
 )
 
@@ -130,13 +132,17 @@ def _refusal(duty: DutyRow) -> _Words | None:
 
 
 def _idle(view: SwarmView, row: RobotRow, duty: DutyRow, any_open: bool) -> _Words:
+    for each in view.work.missions if not view.work.problem else ():
+        if each.worker == row.robot and not each.ended:
+            reason = 'it runs the code of this mission, and has no task'
+            return ActivityKind.IDLE, f'running mission {each.mission}', reason
     if duty.worker is WorkerDuty.NONE:
         observes = any(
             belief.fresh and belief.robot == row.robot
             for subject in view.subjects
             for belief in subject.beliefs
         ) or any(each.robot == row.robot and each.rate_hz for each in view.detectors)
-        reason = 'no worker, such as nav_worker, has offered it for tasks'
+        reason = 'no worker, such as nav_worker, is heard that offers it for tasks'
         return ActivityKind.IDLE, 'observing' if observes else 'no worker', reason
     if view.work.problem or not view.work.robot:
         reason = f'the tasks are not known: {view.work.problem or "no robot has listed them yet"}'

@@ -33,6 +33,7 @@ class WarningLine:
 
     :param node: name of the node, relative to the robot's namespace.
     :param first_age_s: time since it first arrived; `last_age_s` since it last did.
+    :param log_only: whether it came only from /rosout, which, unlike diagnostics, is not public.
     """
 
     node: str
@@ -40,6 +41,7 @@ class WarningLine:
     text: str
     first_age_s: float
     last_age_s: float
+    log_only: bool = False
 
 
 @value
@@ -69,6 +71,7 @@ class _Warning:
     text: str
     first_s: float
     last_s: float
+    log_only: bool
 
 
 @dataclass(slots=True)
@@ -160,15 +163,18 @@ class RobotReports:
                 battery=_fraction(values.get('battery', '')),
             )
 
-    def add_warning(self, node: str, severity: Severity, text: str, now_s: float) -> None:
-        """Add a warning or an error of a node, given its full name."""
+    def add_warning(
+        self, node: str, severity: Severity, text: str, now_s: float, logged: bool = False
+    ) -> None:
+        """Add a warning or an error of a node, given its full name; `logged` if from /rosout."""
         if len(text) > CHARACTERS_MAX:
             text = f'{text[:CHARACTERS_MAX]} ... ({len(text) - CHARACTERS_MAX} more characters)'
         reports = self._of(node.rpartition('/')[0])
         key = node, _NUMBER.sub('', text)
         before = reports.warnings.pop(key, None)
         first_s = now_s if before is None else before.first_s
-        reports.warnings[key] = _Warning(node, severity, text, first_s, now_s)
+        log_only = logged and (before is None or before.log_only)
+        reports.warnings[key] = _Warning(node, severity, text, first_s, now_s, log_only)
         if len(reports.warnings) > WARNINGS_MAX:
             del reports.warnings[next(iter(reports.warnings))]
             reports.dropped += 1
@@ -220,6 +226,7 @@ class RobotReports:
                     each.text,
                     now_s - each.first_s,
                     now_s - each.last_s,
+                    each.log_only,
                 )
                 for each in shown
             ),

@@ -3,19 +3,27 @@
 from __future__ import annotations
 
 from array import array
+from concurrent.futures import ThreadPoolExecutor
 import json
+import os
+from pathlib import Path
 import sys
 from typing import Any
+from urllib.error import HTTPError
+from urllib.request import Request, urlopen
 
 import numpy as np
 from rclpy.qos import qos_profile_sensor_data
 from sensor_msgs.msg import BatteryState, Image
 from swarm_testing.browser import PHONE, assert_accessible, console_page, keep_screenshot
 from swarm_testing.dashboard import EVIL, Served
+from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, write_keys_section
 from swarm_testing.nav_robot import Body, FaultyNavigator
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import answering_model
+from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
 
 from swarm_consensus.core.settings.version import package_version
 
@@ -26,6 +34,20 @@ BOX = (8, 16, 24, 24, 0.9, 0)
 COLOURED = """(canvas) => [[150, 196], [10, 10]].map(([x, y]) => Math.max(
   ...canvas.getContext('2d').getImageData(x, y, 6, 6).data
     .filter((_, i) => i % 4 < 3).map((each) => Math.abs(each - 90))))"""
+
+
+def detector(folder: Path, label: str) -> Path:
+    return answering_model(
+        folder / 'm.onnx',
+        [1, 3, 32, 32],
+        {'output0': np.array([[BOX]], np.float32)},
+        {'names': repr({0: label, 1: 'cone', 2: 'box'}), 'end2end': 'True'},
+    )
+
+
+def gray_image() -> Image:
+    data = array('B', [GRAY] * (3 * WIDTH * HEIGHT))
+    return Image(height=HEIGHT, width=WIDTH, encoding='rgb8', step=3 * WIDTH, data=data)
 
 
 def start(processes: Any, module: str, **parameters: object) -> None:
@@ -39,12 +61,7 @@ def start(processes: Any, module: str, **parameters: object) -> None:
 def test_the_sheet_shows_a_robot_and_subscribes_to_its_camera_only_while_open(processes, tmp_path):
     robots = RobotProcesses(processes, 1)
     robots.start_all()
-    model = answering_model(
-        tmp_path / 'm.onnx',
-        [1, 3, 32, 32],
-        {'output0': np.array([[BOX]], np.float32)},
-        {'names': repr({0: EVIL, 1: 'cone', 2: 'box'}), 'end2end': 'True'},
-    )
+    model = detector(tmp_path, EVIL)
     start(processes, 'inference.node.inference_node', task='detection', model=str(model))
     start(processes, 'features.tasks.worker.nav_worker')
     served = Served(processes, tmp_path / 'token')
@@ -53,8 +70,7 @@ def test_the_sheet_shows_a_robot_and_subscribes_to_its_camera_only_while_open(pr
         body = Body(node, 'robot_1')
         camera = probe.publisher(Image, 'image', qos_profile_sensor_data)
         battery, level = probe.publisher(BatteryState, 'battery_state'), BatteryState()
-        image = Image(height=HEIGHT, width=WIDTH, encoding='rgb8', step=3 * WIDTH)
-        image.data = array('B', [GRAY] * (3 * WIDTH * HEIGHT))
+        image = gray_image()
 
         def publish() -> None:
             image.header.stamp = node.get_clock().now().to_msg()
@@ -73,8 +89,9 @@ def test_the_sheet_shows_a_robot_and_subscribes_to_its_camera_only_while_open(pr
 
         node.create_timer(0.2, publish)
         shows('Nav2 missing', 'Battery\nnot reported', package_version(), f'{EVIL} 0.90')
-        node.get_logger().warning(f'wheel {EVIL}')
-        shows(f'wheel {EVIL}', 'enter the token')
+        node.create_timer(1.0, lambda: node.get_logger().warning(f'wheel {EVIL}'))
+        shows('Shown only with the token', 'enter the token')
+        assert 'wheel' not in page.request.get(f'{served.url}/api/robot?robot=robot_1').text()
         assert page.request.get(f'{served.url}/api/robot/image?robot=robot_1').status == 401
         assert subscribers() == 0
 
@@ -82,7 +99,7 @@ def test_the_sheet_shows_a_robot_and_subscribes_to_its_camera_only_while_open(pr
         level.percentage = 0.1
         page.fill('#token', served.token)
         page.press('#token', 'Enter')
-        shows('battery low', '10 %', 'Taken', 'With boxes')
+        shows('battery low', '10 %', 'Taken', 'With boxes', f'wheel {EVIL}')
         on_box, elsewhere = sheet.locator('canvas').evaluate(COLOURED)
         assert on_box > 30 > elsewhere
         assert sheet.locator('img').count() == 0
@@ -109,3 +126,52 @@ def test_the_sheet_shows_a_robot_and_subscribes_to_its_camera_only_while_open(pr
         robots.kill(['robot_1'])
         page.evaluate("location.hash = '#/map/robot/robot_1'")
         shows('not heard', 'Last heard', 'Battery\nnot reported')
+
+
+def get(served: Served, path: str) -> tuple[int, Any, bytes]:
+    """Return the status, the headers and the body of a response."""
+    request = Request(served.url + path, headers=served.headers)
+    try:
+        response = urlopen(request, timeout=WAIT_S)
+    except HTTPError as error:
+        response = error
+    with response:
+        return response.status, response.headers, response.read()
+
+
+def test_through_a_station_the_image_needs_the_right_look(tmp_path):
+    with shared_processes(tmp_path) as group, NodeProbe('/r1') as probe:
+        text = (
+            'swarm: one\nrobots: [r1]\n'
+            f'network: {{link: private, domain_id: {os.environ["ROS_DOMAIN_ID"]}}}\n'
+            f'inference: [{{task: detection, model: {detector(tmp_path, "ball")}}}]\n'
+        )
+        SwarmProcesses(group, tmp_path, text + write_keys_section(tmp_path, 'one', ['r1'])).start()
+        camera = probe.publisher(Image, 'image', qos_profile_sensor_data)
+        probe.node.create_timer(0.2, lambda: camera.publish(gray_image()))
+
+        def image_as(name: str, wanted: int) -> tuple[Any, bytes]:
+            served = Served(group, tmp_path / 'token', str(tmp_path / 'swarm.yaml'), '--as', name)
+
+            def answered() -> tuple[Any, bytes] | None:
+                if b'"working"' not in get(served, '/api/robot?robot=r1')[2]:
+                    return None
+                status, headers, body = get(served, '/api/robot/image?robot=r1')
+                return (headers, body) if status == wanted else None
+
+            with ThreadPoolExecutor(1) as pool:
+                # The camera publishes only while the probe spins.
+                def ask() -> tuple[Any, bytes] | None:
+                    asking = pool.submit(answered)
+                    probe.wait_for(asking.done)
+                    return asking.result()
+
+                found: tuple[Any, bytes] = probe.wait_for(ask)
+            assert served.process.interrupt() == 0
+            return found
+
+        headers, body = image_as(OPERATOR, 200)
+        about = json.loads(headers['Swarm-Image'])
+        # This camera does not stamp its images.
+        assert (about['boxes'], about['age_s'], body[:2]) == (True, None, b'\xff\xd8')
+        assert b'lacks the right `look`' in image_as(OBSERVER, 403)[1]

@@ -49,4 +49,5 @@ def report_log(reports: RobotReports, message: Log, now_s: float) -> None:
     if message.level >= LoggingSeverity.WARN:
         severity = Severity.WARNING if message.level < LoggingSeverity.ERROR else Severity.ERROR
         # A logger is named after its node, with dots for slashes.
-        reports.add_warning('/' + message.name.replace('.', '/'), severity, message.msg, now_s)
+        node = '/' + message.name.replace('.', '/')
+        reports.add_warning(node, severity, message.msg, now_s, logged=True)

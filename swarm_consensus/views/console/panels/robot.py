@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping
+from dataclasses import replace
 
 from aiohttp import web
 
@@ -63,9 +64,21 @@ class RobotPanel(Panel):
         source = self.context.source
         return source.details_of(robot) if isinstance(source, Listener) else RobotDetails()
 
+    async def _has_token(self, request: web.Request) -> bool:
+        if 'Authorization' not in request.headers:
+            return False
+        try:
+            await self.context.authorize(request)
+        except web.HTTPClientError:
+            return False
+        return True
+
     async def _robot(self, request: web.Request) -> web.Response:
+        has_token = await self._has_token(request)
         view, row = await self._find(request)
         robot = row.robot
+        details = self._details(robot)
+        warnings = tuple(each for each in details.warnings if has_token or not each.log_only)
         beliefs = [
             {
                 'subject': subject.subject,
@@ -84,7 +97,8 @@ class RobotPanel(Panel):
         return json_response(
             {
                 'status': row,
-                'details': self._details(robot),
+                'details': replace(details, warnings=warnings),
+                'private_warnings': len(details.warnings) - len(warnings),
                 'findings': [each for each in view.findings if robot in each.robots],
                 'detectors': [each for each in view.detectors if each.robot == robot],
                 'beliefs': beliefs[:SUBJECTS_MAX],

@@ -96,7 +96,7 @@ function links(robot) {
   ]);
 }
 
-function warnings({ details, in_process: inProcess }) {
+function warnings({ details, private_warnings: hidden, in_process: inProcess }) {
   if (inProcess) return null;
   const when = (each) => {
     const repeated = each.first_age_s - each.last_age_s >= 1;
@@ -109,7 +109,8 @@ function warnings({ details, in_process: inProcess }) {
         chip(each.severity, severityTone(each.severity)), ' ', muted(`${each.node}, ${when(each)}`),
         make('div', each.text),
       ])), 'robot-warnings')
-      : note('None has arrived since the dashboard started.'),
+      : !hidden && note('None has arrived since the dashboard started.'),
+    hidden > 0 && note(`Shown only with the token: ${counted(hidden, 'line')} of its logs.`),
     leftOut(details.warnings_left_out, 'older warning'),
   ]);
 }

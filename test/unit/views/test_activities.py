@@ -1,0 +1,135 @@
+"""What a robot does in a few words, and the reports from which that follows."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+import math
+
+import pytest
+
+from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.features.tasks.protocol.execution.duty import SECOND, Duty, DutySettings
+from swarm_consensus.views.activities import ActivityKind, RobotActivity, activities
+from swarm_consensus.views.detectors import ERROR, OK, SILENT_S, WARN
+from swarm_consensus.views.picture import Picture
+from swarm_consensus.views.robot_reports import NAMESPACES_MAX, WARNINGS_MAX, RobotReports
+from swarm_consensus.views.values import (
+    DutyRow,
+    MissionLine,
+    RobotRow,
+    TaskLine,
+    WorkerDuty,
+    WorkView,
+)
+
+ROW = RobotRow('r1', True, 0.1, 'alive', 'leader', 'voter', 'r1', 1, 1, 1, True, 0, (), 0, False, 0)
+ON = DutyRow(WorkerDuty.ON)
+NO_WORK = WorkView('r1')
+STARTED = WorkView(
+    'r1', (TaskLine('a', 'AWARDED', ('r1',), ''), TaskLine('b', 'STARTED', ('r1',), ''))
+)
+OPEN = WorkView('r1', (TaskLine('a', 'OPEN', ('r1',), ''), TaskLine('b', 'DONE', ('r1',), '')))
+MISSION = WorkView('r1', missions=(MissionLine('m', 'patrol', 'RUNNING', 'r1', (), ''),))
+WORKER = '/r1/nav_worker: worker'
+
+
+def activity(duty: DutyRow = ON, work: WorkView = NO_WORK, **row: object) -> RobotActivity:
+    robots = (replace(ROW, **row),)
+    return activities(replace(Picture().look(0), robots=robots, work=work, duties={'r1': duty}))[
+        'r1'
+    ]
+
+
+@pytest.mark.parametrize(
+    ('found', 'kind', 'text'),
+    [
+        (activity(), 'idle', 'idle'),
+        (activity(work=OPEN), 'idle', 'waiting for a task'),
+        (activity(work=MISSION), 'idle', 'running mission m'),
+        (activity(DutyRow()), 'idle', 'no worker'),
+        (activity(work=STARTED), 'working', 'working on b'),
+        (activity(replace(ON, task='c')), 'working', 'working on c'),
+        (activity(work=WorkView()), 'unknown', 'on duty'),
+        (activity(work=replace(STARTED, problem='timeout')), 'unknown', 'last known task: b'),
+        (activity(work=STARTED, heard=False), 'unknown', 'not heard'),
+        (activity(heard=False, state='left'), 'unavailable', 'left the swarm'),
+        (activity(work=STARTED, has_quorum=False), 'unavailable', 'no quorum'),
+        (activity(has_quorum=False, part='guest'), 'idle', 'idle'),
+        (activity(replace(ON, stops=('s',), hold='stopped'), STARTED), 'held', 'told to stop'),
+        (activity(replace(ON, hold='a gate fault'), STARTED), 'held', 'must not move'),
+        (activity(replace(ON, task='b', overdue='it moves')), 'unavailable', 'does not stop'),
+        (activity(DutyRow(WorkerDuty.SILENT), STARTED), 'unavailable', 'worker silent'),
+        (activity(DutyRow(WorkerDuty.OFF)), 'unavailable', 'off duty'),
+        (activity(DutyRow(WorkerDuty.PAUSED)), 'unavailable', 'paused'),
+        (activity(replace(ON, refusal='new words')), 'unavailable', 'takes no tasks'),
+    ],
+)
+def test_each_state_has_its_words_and_a_reason(found: RobotActivity, kind: str, text: str) -> None:
+    assert (found.kind.value, found.text) == (kind, text)
+    assert bool(found.reason) == (found.kind is not ActivityKind.WORKING)
+
+
+def test_the_refusals_and_the_battery_of_nav_worker_are_understood() -> None:
+    duty = Duty(DutySettings())
+
+    def seen(now_ns: int = 0) -> tuple[str, float | None]:
+        return activity(replace(ON, refusal=duty.refusal(now_ns))).text, duty.level(now_ns)
+
+    assert seen() == ('idle', None)
+    duty.battery(0, 0.1, math.nan, math.nan)
+    assert seen() == ('battery low', 0.1)
+    assert seen(100 * SECOND) == ('battery unknown', None)
+    duty.battery(0, 0.0, math.nan, math.nan)
+    assert seen() == ('battery unknown', None)
+    duty.went_wrong(0, 'the navigator has given up')
+    assert seen()[0] == 'pausing after a failure'
+
+
+def test_old_reports_and_defaults_are_no_measurements() -> None:
+    reports = RobotReports()
+    reports.add_worker('/r1', WorkerDuty.ON, 1e9, [], 0.0)
+    reports.add_status(WORKER, OK, 'takes tasks', {'task': 'a', 'battery': '0.5'}, 0.0)
+    reports.add_consensus('/r1/consensus_node', '', (), 100.0, 0.0)
+    assert reports.duty('/r1', 1.0) == DutyRow(WorkerDuty.ON, task='a', battery=0.5)
+    details = reports.details('/r1', ['/r1'], 1.0)
+    assert (details.range_m, details.version, details.clock_s) == (None, '', 101.0)
+    assert reports.duty('/r1', SILENT_S + 1) == DutyRow(WorkerDuty.SILENT)
+    assert reports.details('/r1', ['/r1'], SILENT_S + 1).clock_s is None
+    assert activity(replace(ON, battery=0.5), heard=False).battery is None
+
+
+@pytest.mark.parametrize('text', ['', 'nan', 'inf', '-1', '50', 'full'])
+def test_an_invalid_battery_is_unknown(text: str) -> None:
+    reports = RobotReports()
+    reports.add_status(WORKER, WARN, 'takes no tasks: why', {'task': '', 'battery': text}, 0.0)
+    assert reports.duty('/r1', 0.0) == DutyRow(refusal='why')
+
+
+def test_warnings_belong_to_one_robot_and_repetitions_share_a_line() -> None:
+    reports, namespaces = RobotReports(), ['/r1', '/r10', '/r1/arm']
+    for second in range(3):
+        reports.add_status('r1/eye: detection', ERROR, f'no frame for {second} s', {}, second)
+    reports.add_warning('/r1/costmap/costmap', Severity.WARNING, 'slow', 3.0, logged=True)
+    reports.add_consensus('/r1/consensus_node', '', [Finding('c', 'full', 'delete')], 0.0, 4.0)
+    reports.add_warning('/r1/consensus_node', Severity.WARNING, 'full: delete', 4.0, logged=True)
+    for other in ('/r10/node', '/r1/arm/node', '/node'):
+        reports.add_warning(other, Severity.ERROR, 'of another robot', 4.0)
+    found = reports.details('/r1', namespaces, 10.0).warnings
+    assert [(w.node, w.text, w.first_age_s, w.last_age_s, w.log_only) for w in found] == [
+        ('consensus_node', 'full: delete', 6.0, 6.0, False),
+        ('costmap/costmap', 'slow', 7.0, 7.0, True),
+        ('eye', 'no frame for 2 s', 10.0, 8.0, False),
+    ]
+
+
+def test_warnings_are_bounded_and_say_what_is_left_out() -> None:
+    reports = RobotReports()
+    for number in range(3 * WARNINGS_MAX):
+        node = f'/r1/part{number % 2}/node'
+        reports.add_warning(node, Severity.WARNING, f'w{number}' + 'x' * 1000, number)
+    details = reports.details('/r1', ['/r1'], 100.0)
+    assert (len(details.warnings), details.warnings_left_out) == (WARNINGS_MAX, 2 * WARNINGS_MAX)
+    assert details.warnings[0].text.endswith('(603 more characters)')
+    for number in range(NAMESPACES_MAX):
+        reports.add_warning(f'/other{number}/node', Severity.WARNING, 'text', 100.0)
+    assert not reports.details('/r1', ['/r1'], 100.0).warnings
