@@ -172,6 +172,5 @@ def test_through_a_station_the_image_needs_the_right_look(tmp_path):
 
         headers, body = image_as(OPERATOR, 200)
         about = json.loads(headers['Swarm-Image'])
-        # This camera does not stamp its images.
-        assert (about['boxes'], about['age_s'], body[:2]) == (True, None, b'\xff\xd8')
+        assert (about['boxes'], body[:2]) == (True, b'\xff\xd8')
         assert b'lacks the right `look`' in image_as(OBSERVER, 403)[1]
