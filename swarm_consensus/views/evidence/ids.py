@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 import re
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.views.values import DecisionLine
+from swarm_consensus.views.values import DecisionLine, SubjectView
 
 _ID = re.compile(r'(\d{1,14}):([^:]*):(fused|agreed|committed):(\d{1,10}):(.*)', re.DOTALL)
 
@@ -16,7 +17,8 @@ class DecisionId:
     The id of a decision; `str()` gives its text.
 
     :param time_ms: the stamp of the robot's message, or the `published_ns` of its record in the
-        stream `decisions`, in ms. The two differ under simulated time.
+        stream `decisions`, in ms. The two differ under simulated time. 0 means the newest such
+        decision.
     :param robot: a robot that published the decision.
     :param level: 'fused', 'agreed' or 'committed'.
     """
@@ -48,3 +50,15 @@ def decision_id(line: DecisionLine) -> str:
     robot = line.proposer or line.known_by[0]
     time_ms = max(0, line.time_ns // 1_000_000)
     return str(DecisionId(time_ms, robot, line.level, line.revision, line.subject))
+
+
+def answer_id(subject: SubjectView, lines: Sequence[DecisionLine]) -> str:
+    """Return the id of a subject's current answer, or '' if it has none."""
+    answer = subject.answer
+    if answer is None:
+        return ''
+    wanted = (subject.subject, answer.level, answer.revision)
+    for line in reversed(lines):
+        if (line.subject, line.level, line.revision) == wanted and answer.robot in line.known_by:
+            return decision_id(line)
+    return str(DecisionId(0, answer.robot, answer.level, answer.revision, subject.subject))

@@ -1,9 +1,69 @@
-"""Panel for the evidence of decisions and objects."""
+"""Panel for the page of decisions, and for the evidence of decisions and objects."""
 
 from __future__ import annotations
 
-from swarm_consensus.views.console.panel import Panel
+import re
+
+from aiohttp import web
+
+from swarm_consensus.views.console.event_log import event_log_reader
+from swarm_consensus.views.console.panel import Collections, Panel, PanelContext
+from swarm_consensus.views.console.web_requests import json_response, refusal
+from swarm_consensus.views.evidence.decisions import explain_decision
+from swarm_consensus.views.evidence.ids import DecisionId
+from swarm_consensus.views.evidence.lists import current_beliefs, decision_lists
+from swarm_consensus.views.evidence.objects import explain_object
+from swarm_consensus.views.values import SwarmView
 
 
 class EvidencePanel(Panel):
-    """Serves the evidence of decisions and objects."""
+    """Serves decisions and evidence without a token: they are as public as beliefs."""
+
+    def __init__(self, context: PanelContext) -> None:
+        super().__init__(context)
+        self._reader = event_log_reader(context)
+
+    def collections(self, view: SwarmView) -> Collections:
+        """Return whether the robots have the same answer, by subject."""
+        return {'subjects': {each.subject: {'at_one': each.at_one} for each in view.subjects}}
+
+    def routes(self) -> list[web.RouteDef]:
+        """Return the routes; ids are query parameters because a subject may contain any text."""
+        return [
+            web.get('/api/decisions', self._lists),
+            web.get('/api/beliefs', self._beliefs),
+            web.get('/api/evidence/decision', self._decision),
+            web.get('/api/evidence/object', self._object),
+        ]
+
+    async def _lists(self, request: web.Request) -> web.Response:
+        count = request.query.get('count', '25')
+        if not re.fullmatch('[0-9]{1,6}', count):
+            raise refusal(web.HTTPBadRequest, "'count' must be a number from 0 to 999999")
+        view = await self.context.look()
+        return json_response(decision_lists(view, request.query.get('search', ''), int(count)))
+
+    async def _beliefs(self, request: web.Request) -> web.Response:
+        name = _id(request)
+        subjects = (await self.context.look()).subjects
+        subject = next((each for each in subjects if each.subject == name), None)
+        if subject is None:
+            raise refusal(web.HTTPNotFound, f"nothing was heard about the subject '{name}'")
+        return json_response(current_beliefs(subject))
+
+    async def _decision(self, request: web.Request) -> web.Response:
+        try:
+            key = DecisionId.parse(_id(request))
+        except ValueError as error:
+            raise refusal(web.HTTPBadRequest, str(error)) from None
+        return json_response(await explain_decision(self._reader, await self.context.look(), key))
+
+    async def _object(self, request: web.Request) -> web.Response:
+        name = _id(request)
+        return json_response(await explain_object(self._reader, await self.context.look(), name))
+
+
+def _id(request: web.Request) -> str:
+    if 'id' not in request.query:
+        raise refusal(web.HTTPBadRequest, "the query parameter 'id' is missing")
+    return request.query['id']

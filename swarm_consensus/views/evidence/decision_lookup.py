@@ -1,0 +1,164 @@
+"""
+Finds a decision and its evidence in the robots' event logs.
+
+The proposer of a committed decision has its exact evidence, every robot that of an agreed one, and
+only the fusing robot that of a fused answer.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any
+
+import msgspec
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord
+from swarm_consensus.views.history.reader import EventLogError, EventLogReader, LoggedRecord
+from swarm_consensus.views.evidence.ids import DecisionId, decision_id
+from swarm_consensus.views.evidence.search import newest
+from swarm_consensus.views.values import DecisionLine, SwarmView
+
+ROBOTS_ASKED_MAX = 3
+# How long after a decision its records may be written, and how far its evidence may lag behind it.
+WRITTEN_S, LAG_S = 10.0, 2.0
+NOT_HEARD = 'it is not heard'
+
+
+@value
+class FoundEvidence:
+    """
+    The best record of a decision.
+
+    :param record: None if no robot has one.
+    :param problems: why robots that were tried have none, by robot.
+    """
+
+    record: EvidenceRecord | None
+    problems: dict[str, str]
+
+
+def has_evidence(line: DecisionLine) -> bool:
+    """Return whether the robots may have recorded beliefs for a decision."""
+    return line.revision > 0 and (bool(line.voters) or line.level == 'fused')
+
+
+async def find_decision(reader: EventLogReader, view: SwarmView, key: DecisionId) -> DecisionLine:
+    """
+    Return a decision from the view, or else from the stream `decisions`.
+
+    :raises EventLogError: neither has it.
+    """
+    for line in view.decisions:
+        if decision_id(line) == str(key):
+            return line
+    message = (await _logged(reader, view, key)).value
+    return DecisionLine(
+        *(_stamp_ns(message), message.subject, message.choice, message.revision),
+        *(message.confidence, key.level, Status(message.status).name, message.index, message.term),
+        *(message.proposer, tuple(message.voters), message.latency, message.reason, (key.robot,)),
+    )
+
+
+async def find_evidence(
+    reader: EventLogReader, view: SwarmView, key: DecisionId, line: DecisionLine
+) -> FoundEvidence:
+    """Return the exact record of a decision if a robot has it, or else another robot's."""
+    heard = [row.robot for row in view.robots if row.heard]
+    others = [each for each in (key.robot, *line.voters, *heard) if each in heard]
+    robots = [line.proposer] if line.level == 'fused' else [line.proposer, *others]
+    problems = {}
+    for robot in list(dict.fromkeys(filter(None, robots)))[:ROBOTS_ASKED_MAX]:
+        try:
+            if robot not in heard:
+                raise EventLogError(NOT_HEARD)
+            return FoundEvidence(await _recorded(reader, view, robot, key, line), problems)
+        except EventLogError as error:
+            problems[robot] = str(error)
+    return FoundEvidence(None, problems)
+
+
+async def _logged(reader: EventLogReader, view: SwarmView, key: DecisionId) -> LoggedRecord:
+    """Return the record of a decision in the stream `decisions`."""
+    if not any(row.heard and row.robot == key.robot for row in view.robots):
+        if key.level == 'fused' or not key.revision or not view.to_ask:
+            raise EventLogError(f'{key.robot} is not heard')
+        # All robots have the same committed and agreed decisions.
+        robot = view.to_ask
+    else:
+        robot = key.robot
+    wanted = (key.subject, Level[key.level.upper()], key.revision)
+    # Revisions of fused answers restart after a boot, and reports of no answer have none.
+    any_time = not key.time_ms or (key.level != 'fused' and key.revision > 0)
+
+    def matches(record: LoggedRecord) -> bool:
+        message = record.value
+        if not hasattr(message, 'revision'):
+            return False
+        times_ms = (record.time_s * 1e3, _stamp_ns(message) / 1e6)
+        in_time = any_time or any(abs(each - key.time_ms) < 2.0 for each in times_ms)
+        return in_time and (message.subject, message.level, message.revision) == wanted
+
+    with suppress(EventLogError):
+        return await newest(reader, robot, 'decisions', matches, key.time_ms / 1e3 + WRITTEN_S)
+    # The time is unknown or simulated, or the clocks differ.
+    return await newest(reader, robot, 'decisions', matches)
+
+
+async def _recorded(
+    reader: EventLogReader, view: SwarmView, robot: str, key: DecisionId, line: DecisionLine
+) -> EvidenceRecord:
+    """Return a robot's record of a decision's evidence."""
+    if line.level == 'fused':
+        # An answer whose confidence has only drifted has the record of an earlier revision.
+        time_s = (await _logged(reader, view, key)).time_s
+        return await _search(reader, robot, line, time_s + WRITTEN_S, time_s + LAG_S)
+    with suppress(EventLogError):
+        return await _search(reader, robot, line, key.time_ms / 1e3 + WRITTEN_S)
+    return await _search(reader, robot, line, None)
+
+
+async def _search(
+    reader: EventLogReader,
+    robot: str,
+    line: DecisionLine,
+    before_s: float | None,
+    latest_s: float = float('inf'),
+) -> EvidenceRecord:
+    is_reached = _reached(line)
+    found = await newest(
+        reader, robot, 'evidence', lambda x: x.time_s <= latest_s and is_reached(x.value), before_s
+    )
+    try:
+        record = msgspec.convert(found.value, EvidenceRecord)
+    except msgspec.ValidationError as error:
+        raise EventLogError(f'its record {found.offset} is invalid: {error}') from None
+    recorded = (record.subject, record.choice, record.status.name, record.index, record.voters)
+    same = recorded == (line.subject, line.choice, line.status, line.index, line.voters)
+    if not same or (record.revision != line.revision and line.level != 'fused'):
+        raise EventLogError("its stream 'evidence' has no record of it")
+    return record
+
+
+def _reached(line: DecisionLine) -> Callable[[Any], bool]:
+    """Return a test for the record at which a backward search ends, with or without success."""
+    level = Level[line.level.upper()]
+
+    def is_reached(fields: Any) -> bool:
+        # Programs can append anything to a stream.
+        try:
+            if fields['level'] != level:
+                return False
+            if level is Level.COMMITTED:
+                return bool(fields['index'] <= line.index)
+            return bool(fields['subject'] == line.subject and fields['revision'] <= line.revision)
+        except (KeyError, TypeError):
+            return False
+
+    return is_reached
+
+
+def _stamp_ns(message: Any) -> int:
+    return int(message.stamp.sec * 1_000_000_000 + message.stamp.nanosec)

@@ -1,0 +1,198 @@
+"""Explains a decision from the evidence that was recorded with it, never from current beliefs."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+
+from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.decisions.types import Gossip
+from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord, VoteRecord
+from swarm_consensus.views.history.reader import EventLogError, EventLogReader
+from swarm_consensus.views.evidence.decision_lookup import (
+    FoundEvidence,
+    find_decision,
+    find_evidence,
+    has_evidence,
+)
+from swarm_consensus.views.evidence.explanation import (
+    EvidenceQuality,
+    Explanation,
+    PolicyCheck,
+    Stance,
+    Testimony,
+    in_order,
+    names_text,
+    percent,
+    quoted,
+    robots_text,
+    tally,
+)
+from swarm_consensus.views.evidence.ids import DecisionId
+from swarm_consensus.views.values import DecisionLine, SwarmView
+
+LISTED_MAX = 10
+LEVELS = {
+    'committed': 'committed: a majority stored it in the log',
+    'agreed': 'agreed: all robots counted the same ballots; tolerating faults may raise the quorum',
+    'fused': "fused: one robot's answer; others may have another one",
+}
+FUSIONS = {
+    'log_linear': 'log_linear: the product of the beliefs',
+    'linear': 'linear: the mean of the beliefs',
+    'median': 'median: the median of the beliefs',
+    'trimmed_mean': 'trimmed_mean: the mean of the beliefs without the extreme ones',
+    'plurality': 'plurality: one vote for each robot',
+    'weighted_plurality': 'weighted_plurality: one vote for each robot, by its weight',
+}
+
+
+async def explain_decision(reader: EventLogReader, view: SwarmView, key: DecisionId) -> Explanation:
+    """Look up a decision and its evidence, and explain it."""
+    try:
+        line = await find_decision(reader, view, key)
+    except EventLogError as error:
+        sentence = 'This decision is not among the newest, and was not found in the event log.'
+        return Explanation(key.subject, sentence, EvidenceQuality.UNAVAILABLE, f'Cause: {error}.')
+    if not has_evidence(line):
+        return _without_beliefs(line)
+    return with_evidence(line, await find_evidence(reader, view, key, line))
+
+
+def _base(line: DecisionLine, sentence: str, quality: EvidenceQuality, note: str) -> Explanation:
+    place = f'{line.revision}, log entry {line.index}' if line.index else f'{line.revision or ""}'
+    facts = (
+        ('Level', LEVELS[line.level] if line.revision else line.level),
+        ('Fused by' if line.level == 'fused' else 'Proposed by', line.proposer),
+        ('Revision', place),
+        ('Remark', line.reason if line.revision else ''),
+    )
+    title = f'{line.subject}: {line.choice or ("a value" if line.revision else "no answer")}'
+    return Explanation(title, sentence, quality, note, line.status, line.time_ns / 1e9, facts=facts)
+
+
+def _without_beliefs(line: DecisionLine) -> Explanation:
+    if line.revision:
+        what = quoted(line.choice) if line.choice else 'A value'
+        sentence = f'{what} was proposed for {line.subject} through {line.proposer}, and stored.'
+        note = "A program or a person proposed this value; no robot's belief was weighed."
+    else:
+        sentence = f'{names_text(line.known_by)} got no answer on {line.subject}: {line.reason}.'
+        note = 'Robots record beliefs only with an answer.'
+    return replace(_base(line, sentence, EvidenceQuality.NONE, note), settled=True)
+
+
+def with_evidence(line: DecisionLine, found: FoundEvidence) -> Explanation:
+    """Return the explanation of a decision that was made from beliefs."""
+    record = found.record
+    if record is None:
+        voters = names_text(line.voters) or 'the robots'
+        source = 'votes' if line.level == 'agreed' else 'evidence'
+        sentence = f'{_result(line)}, from the {source} of {voters}.'
+        note = _problems(found.problems) or 'No robot is heard.'
+        if line.level == 'agreed' and line.proposer:
+            note = f'The value was proposed, and proposals leave no record. {note}'
+        return _base(line, sentence, EvidenceQuality.UNAVAILABLE, note)
+    # A ballot of the level agreed may hold a belief that did not count.
+    votes = [each for each in record.votes if each.robot in line.voters or not line.voters]
+    testimonies = in_order([_testimony(each, line.choice) for each in votes if each.probabilities])
+    doubts = list(_doubts(line, record, found.problems, {each.robot for each in testimonies}))
+    count = record.robots or len(line.voters)
+    sentence = f'{_result(line)}, from the evidence of {robots_text(count)}.'
+    if testimonies and len(testimonies) == count:
+        roughly = 'as far as it is recorded, ' if doubts else ''
+        sentence = f'{_result(line)}: {roughly}{tally(testimonies, "favoured")}.'
+    quality = EvidenceQuality.APPROXIMATE if doubts else EvidenceQuality.EXACT
+    note = ' '.join(doubts) or f'These are the beliefs that counted, recorded by {record.robot}.'
+    base = _base(line, sentence, quality, note)
+    absent = names_text(record.missing, record.missing_count, LISTED_MAX)
+    return replace(
+        base,
+        testimonies=testimonies,
+        missing=(f'No evidence from {absent} was counted.',) if absent else (),
+        checks=_checks(line, record, count),
+        facts=(*_policy_facts(record), *base.facts),
+        settled=not found.problems,
+    )
+
+
+def _result(line: DecisionLine) -> str:
+    who = line.proposer if line.level == 'fused' else 'The swarm'
+    choice, sure = quoted(line.choice), percent(line.confidence)
+    if line.status == 'LOW_CONFIDENCE':
+        return f'{who} took {choice} as the best guess for {line.subject}, only {sure} sure'
+    if line.status == 'NOT_ROBUST':
+        return f'{who} found {choice} for {line.subject}, {sure} sure if no robot lied'
+    return f'{who} decided on {choice} for {line.subject}, {sure} sure'
+
+
+def _problems(problems: Mapping[str, str]) -> str:
+    robots = defaultdict(list)
+    for robot, problem in problems.items():
+        robots[problem].append(robot)
+    return ' '.join([f'{names_text(names)}: {problem}.' for problem, names in robots.items()])
+
+
+def _doubts(
+    line: DecisionLine, record: EvidenceRecord, problems: Mapping[str, str], shown: set[str]
+) -> Iterator[str]:
+    """Yield a sentence for each way in which a record may differ from what was counted."""
+    if not record.exact:
+        yield (
+            f'These are the beliefs as {record.robot} had heard them; {line.proposer} may have '
+            'used older or newer ones.'
+        )
+        if line.proposer in problems:
+            yield f'Only {line.proposer} has the exact ones, but {problems[line.proposer]}.'
+    if record.revision != line.revision:
+        yield (
+            f'These are the beliefs of revision {record.revision}, which was '
+            f'{percent(record.confidence)} sure. A fused answer is recorded only when its choice, '
+            'status or voters change.'
+        )
+    if line.level == 'agreed' and line.proposer:
+        yield 'A robot that proposed a value counted with its proposal instead of its belief.'
+    if not line.voters:
+        yield f'The robots exchange only pooled beliefs, so {record.robot} knows only its own.'
+    elif unknown := sorted({*line.voters} - shown):
+        yield f'There is no record for {names_text(unknown)}.'
+
+
+def _testimony(vote: VoteRecord, choice: str) -> Testimony:
+    (label, best), *rest = sorted(vote.probabilities.items(), key=lambda x: (-x[1], x[0] != choice))
+    stance = Stance.AGREES if label == choice else Stance.DISSENTS
+    if label == choice and rest and rest[0][1] == best:
+        stance = Stance.UNSURE
+    details = [f'{name} {percent(probability)}' for name, probability in rest]
+    if vote.weight != 1:
+        details.append(f'weight {vote.weight:g}')
+    return Testimony(vote.robot, stance, label, best, percent(best), ', '.join(details))
+
+
+def _checks(line: DecisionLine, record: EvidenceRecord, count: int) -> tuple[PolicyCheck, ...]:
+    policy = record.policy
+    if policy is None:
+        return ()
+    # The record has the confidence in full precision.
+    confidence = record.confidence if record.revision == line.revision else line.confidence
+    sure = confidence >= policy.confidence
+    # A fused subject stays open, so its latency is not the time that an answer took.
+    took = '' if line.level == 'fused' else f'{line.latency_s:.2f} s'
+    return (
+        PolicyCheck('Confidence', f'{100 * policy.confidence:g} %', percent(confidence), sure),
+        PolicyCheck('Quorum', robots_text(policy.quorum), robots_text(count), count >= policy.quorum),
+        PolicyCheck('Deadline', f'{policy.deadline:g} s', took),
+    )
+
+
+def _policy_facts(record: EvidenceRecord) -> Iterator[tuple[str, str]]:
+    policy = record.policy
+    if policy is None:
+        yield 'Policy', f'Unknown, as is who was missing: {record.robot} ran an older release.'
+        return
+    yield 'Policy', f'that of {record.robot} at the time'
+    yield 'Fusion', FUSIONS.get(policy.fusion, policy.fusion)
+    if policy.gossip is not Gossip.EXACT:
+        yield 'Gossip', policy.gossip.value
+    if policy.half_life:
+        yield 'Half-life', f'{policy.half_life:g} s: older beliefs counted less'

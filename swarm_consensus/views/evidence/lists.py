@@ -1,0 +1,111 @@
+"""The searchable lists of the page of decisions: answers by subject, decisions and objects."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, TypeVar
+
+from swarm_consensus.views.evidence.explanation import names_text, percent
+from swarm_consensus.views.evidence.ids import answer_id, decision_id
+from swarm_consensus.views.values import DecisionLine, ObjectLine, SubjectView, SwarmView
+
+T = TypeVar('T')
+Row = dict[str, Any]
+
+
+def decision_lists(view: SwarmView, search: str, count: int) -> dict[str, Row]:
+    """
+    Return the first `count` matching rows of each list, and how many match and exist.
+
+    :param search: words that must all occur in a row, in any case.
+    """
+    words = search.casefold().split()
+
+    def listed(
+        items: Sequence[T], texts: Callable[[T], Iterable[str]], row: Callable[[T], Row]
+    ) -> Row:
+        found = [x for x in items if all(w in ' '.join(texts(x)).casefold() for w in words)]
+        rows = [row(each) for each in found[:count]]
+        return {'rows': rows, 'matching': len(found), 'total': len(items)}
+
+    heard = {row.robot for row in view.robots if row.heard}
+    # Disagreement must not be cut off.
+    subjects = sorted(view.subjects, key=lambda each: each.at_one)
+    return {
+        'answers': listed(subjects, _answer_texts, lambda each: _answer(each, view, heard)),
+        'decisions': listed(view.decisions[::-1], _decision_texts, _decision),
+        'objects': listed(view.objects, lambda x: (x.id, x.label, *x.voters), _object),
+    }
+
+
+def current_beliefs(subject: SubjectView) -> Row:
+    """Return each robot's likeliest label, and each robot's answer if those differ."""
+    beliefs = [
+        {
+            'robot': each.robot,
+            'label': each.choice,
+            'probability': round(each.confidence, 3),
+            'sure': percent(each.confidence),
+            'apart': each.apart,
+            'old_s': None if each.fresh else round(each.age_s),
+        }
+        for each in subject.beliefs
+    ]
+    answers = [] if subject.at_one else [(x.robot, x.choice, x.status) for x in subject.answers]
+    return {'subject': subject.subject, 'beliefs': beliefs, 'differing': answers}
+
+
+def _answer_texts(subject: SubjectView) -> tuple[str, ...]:
+    x = subject.answer
+    return (subject.subject, *(() if x is None else (x.choice, x.status, x.level, *x.voters)))
+
+
+def _decision_texts(x: DecisionLine) -> tuple[str, ...]:
+    return (x.subject, x.choice, x.status, x.level, x.reason, x.proposer, *x.voters)
+
+
+def _sure(confidence: float, level: str, voters: Sequence[str]) -> str:
+    """Return the confidence; that of a proposed value is a default and no measurement."""
+    return percent(confidence) if voters or level == 'fused' else 'proposed'
+
+
+def _answer(subject: SubjectView, view: SwarmView, heard: set[str]) -> Row:
+    row: Row = {
+        'subject': subject.subject,
+        'id': answer_id(subject, view.decisions),
+        'at_one': subject.at_one,
+        'beliefs': bool(subject.beliefs),
+    }
+    if (answer := subject.answer) is not None:
+        row |= {
+            'choice': answer.choice,
+            'sure': _sure(answer.confidence, answer.level, answer.voters),
+            'status': answer.status,
+            'level': answer.level,
+            'stale': answer.robot not in heard,
+        }
+    return row
+
+
+def _decision(line: DecisionLine) -> Row:
+    return {
+        'id': decision_id(line),
+        'time_s': round(line.time_ns / 1e9, 3),
+        'subject': line.subject,
+        'choice': line.choice,
+        'sure': _sure(line.confidence, line.level, line.voters) if line.revision else '',
+        'status': line.status,
+        'level': line.level,
+        'reason': line.reason,
+        'robots': names_text(line.voters) or line.proposer,
+    }
+
+
+def _object(line: ObjectLine) -> Row:
+    return {
+        'id': line.id,
+        'label': line.label,
+        'sure': percent(line.probability),
+        'place': [round(each, 1) for each in line.place_m[:2]],
+        'robots': names_text(line.voters),
+    }

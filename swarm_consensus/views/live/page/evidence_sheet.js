@@ -1,0 +1,101 @@
+// The sheets that explain a decision or an object, and the one with a subject's current beliefs.
+
+import { get, poll } from './api.js';
+import { chip, facts, make, row, table, update } from './elements.js';
+import { clock, duration } from './format.js';
+import { detail, link } from './router.js';
+
+const EXPLAIN_MS = 3000;
+const BELIEFS_MS = 1000;
+// Under simulated time, a robot's clock begins at 0.
+const SIMULATED_BELOW_S = 1e9;
+
+const STATUS_TONES = { DECIDED: 'good', LOW_CONFIDENCE: 'warn', NOT_ROBUST: 'warn', UNKNOWN: 'unknown' };
+const STANCE_TONES = { agrees: 'good', dissents: 'warn', unsure: 'unknown' };
+const QUALITIES = {
+  exact: ['Exact evidence. ', ''],
+  approximate: ['Approximate evidence. ', 'warn'],
+  unavailable: ['No evidence available. ', 'unknown'],
+  none: ['No evidence. ', ''],
+};
+
+export const statusChip = (status) => chip(status.toLowerCase().replace('_', ' '), STATUS_TONES[status] ?? 'bad');
+
+export const timeText = (seconds) => (seconds < SIMULATED_BELOW_S ? `${duration(seconds)} simulated` : clock(seconds));
+
+/** Return one robot's line: its name, a remark, its label with a bar, and details. */
+function testimony({ robot, label, probability, sure, detail: more }, remark, className) {
+  return make('li', [
+    make('span', [link('robot', robot), ' ', remark]),
+    make('span', [make('b', label || '?'), ` ${sure}`], 'evidence-said'),
+    make('meter', '', '', { value: probability ?? 0, 'aria-hidden': 'true' }),
+    more && make('span', more, 'muted evidence-more'),
+  ], className, { 'data-key': robot });
+}
+
+const list = (items) => make('ul', items, 'evidence-robots');
+const section = (title, content) => make('section', [make('h3', title), content], '', { 'data-key': title });
+
+function explanation(found, ruleTitle) {
+  const [quality, tone] = QUALITIES[found.quality];
+  const checks = found.checks.map(({ name, demanded, reached, met }) => row(name, [
+    name, demanded, [reached || '-', ' ', met != null && chip(met ? 'met' : 'not met', met ? 'good' : 'warn')],
+  ]));
+  return [
+    make('header', [
+      make('h2', found.title),
+      found.status && statusChip(found.status),
+      found.time_s != null && make('span', ` at ${timeText(found.time_s)}`, 'muted'),
+    ]),
+    make('p', found.sentence, 'evidence-sentence'),
+    found.decision && make('p', link('decision', found.decision, 'Why this label was decided')),
+    make('p', [make('b', quality), found.note], `notice evidence-quality ${tone}`, { 'data-key': 'quality' }),
+    found.testimonies.length > 0 && section('Who said what', [
+      list(found.testimonies.map((each) => (
+        testimony(each, chip(each.stance, STANCE_TONES[each.stance]), `evidence-${each.stance}`)))),
+      found.missing.map((text) => make('p', text, 'notice warn evidence-missing')),
+    ]),
+    found.facts.length > 0 && section(ruleTitle, [
+      checks.length > 0 && table('Policy', ['Condition', 'Demanded', 'Reached'], checks),
+      facts(found.facts),
+    ]),
+  ];
+}
+
+function beliefs(subject) {
+  const current = subject.beliefs.map((each) => testimony(each, [
+    each.apart && chip('not as most', 'warn'),
+    each.old_s != null && chip(`${duration(each.old_s)} old`, 'unknown'),
+  ], each.apart ? 'evidence-dissents' : ''));
+  const answers = subject.differing.map(([robot, choice, status]) => row(robot, [robot, choice, statusChip(status)]));
+  return [
+    make('h2', subject.subject),
+    make('p', 'These are the beliefs of now. The answer may rest on earlier ones.', 'notice'),
+    section('Beliefs', current.length ? list(current) : make('p', 'No beliefs were heard.', 'empty')),
+    answers.length > 0 && section('The answers differ', table('Answers', ['Robot', 'Answer', 'Status'], answers)),
+  ];
+}
+
+/** Register a sheet that shows the result of a route, and asks again until it is `settled`. */
+function sheet(kind, path, periodMs, draw) {
+  detail(kind, (element, id) => {
+    const problem = make('div');
+    const body = make('div', make('p', 'Asking the robots…', 'muted'), 'stack evidence-sheet');
+    element.append(problem, body);
+    let shown = false;
+    const stop = poll(() => get(`${path}?${new URLSearchParams({ id })}`), periodMs, (found) => {
+      shown = true;
+      update(problem);
+      update(body, draw(found));
+      if (found.settled) stop();
+    }, (error) => {
+      update(problem, make('p', `${shown ? 'Not up to date: ' : ''}${error.message}`, 'notice bad'));
+      if (!shown) update(body);
+    });
+    return stop;
+  });
+}
+
+sheet('decision', '/api/evidence/decision', EXPLAIN_MS, (found) => explanation(found, 'Which policy applied'));
+sheet('object', '/api/evidence/object', EXPLAIN_MS, (found) => explanation(found, 'Which rule applied'));
+sheet('subject', '/api/beliefs', BELIEFS_MS, beliefs);
