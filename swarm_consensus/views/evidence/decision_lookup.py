@@ -16,9 +16,9 @@ import msgspec
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord
-from swarm_consensus.views.history.reader import EventLogError, EventLogReader, LoggedRecord
 from swarm_consensus.views.evidence.ids import DecisionId, decision_id
 from swarm_consensus.views.evidence.search import newest
+from swarm_consensus.views.history.reader import EventLogError, EventLogReader, LoggedRecord
 from swarm_consensus.views.values import DecisionLine, SwarmView
 
 ROBOTS_ASKED_MAX = 3

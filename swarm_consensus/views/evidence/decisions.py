@@ -8,7 +8,6 @@ from collections.abc import Iterator, Mapping
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.types import Gossip
 from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord, VoteRecord
-from swarm_consensus.views.history.reader import EventLogError, EventLogReader
 from swarm_consensus.views.evidence.decision_lookup import (
     FoundEvidence,
     find_decision,
@@ -29,6 +28,7 @@ from swarm_consensus.views.evidence.explanation import (
     tally,
 )
 from swarm_consensus.views.evidence.ids import DecisionId
+from swarm_consensus.views.history.reader import EventLogError, EventLogReader
 from swarm_consensus.views.values import DecisionLine, SwarmView
 
 LISTED_MAX = 10
@@ -180,7 +180,9 @@ def _checks(line: DecisionLine, record: EvidenceRecord, count: int) -> tuple[Pol
     took = '' if line.level == 'fused' else f'{line.latency_s:.2f} s'
     return (
         PolicyCheck('Confidence', f'{100 * policy.confidence:g} %', percent(confidence), sure),
-        PolicyCheck('Quorum', robots_text(policy.quorum), robots_text(count), count >= policy.quorum),
+        PolicyCheck(
+            'Quorum', robots_text(policy.quorum), robots_text(count), count >= policy.quorum
+        ),
         PolicyCheck('Deadline', f'{policy.deadline:g} s', took),
     )
 

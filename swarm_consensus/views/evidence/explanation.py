@@ -109,7 +109,9 @@ def names_text(names: Sequence[str], count: int = 0, named_max: int = NAMED_MAX)
 
 def in_order(testimonies: Sequence[Testimony]) -> tuple[Testimony, ...]:
     """Return the reports with the dissenting ones first."""
-    return tuple(sorted(testimonies, key=lambda each: (list(Stance).index(each.stance), each.robot)))
+    return tuple(
+        sorted(testimonies, key=lambda each: (list(Stance).index(each.stance), each.robot))
+    )
 
 
 def tally(testimonies: Sequence[Testimony], verb: str) -> str:

@@ -10,7 +10,6 @@ import msgspec
 
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.views.history.reader import EventLogError, EventLogReader, LoggedRecord
 from swarm_consensus.views.evidence.explanation import (
     EvidenceQuality,
     Explanation,
@@ -24,6 +23,7 @@ from swarm_consensus.views.evidence.explanation import (
 )
 from swarm_consensus.views.evidence.ids import answer_id
 from swarm_consensus.views.evidence.search import newest
+from swarm_consensus.views.history.reader import EventLogError, EventLogReader, LoggedRecord
 from swarm_consensus.views.text import NO_ROBOT
 from swarm_consensus.views.values import ObjectLine, SubjectView, SwarmView
 
@@ -79,7 +79,9 @@ async def explain_object(reader: EventLogReader, view: SwarmView, name: str) -> 
     except (EventLogError, msgspec.ValidationError) as error:
         return _without_reports(name, now, f'{robot}: {error}.')
     if not record.reports:
-        return _without_reports(name, now, f'{robot} ran an older release, which records no reports.')
+        return _without_reports(
+            name, now, f'{robot} ran an older release, which records no reports.'
+        )
     return replace(_with_reports(name, now, robot, record, view), time_s=found.time_s)
 
 
@@ -91,7 +93,9 @@ def _without_reports(name: str, now: ObjectLine | None, note: str) -> Explanatio
         f'from the reports of {names_text(now.voters)}.'
     )
     facts = (('Position', _place(now.place_m)), ('Rule', RULE))
-    return Explanation(_title(name, now.label), sentence, EvidenceQuality.UNAVAILABLE, note, facts=facts)
+    return Explanation(
+        _title(name, now.label), sentence, EvidenceQuality.UNAVAILABLE, note, facts=facts
+    )
 
 
 def _with_reports(
@@ -139,7 +143,9 @@ def _subject(view: SwarmView, name: str) -> SubjectView | None:
 
 def _testimony(report: _Report, label: str, fused: Position) -> Testimony:
     stance = Stance.AGREES if report.label == label else Stance.DISSENTS
-    where = f'at {_place(report.position)}, {math.dist(report.position, fused):.2f} m from the result'
+    where = (
+        f'at {_place(report.position)}, {math.dist(report.position, fused):.2f} m from the result'
+    )
     sure = percent(report.probability)
     return Testimony(report.robot, stance, report.label, report.probability, sure, where)
 
