@@ -9,6 +9,8 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.views.values import DecisionLine, SubjectView
 
 _ID = re.compile(r'(\d{1,14}):([^:]*):(fused|agreed|committed):(\d{1,10}):(.*)', re.DOTALL)
+# The seconds of a ROS stamp have 31 bits, and a search begins a little after the time.
+_TIME_MS_MAX = (2**31 - 60) * 1000
 
 
 @value
@@ -40,7 +42,7 @@ class DecisionId:
         :raises ValueError: the text is not an id.
         """
         found = _ID.fullmatch(text)
-        if found is None:
+        if found is None or int(found[1]) > _TIME_MS_MAX:
             raise ValueError('the id of a decision has the form TIME:ROBOT:LEVEL:REVISION:SUBJECT')
         return cls(int(found[1]), found[2], found[3], int(found[4]), found[5])
 
