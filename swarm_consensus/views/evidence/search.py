@@ -26,19 +26,19 @@ async def newest(
     :raises EventLogError: the stream cannot be read or has no such record; the text says which.
     """
     span = await reader.before(robot, stream, time_s=before_s, count=PAGE_FIRST)
-    end, count, damaged = span.end, PAGE_FIRST, 0
+    count, searched, damaged = PAGE_FIRST, 0, 0
     while True:
         for record in reversed(span.records):
             if matches(record):
                 return record
-        damaged += span.damaged
-        if span.first <= span.start or end - span.first >= RECORDS_MAX:
+        searched, damaged = searched + count, damaged + span.damaged
+        if span.first <= span.start or searched >= RECORDS_MAX:
             break
         count = min(5 * count, PAGE_MAX)
         span = await reader.before(robot, stream, offset=span.first, count=count)
     problem = f"its stream '{stream}' has no record of it"
     if span.first > span.start:
-        problem += f' among the {end - span.first} that were searched'
+        problem += f' among the {searched} that were searched'
     elif span.start:
         problem += ', and older records have expired'
     raise EventLogError(f'{problem}; {damaged} records are damaged' if damaged else problem)
