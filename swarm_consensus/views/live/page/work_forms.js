@@ -102,9 +102,16 @@ export function addTaskAt({ x, y, object } = {}) {
     form.close();
     dialog.remove();
   };
+  dialog.onkeydown = (event) => {
+    if (event.key !== 'Escape') return;
+    event.preventDefault();
+    dialog.close();
+  };
+  document.querySelector('.work-dialog')?.close();
   form.offer(true);
   document.body.append(dialog);
-  dialog.showModal();
+  // A modal dialog would make the stop button unreachable.
+  dialog.show();
   dialog.querySelector('input').select();
 }
 
