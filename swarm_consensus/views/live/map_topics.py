@@ -169,8 +169,9 @@ class MapTopics:
             return
         self._frames[source.topic] = message.header.frame_id.lstrip('/')
         if not self._fits(source):
-            return
-        if source.kind is OccupancyGrid:
+            if source.kind is OccupancyGrid:
+                self._fleet.floor = None
+        elif source.kind is OccupancyGrid:
             self._receive_grid(source.topic, message)
         elif source.kind is Path:
             points = [(each.pose.position.x, each.pose.position.y) for each in message.poses]
