@@ -108,7 +108,7 @@ def test_the_map_shows_floor_plan_robots_and_objects_where_they_are(swarm, proce
 
         def pixel(x: float, y: float) -> dict[str, float]:
             box = canvas.bounding_box()
-            scale = min((box['width'] - 56) / 10, (box['height'] - 56) / 8)
+            scale = min((box['width'] - 32) / 10, (box['height'] - 88) / 8)
             return {
                 'x': box['width'] / 2 + (x - 5) * scale,
                 'y': box['height'] / 2 - (y - 4) * scale,
@@ -165,7 +165,7 @@ def test_the_map_shows_floor_plan_robots_and_objects_where_they_are(swarm, proce
         canvas.click(position=pixel(8.0, 6.0))
         page.wait_for_url('**/map/object/object_0')
         shows('.map-offer', 'Add a task at this object')
-        page.click('#sheet-close')
+        page.goto(f'{served.url}/#/map')
 
         page.set_viewport_size(PHONE)
         probe.wait_for(lambda: opacity(9.3, 0.3) == 255)

@@ -7,10 +7,13 @@ from pathlib import Path
 from typing import Any
 
 from diagnostic_msgs.msg import DiagnosticArray
-from geometry_msgs.msg import Twist
+from geometry_msgs.msg import PoseWithCovarianceStamped, Twist
 from lifecycle_msgs.msg import Transition
-from nav_msgs.msg import Odometry
+from nav2_msgs.action import NavigateToPose
+from nav_msgs.msg import OccupancyGrid, Odometry
+from nav_msgs.msg import Path as Plan
 import pytest
+from rclpy.action import ActionClient
 from rclpy.qos import DurabilityPolicy, QoSProfile, qos_profile_sensor_data
 from rosgraph_msgs.msg import Clock
 from sensor_msgs.msg import CameraInfo, Image, LaserScan
@@ -20,6 +23,7 @@ from swarm_testing.sim_world import start_world
 from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION
+from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.simulation.gazebo.bridge_config import RAW_CLOCK, expand
 
 pytestmark = pytest.mark.skipif(find_spec('mujoco') is None, reason='needs the extra `sim`')
@@ -95,6 +99,31 @@ def test_it_has_the_topics_of_the_bridge_and_robots_that_drive_and_see(
         assert {topic for topic, kinds in heard if kinds == ['geometry_msgs/msg/Twist']} == {
             entry['ros_topic_name'] for entry in entries if entry['direction'] == 'ROS_TO_GZ'
         }
+
+
+def test_it_publishes_the_floor_plan_poses_and_routes(processes: ProcessGroup) -> None:
+    start(processes, map_frame='map', navigator='cmd_vel', camera_rate=0.0)
+    with NodeProbe('/') as probe:
+        floors = probe.collect(OccupancyGrid, '/floor_plan', latched_qos(1))
+        poses = probe.collect(PoseWithCovarianceStamped, '/team/b/pose', latched_qos(1))
+        plans = probe.collect(Plan, '/a/plan')
+        navigator = ActionClient(probe.node, NavigateToPose, '/a/navigate_to_pose')
+        goal = NavigateToPose.Goal()
+        goal.pose.header.frame_id = 'map'
+        goal.pose.pose.position.x, goal.pose.pose.position.y = 9.0, 1.0
+        probe.wait_for(navigator.server_is_ready)
+        probe.insist(lambda: navigator.send_goal_async(goal))
+        probe.wait_for(lambda: floors and poses and plans)
+        info, place = floors[0].info, poses[0].pose.pose.position
+        route = [(each.pose.position.x, each.pose.position.y) for each in plans[0].poses]
+
+        def cell(x: float, y: float) -> int:
+            return floors[0].data[int(y / info.resolution) * info.width + int(x / info.resolution)]
+
+        assert (place.x, place.y) == pytest.approx((7.0, 6.5), abs=0.05)
+        # The route leads around the wall between start and goal.
+        assert cell(4.45, 1.0) == 100 and not any(cell(*each) for each in route)
+        assert route[-1] == (9.0, 1.0) and max(y for _, y in route) > 2.2
 
 
 def test_who_comes_late_is_told_where_the_sensors_are(processes: ProcessGroup) -> None:

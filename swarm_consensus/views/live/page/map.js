@@ -17,6 +17,15 @@ const EMPTY = 'Nothing has a position yet. Robots appear here when they take tas
   + 'amcl_pose, pose, localization_pose or odom in the frame of the map.';
 const SCALE_PX = 110;
 const REACH_PX = 5;
+const NARROW_PX = 700;
+
+function toggle(text, isOn, onChange) {
+  const made = button(text, () => {
+    made.ariaPressed = made.ariaPressed !== 'true';
+    onChange(made.ariaPressed === 'true');
+  }, '', { 'aria-pressed': String(isOn) });
+  return made;
+}
 
 function corners({ x, y, yaw, width, height }) {
   const [cos, sin] = [Math.cos(yaw), Math.sin(yaw)];
@@ -92,29 +101,31 @@ class MapView {
       this.#view.zoom(factor);
       this.#moved();
     };
-    const links = button('Links', () => {
-      this.#showsLinks = !this.#showsLinks;
-      links.ariaPressed = this.#showsLinks;
+    const links = toggle('Links', true, (on) => {
+      this.#showsLinks = on;
       this.#redraw();
-    }, '', { 'aria-pressed': 'true', title: 'Show radio links' });
-    const lists = button('List', () => {
-      parts.list.hidden = !parts.list.hidden;
-      lists.ariaPressed = !parts.list.hidden;
+    });
+    const lists = toggle('List', false, (on) => {
+      parts.list.hidden = !on;
       this.#describe();
-    }, '', { 'aria-pressed': 'false', title: 'List what the map shows' });
+    });
+    const isWide = window.innerWidth > NARROW_PX;
+    const legends = toggle('Legend', isWide, (on) => {
+      parts.legend.hidden = !on;
+    });
     const parts = {
       canvas: make('canvas', '', 'map-canvas', { tabindex: 0, role: 'application' }),
       tools: make('div', [
         button('+', zoom(ZOOM_STEP), '', { 'aria-label': 'Zoom in' }),
         button('−', zoom(1 / ZOOM_STEP), '', { 'aria-label': 'Zoom out' }),
-        button('Fit', () => this.#fit()), links, lists,
+        button('Fit', () => this.#fit()), links, legends, lists,
       ], 'map-tools'),
       scale: make('div', '', 'map-scale'),
       crowd: make('div', '', 'map-crowd', { hidden: true }),
       offer: make('div', '', 'map-offer', { hidden: true, role: 'status' }),
       empty: make('p', EMPTY, 'map-empty'),
       list: make('div', '', 'map-list stack', { hidden: true, tabindex: 0, role: 'group', 'aria-label': 'The map as a list' }),
-      legend: make('ul', '', 'map-legend', { 'aria-label': 'Legend' }),
+      legend: make('ul', '', 'map-legend', { hidden: !isWide, 'aria-label': 'Legend' }),
       notes: make('ul', '', 'map-notes'),
     };
     const { canvas, tools, scale, crowd, offer, empty, list, legend, notes } = parts;

@@ -11,6 +11,8 @@ const LABELS_MAX = 400;
 const OPEN_TASKS_MAX = 1500;
 // With more robots in view than this, their labels have only the name.
 const NOTES_MAX = 15;
+// With more open tasks in view than this, their names would only be noise.
+const OPEN_NAMES_MAX = 6;
 const LINE_PX = 15;
 const TEXT_MAX = 28;
 const LABEL_ORDER = ['troubled', 'stale', 'held', 'working', 'idle', 'decided', 'undecided', 'taken', 'open'];
@@ -76,7 +78,7 @@ function thinned(tasks) {
 
 function shortened(text) {
   const letters = [...text];
-  return letters.length > TEXT_MAX ? `${letters.slice(0, TEXT_MAX - 1).join('')}…` : text;
+  return letters.length > TEXT_MAX ? [...letters.slice(0, TEXT_MAX / 2), '…', ...letters.slice(-TEXT_MAX / 2)].join('') : text;
 }
 
 function paintLabel(pen, theme, space, item, withNote) {
@@ -86,12 +88,14 @@ function paintLabel(pen, theme, space, item, withNote) {
   const lines = [[shortened(mark.text), `${isRobot ? 700 : 400} 12px ${theme.font}`, color]];
   if (withNote && mark.note) lines.push([shortened(mark.note), `400 11px ${theme.font}`, 'faint']);
   const width = 8 + Math.max(...lines.map(([text, font]) => Object.assign(pen, { font }).measureText(text).width));
-  item.label = space.place(at, radius, width, lines.length * LINE_PX + 2);
+  const height = lines.length * LINE_PX + 2;
+  // A larger symbol may be at the same place, such as the task at an object.
+  item.label = space.place(at, radius, width, height) ?? space.place(at, radius + 7, width, height);
   if (!item.label) {
     if (lines.length > 1) paintLabel(pen, theme, space, item, false);
     return;
   }
-  const { left, top, height } = item.label;
+  const { left, top } = item.label;
   Object.assign(pen, { globalAlpha: 0.85, fillStyle: theme.card, textAlign: 'left', textBaseline: 'middle' });
   pen.beginPath();
   pen.roundRect(left, top, width, height, 4);
@@ -119,7 +123,11 @@ function paintLabels(pen, theme, view, items, { emphasized, covered }) {
     paintLabel(pen, theme, space, item, isEmphasized(item) || robots.length <= NOTES_MAX);
   }
   items.forEach(block);
-  for (const item of labelled.filter((each) => !isFirst(each))) paintLabel(pen, theme, space, item, false);
+  const isOpen = ({ mark }) => mark.style === 'open';
+  const namesOpen = items.filter(isOpen).length <= OPEN_NAMES_MAX;
+  for (const item of labelled) {
+    if (!isFirst(item) && (namesOpen || !isOpen(item))) paintLabel(pen, theme, space, item, false);
+  }
 }
 
 /**

@@ -4,7 +4,8 @@
 const SCALE_MIN = 1e-3;
 const SCALE_MAX = 2000;
 const SPAN_MIN_M = 4;
-const MARGIN_PX = 28;
+// The margins of a fitted map leave room for the buttons and the scale.
+const MARGIN_PX = { across: 16, up: 44 };
 // A pointer that moves less than this clicks.
 const DRAG_PX = 5;
 const KEY_PAN_PX = 40;
@@ -46,8 +47,9 @@ export class Viewport {
   }
 
   fit([left, bottom, right, top]) {
-    const along = (pixels, metres) => (pixels - 2 * MARGIN_PX) / Math.max(metres, SPAN_MIN_M);
-    this.scale = limited(Math.min(along(this.width, right - left), along(this.height, top - bottom)));
+    const across = (this.width - 2 * MARGIN_PX.across) / Math.max(right - left, SPAN_MIN_M);
+    const up = (this.height - 2 * MARGIN_PX.up) / Math.max(top - bottom, SPAN_MIN_M);
+    this.scale = limited(Math.min(across, up));
     this.x = (left + right) / 2;
     this.y = (bottom + top) / 2;
   }
