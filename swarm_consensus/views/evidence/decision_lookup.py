@@ -56,10 +56,10 @@ async def find_decision(reader: EventLogReader, view: SwarmView, key: DecisionId
             return line
     message = (await _logged(reader, view, key)).value
     return DecisionLine(
-        *(_stamp_ns(message), message.subject, message.choice, message.revision),
-        *(message.confidence, key.level, Status(message.status).name, message.index, message.term),
-        *(message.proposer, tuple(message.voters), message.latency, message.reason, (key.robot,)),
-    )
+        _stamp_ns(message), message.subject, message.choice, message.revision,
+        message.confidence, key.level, Status(message.status).name, message.index, message.term,
+        message.proposer, tuple(message.voters), message.latency, message.reason, (key.robot,),
+    )  # fmt: skip
 
 
 async def find_evidence(
@@ -69,7 +69,7 @@ async def find_evidence(
     heard = [row.robot for row in view.robots if row.heard]
     others = [each for each in (key.robot, *line.voters, *heard) if each in heard]
     robots = [line.proposer] if line.level == 'fused' else [line.proposer, *others]
-    problems = {}
+    problems: dict[str, str] = {}
     for robot in list(dict.fromkeys(filter(None, robots)))[:ROBOTS_ASKED_MAX]:
         try:
             if robot not in heard:
@@ -82,16 +82,15 @@ async def find_evidence(
 
 async def _logged(reader: EventLogReader, view: SwarmView, key: DecisionId) -> LoggedRecord:
     """Return the record of a decision in the stream `decisions`."""
-    if not any(row.heard and row.robot == key.robot for row in view.robots):
-        if key.level == 'fused' or not key.revision or not view.to_ask:
-            raise EventLogError(f'{key.robot} is not heard')
-        # All robots have the same committed and agreed decisions.
+    # Fused answers and reports of no answer belong to one robot, and their revisions repeat.
+    shared = key.level != 'fused' and key.revision > 0
+    robot = key.robot
+    if not any(row.heard and row.robot == robot for row in view.robots):
+        if not shared or not view.to_ask:
+            raise EventLogError(NOT_HEARD)
         robot = view.to_ask
-    else:
-        robot = key.robot
     wanted = (key.subject, Level[key.level.upper()], key.revision)
-    # Revisions of fused answers restart after a boot, and reports of no answer have none.
-    any_time = not key.time_ms or (key.level != 'fused' and key.revision > 0)
+    any_time = shared or not key.time_ms
 
     def matches(record: LoggedRecord) -> bool:
         message = record.value

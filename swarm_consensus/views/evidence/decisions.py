@@ -53,7 +53,9 @@ async def explain_decision(reader: EventLogReader, view: SwarmView, key: Decisio
         line = await find_decision(reader, view, key)
     except EventLogError as error:
         sentence = 'This decision is not among the newest, and was not found in the event log.'
-        return Explanation(key.subject, sentence, EvidenceQuality.UNAVAILABLE, f'Cause: {error}.')
+        return Explanation(
+            key.subject, sentence, EvidenceQuality.UNAVAILABLE, f'{key.robot}: {error}.'
+        )
     if not has_evidence(line):
         return _without_beliefs(line)
     return with_evidence(line, await find_evidence(reader, view, key, line))

@@ -95,7 +95,9 @@ def _decision(line: DecisionLine) -> Row:
         'choice': line.choice,
         'sure': _sure(line.confidence, line.level, line.voters) if line.revision else '',
         'status': line.status,
-        'level': line.level,
+        'level': f'fused by {line.proposer}'
+        if line.level == 'fused' and line.proposer
+        else line.level,
         'reason': line.reason,
         'robots': names_text(line.voters) or line.proposer,
     }

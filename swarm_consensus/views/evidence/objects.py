@@ -10,6 +10,7 @@ import msgspec
 
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.features.event_log.protocol.evidence import PROBABILITY_STEP
 from swarm_consensus.views.evidence.explanation import (
     EvidenceQuality,
     Explanation,
@@ -104,22 +105,22 @@ def _with_reports(
     label, probability = max(record.probabilities.items(), key=lambda x: x[1], default=('', 0.0))
     testimonies = in_order([_testimony(each, label, record.position) for each in record.reports])
     present = now is not None and record.event != 'gone'
-    sentence = (
-        f'{name} {"is" if present else "was"} on the map as {quoted(label)}, '
-        f'{percent(probability)} sure: {tally(testimonies, "reported")}.'
-    )
     quality = EvidenceQuality.EXACT
     note = f'These are the reports that {robot} fused when the object '
     note += f'{EVENTS.get(record.event, EVENTS["changed"])}.'
     facts = [('Position', _place(record.position)), ('Rule', RULE)]
     if now is None:
         note += ' It has left the map, or got another id.'
-    elif not present or (now.label, now.voters) != (label, record.voters):
+    elif not present or _has_changed(now, record, label, probability):
         quality = EvidenceQuality.APPROXIMATE
         note += ' The map has changed since.'
     if now is not None:
-        current = f'{quoted(now.label)}, {percent(now.probability)} sure, at {_place(now.place_m)}'
+        current = f'{quoted(now.label)}, {percent(now.probability)} sure, {_place(now.place_m)}'
         facts.insert(1, ('Now', current))
+    sentence = (
+        f'{name} {"is" if present and quality is EvidenceQuality.EXACT else "was"} on the map as '
+        f'{quoted(label)}, {percent(probability)} sure: {tally(testimonies, "reported")}.'
+    )
     subject = _subject(view, name)
     if subject is not None:
         facts.append(('Label', f'Decided on the subject {subject.subject}.'))
@@ -134,6 +135,11 @@ def _with_reports(
         facts=tuple(facts),
         decision='' if subject is None else answer_id(subject, view.decisions),
     )
+
+
+def _has_changed(now: ObjectLine, record: _Record, label: str, probability: float) -> bool:
+    drifted = abs(now.probability - probability) >= PROBABILITY_STEP
+    return drifted or (now.label, now.voters) != (label, record.voters)
 
 
 def _subject(view: SwarmView, name: str) -> SubjectView | None:

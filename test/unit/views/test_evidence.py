@@ -181,7 +181,8 @@ def test_an_object_names_objections_and_says_when_its_record_is_old():
         'b looked at this place and did not find it.',
         'The map leaves out reports of c: it is off.',
     )
-    assert explain(new, replace(CUP, label='jug')).quality is EvidenceQuality.APPROXIMATE
+    for now in (replace(CUP, label='jug'), replace(CUP, probability=0.6)):
+        assert explain(new, now).quality is EvidenceQuality.APPROXIMATE
     assert explain(new | {'event': 'gone'}).sentence.startswith('object_1 was on the map')
     assert 'older release' in explain(old, CUP).note
 

@@ -37,6 +37,7 @@ from swarm_consensus.features.event_log.node.robot_records import (
     stops_append,
 )
 from swarm_consensus.features.event_log.node.trail import evidence_append, steps_append
+from swarm_consensus.features.event_log.protocol.evidence import PROBABILITY_STEP
 from swarm_consensus.features.event_log.protocol.records import (
     PRODUCER_CHARACTERS_MAX,
     Appended,
@@ -109,7 +110,9 @@ class ObjectRecords:
         if now.id not in self._written:
             return 'appeared'
         before, frame_before, sources_before = self._written[now.id]
-        if _identity(now, sources) != _identity(before, sources_before):
+        step = max(now.probabilities, default=0.0) - max(before.probabilities, default=0.0)
+        same = _identity(now, sources) == _identity(before, sources_before)
+        if not same or abs(step) >= PROBABILITY_STEP:
             return 'changed'
         far = math.dist((now.x, now.y, now.z), (before.x, before.y, before.z)) >= MOVED_M
         return 'moved' if far or frame != frame_before else ''

@@ -1,9 +1,12 @@
-"""The records of the stream `evidence`, which are stored as JSON (docs/event-log.md)."""
+"""The evidence in the built-in streams, which is stored as JSON (docs/event-log.md)."""
 
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Gossip, Level, Status
+
+# An object is recorded again when its probability has changed by this much.
+PROBABILITY_STEP = 0.05
 
 
 @value
