@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
 
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.views.fleet_map.items import ellipse
 from swarm_consensus.views.history.reader import BLOCK_RECORDS, EventLogError, EventLogReader
 from swarm_consensus.views.history.records import (
     TASK_STATUSES,
@@ -57,12 +58,14 @@ class _Past(Generic[T]):
     """
     The records of a stream up to a time, oldest first, and the record that follows them.
 
+    :param next_offset: offset of the following record, or else of the end of the stream.
     :param cut: whether older records exist that were not read.
     :param expired: whether older records have been deleted.
     """
 
     records: list[TimedRecord[T]]
     following: TimedRecord[T] | None
+    next_offset: int
     begins_s: float | None
     invalid: int
     cut: bool
@@ -82,6 +85,7 @@ async def _read_back(
     own_s = source.own_time(time_s)
     span = await reader.around(source.robot, stream, own_s, count)
     records, invalid = validated(span, kind)
+    span_end = span.end
     while True:
         # Offsets give the order; times do not if the robot's clock was set back.
         end = next((n for n in range(len(records), 0, -1) if records[n - 1].time_s <= own_s), 0)
@@ -94,7 +98,8 @@ async def _read_back(
         records, invalid, count = older + records, invalid + unusable, count + more
     begins_s = None if span.begins_s is None else source.shown_time(span.begins_s)
     following = records[end] if end < len(records) else None
-    return _Past(records[:end], following, begins_s, invalid, cut, span.start > 0)
+    next_offset = span_end if following is None else following.offset
+    return _Past(records[:end], following, next_offset, begins_s, invalid, cut, span.start > 0)
 
 
 def _kept_running(past: _Past[Any], source: HistorySource) -> bool:
@@ -121,7 +126,7 @@ async def _position(
     (x, y, _), since_s = last.fields.position, source.shown_time(last.time_s)
     if last.fields.event == 'lost':
         why = 'its worker reported no position (paused, stopped or ended)'
-    elif past.invalid and (past.following is None or past.following.offset != last.offset + 1):
+    elif past.next_offset != last.offset + 1:
         why = 'its next record is damaged'
     elif not _kept_running(past, source):
         why = 'it is not known to have been running'
@@ -171,7 +176,7 @@ def _object_item(each: LoggedObject) -> dict[str, Any]:
         'decided': each.status == Status.DECIDED,
         'x': each.position[0],
         'y': each.position[1],
-        'ellipse': None,
+        'ellipse': ellipse(each.covariance),
         'size': (0.0, 0.0),
         'velocity': (0.0, 0.0),
     }

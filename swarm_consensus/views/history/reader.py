@@ -60,6 +60,7 @@ class RecordSpan:
     Consecutive records of a stream, oldest first.
 
     :param first: offset at which the span begins; older records exist if it is above `start`.
+    :param end: offset after the span.
     :param start: offset of the oldest retained record; above 0 if older ones have expired.
     :param begins_s: time of that record; None if the stream is empty.
     :param damaged: number of records in the span that are damaged or cannot be decoded.
@@ -67,6 +68,7 @@ class RecordSpan:
 
     records: tuple[LoggedRecord, ...]
     first: int
+    end: int
     start: int
     begins_s: float | None
     damaged: int = 0
@@ -166,7 +168,7 @@ class EventLogReader:
                 block = await self._block(robot, stream, start, base, end)
                 records += [each for each in block.records if first <= each.offset < end]
                 damaged += sum(first <= offset < end for offset in block.damaged)
-        return RecordSpan(tuple(records), first, start.offset, start.time_s, damaged)
+        return RecordSpan(tuple(records), first, end, start.offset, start.time_s, damaged)
 
     async def _block(self, robot: str, stream: str, start: _Start, base: int, end: int) -> _Block:
         """Return the block that begins at `base`, filled at least up to `end`."""
