@@ -87,9 +87,9 @@ def _percent(probability: float) -> str:
 
 def _decision(record: TimedRecord[LoggedDecision], robot: str) -> EventSummary:
     each, level = record.fields, record.fields.level.name.lower()
-    answer = f'{each.choice} ({_percent(each.confidence)})' if each.status.answered else ''
+    answer = f'{each.choice} ({_percent(each.confidence) if each.robots else "proposed"})'
     name = DecisionId(int(record.time_s * 1e3), robot, level, each.revision, each.subject)
-    text = _words(answer, level, each.reason)
+    text = _words(answer if each.status.answered else '', level, each.reason)
     return EventSummary(each.subject, each.status.name, text, 'decision', str(name))
 
 

@@ -28,7 +28,7 @@ MEMBER_EVENTS = (
 
 @value
 class LoggedDecision:
-    """A record of `decisions`."""
+    """A record of `decisions`; `robots` is 0 for a proposed value, which has no confidence."""
 
     subject: str
     revision: int
@@ -36,6 +36,7 @@ class LoggedDecision:
     confidence: float
     level: Level
     status: Status
+    robots: int
     reason: str
 
 

@@ -13,6 +13,7 @@ const REFRESH_MS = 10_000;
 const LAYERS = ['poses', 'routes', 'objects', 'links', 'tasks', 'robots'];
 const RANGES = [[600, '10 minutes'], [3600, 'Hour'], [86_400, 'Day'], [Infinity, 'All']];
 const STEP_S = 10;
+const NO_EVENT_LOG = 'The in-process simulation keeps no event log. For a history, run `swarm sim` with --ros or --gazebo.';
 
 /** Fill `element` with the map and its slider. Returns `{showAt, setBeginning, close}`. */
 function createTimeMap(element, chosenRobot, listUntil) {
@@ -41,11 +42,11 @@ function createTimeMap(element, chosenRobot, listUntil) {
   let loading = false;
   let closed = false;
 
+  // This is not called for the slider's own input, so that its scale stays fixed during a drag.
   function drawSlider() {
     const end = Math.floor(now());
     const start = Math.floor(Math.min(wanted ?? end, Math.max(begins ?? end, end - range.value)));
     Object.assign(slider, { min: start, max: end, disabled: start >= end, value: wanted ?? end });
-    slider.ariaValueText = wanted == null ? 'now' : moment(wanted);
     update(ends, make('span', begins == null ? 'No history' : moment(start)), make('span', 'now'));
   }
 
@@ -105,9 +106,9 @@ function createTimeMap(element, chosenRobot, listUntil) {
     loading = false;
   }
 
-  function showAt(seconds) {
+  function choose(seconds) {
     wanted = seconds != null && seconds < now() ? seconds : null;
-    drawSlider();
+    slider.ariaValueText = wanted == null ? 'now' : moment(wanted);
     drawBanner();
     if (wanted == null) {
       shown = null;
@@ -115,7 +116,12 @@ function createTimeMap(element, chosenRobot, listUntil) {
     } else if (!loading) load();
   }
 
-  slider.oninput = () => showAt(slider.value === slider.max ? null : slider.valueAsNumber);
+  function showAt(seconds) {
+    choose(seconds);
+    drawSlider();
+  }
+
+  slider.oninput = () => choose(slider.value === slider.max ? null : slider.valueAsNumber);
   range.onchange = drawSlider;
   const unwatch = watch([...LAYERS, 'connection'], drawLive);
   showAt(null);
@@ -151,7 +157,7 @@ function beginning({ begins_s: time, cut, problem }) {
   return `begins at ${moment(time)}${cut ? '; older records were deleted' : ''}`;
 }
 
-page('history', 'History', (element) => {
+function mountHistory(element) {
   const robot = make('select', '', '', { id: 'history-robot' });
   const streams = make('div', '', 'stack', { id: 'history-streams' });
   const mapCard = make('section', '', 'card stack', { 'aria-label': 'Map at a time' });
@@ -195,5 +201,19 @@ page('history', 'History', (element) => {
     unwatch();
     events.close();
     map.close();
+  };
+}
+
+page('history', 'History', (element) => {
+  let unmount;
+  const unwatch = watch('swarm', () => {
+    const swarm = collection('swarm').get('');
+    if (!swarm || element.hasChildNodes()) return;
+    if (swarm.in_process) element.append(make('p', NO_EVENT_LOG, 'empty'));
+    else unmount = mountHistory(element);
+  });
+  return () => {
+    unwatch();
+    unmount?.();
   };
 });

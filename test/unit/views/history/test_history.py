@@ -216,7 +216,7 @@ def test_a_search_without_matches_ends_and_says_how_far_it_went(logs):
 def test_a_fused_answer_is_listed_when_it_changes(logs):
     fields = {'revision': 1, 'confidence': 0.996, 'level': 1, 'status': 1, 'reason': ''}
     for second, choice in enumerate(('cat', 'cat', 'dog', 'dog', 'dog')):
-        logs.add('decisions', second, subject='animal', choice=choice, **fields)
+        logs.add('decisions', second, subject='animal', choice=choice, robots=2, **fields)
     (page,) = logs.pages()
     assert [(each.time_s, each.summary.text) for each in page.events] == [
         *((2, 'dog (99 %); fused'), (0, 'cat (99 %); fused'))
