@@ -6,12 +6,18 @@ import json
 import os
 import sys
 import threading
+import time
+from urllib.error import HTTPError
+from urllib.request import urlopen
 
 import pytest
 from rclpy.node import Node
 from sensor_msgs.msg import Image
 from swarm_testing.commands import swarm
+from swarm_testing.dashboard import Served
 from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
+from swarm_testing.patience import WAIT_S
+from swarm_testing.processes import ProcessGroup
 from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
 
 from swarm_consensus.client import AsyncioSwarmClient
@@ -124,3 +130,27 @@ def test_a_role_without_rights_can_stop_although_the_audit_cannot_be_written(tmp
         assert '"station":"vic"' in robots.consensus('r1').wait_for_output(
             'audit record may be lost'
         )
+
+
+def test_the_history_shows_the_streams_of_a_role_and_names_the_right_for_the_others(tmp_path):
+    with shared_processes(tmp_path) as group:
+        text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)
+        roles = {'visitor': ('read_status', 'read_events:members')}
+        keys = write_keys_section(tmp_path, 'pair', ['r1', 'r2'], {'vic': 'visitor'}, roles)
+        robots = SwarmProcesses(group, tmp_path, text + keys)
+        robots.start()
+        robots.wait_for_quorum()
+        with station_of('vic', group, tmp_path), ProcessGroup(dict(os.environ)) as laptop:
+            url = f'{Served(laptop, None).url}/api/history/events?streams=members,tasks&robot=r2'
+            deadline, page = time.monotonic() + WAIT_S, {}
+            while not (page.get('events') and 'read_events:tasks' in str(page['notes'])):
+                assert time.monotonic() < deadline, page
+                time.sleep(0.2)
+                try:
+                    with urlopen(url, timeout=WAIT_S) as response:
+                        page = json.load(response)
+                except HTTPError as error:
+                    # The dashboard has not heard the robot yet.
+                    page = json.load(error)
+            assert page['events'][-1]['summary']['name'] == 'r1'
+            assert [note['about'] for note in page['notes']] == ['tasks']
