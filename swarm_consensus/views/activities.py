@@ -58,9 +58,10 @@ def activities(view: SwarmView) -> dict[str, RobotActivity]:
     """Return the activity of each robot."""
     held: dict[str, TaskLine] = {}
     for status in _VERBS:
-        for task in view.work.tasks:
-            if task.status == status:
-                held = dict.fromkeys(task.robots, task) | held
+        for line in view.work.tasks:
+            if line.status == status:
+                for robot in line.robots:
+                    held.setdefault(robot, line)
     any_open = any(task.status == 'OPEN' for task in view.work.tasks)
     found = {}
     for row in view.robots:

@@ -106,7 +106,8 @@ class RobotReports:
     def _of(self, namespace: str) -> _Reports:
         key = namespace.rstrip('/')
         # The dictionary is ordered by the last report, so that the stalest namespace is dropped.
-        reports = self._reports[key] = self._reports.pop(key, None) or _Reports()
+        known = self._reports.pop(key, None)
+        reports = self._reports[key] = known or _Reports()
         if len(self._reports) > NAMESPACES_MAX:
             del self._reports[next(iter(self._reports))]
         return reports
