@@ -38,6 +38,10 @@ PAINTED = """async () => {
   await new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)));
   return [performance.now(), store.collection('poses').size, store.collection('objects').size];
 }"""
+HEARD = """async () => {
+  const store = await import('/page/store.js');
+  return [...store.collection('robots').values()].filter((row) => row.heard).length;
+}"""
 
 
 def rows() -> list[dict[str, Any]]:
@@ -103,12 +107,10 @@ def traffic() -> list[dict[str, Any]]:
     """Measure the traffic of a dashboard on its own host, beside five robots on theirs."""
     hosts = Namespaces(QUIET_ROBOTS + 1)
     with (
-        swarm_up(hosts, spare_hosts=1, robots=QUIET_ROBOTS),
+        swarm_up(hosts, spare_hosts=1, robots=QUIET_ROBOTS) as group,
         hosts.entered(QUIET_ROBOTS),
         tempfile.TemporaryDirectory() as folder,
-        process_group() as group,
     ):
-        group.environment['ROS_AUTOMATIC_DISCOVERY_RANGE'] = 'SUBNET'
         # The rules end with the namespace.
         _nft(
             'add table ip bench; '
@@ -120,8 +122,11 @@ def traffic() -> list[dict[str, Any]]:
         listening, _ = _rates(time.sleep)
         with browser_page() as page:
             page.goto(f'{served.url}/#token={served.token}')
-            page.get_by_text(f'robot_{QUIET_ROBOTS}').first.wait_for()
+            page.evaluate(PAINTED)
             watched, browser = _rates(lambda seconds: page.wait_for_timeout(seconds * 1e3))
+            heard = page.evaluate(HEARD)
+    if heard != QUIET_ROBOTS:
+        raise RuntimeError(f'the page shows {heard} of {QUIET_ROBOTS} robots as heard')
     return [
         row('5 quiet robots: server and browser', browser, 'kB/s', goal=5.0),
         row('5 quiet robots: added by an open page', watched - listening, 'kB/s', goal=5.0),

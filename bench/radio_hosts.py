@@ -16,6 +16,7 @@ from typing import Any
 
 from swarm_testing.environment import UNWANTED
 from swarm_testing.namespaces import Hosts
+from swarm_testing.processes import ProcessGroup
 
 from bench.as_tested import process_group
 from swarm_consensus.client import SwarmClient
@@ -31,7 +32,7 @@ _connected: tuple[asyncio.AbstractEventLoop, Any]
 @contextmanager
 def swarm_up(
     hosts: Hosts, link: Link = SHARED, spare_hosts: int = 0, **sections: Any
-) -> Iterator[None]:
+) -> Iterator[ProcessGroup]:
     """
     Create the hosts and run a swarm: all robots on the only host, or one robot on each.
 
@@ -52,7 +53,7 @@ def swarm_up(
                 group.start([*command, '--ready-timeout', str(READY_S), *only])
         for process in group.processes:
             process.wait_for_output('ready after', READY_S)
-        yield
+        yield group
 
 
 @contextmanager
