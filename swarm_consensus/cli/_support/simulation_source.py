@@ -12,6 +12,7 @@ import threading
 import time
 
 from swarm_consensus.core.decisions.messages import DecisionMade
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.events import Output, StatusReport
 from swarm_consensus.features.missions.messages import (
     MissionNotification,
@@ -19,6 +20,7 @@ from swarm_consensus.features.missions.messages import (
     MissionWatchRequest,
 )
 from swarm_consensus.features.missions.node.convert import state_to_message
+from swarm_consensus.features.objects.node.convert import CONFIDENCE
 from swarm_consensus.features.objects.runtime.labels import label_scores, object_name
 from swarm_consensus.features.objects.runtime.sharing import MapSharing
 from swarm_consensus.features.tasks.messages import TaskChanged
@@ -102,7 +104,9 @@ def object_lines(sharing: MapSharing) -> tuple[ObjectLine, ...]:
     lines = []
     for index, scores in enumerate(label_scores(objects, sharing.labels.decided)):
         identity = objects.identities[index]
+        decision = sharing.labels.decided(identity)
         label, probability = next(iter(scores.items()), ('', 0.0))
+        sure = probability >= CONFIDENCE
         lines.append(
             ObjectLine(
                 object_name(identity.id),
@@ -113,7 +117,7 @@ def object_lines(sharing: MapSharing) -> tuple[ObjectLine, ...]:
                 tuple(objects.velocities[index].tolist()),
                 objects.voters[index],
                 tuple(objects.covariances[index].ravel().tolist()),
-                sharing.labels.decided(identity) is not None,
+                sure if decision is None else decision.status is Status.DECIDED,
             )
         )
     return tuple(lines)
