@@ -6,6 +6,8 @@ import { byId, make, options } from './elements.js';
 
 const SAMPLES_MAX = 600;
 const DRAW_MS = 1000;
+// Drawing blocks the page, so on a slow machine it pauses for this multiple of the time that it took.
+const PAUSE_FACTOR = 5;
 // More lines cannot be told apart, so only the busiest robots are drawn.
 const ROBOTS_DRAWN_MAX = 24;
 const HEIGHT = 260;
@@ -165,8 +167,8 @@ export function createPlots() {
   ]);
   const body = make('div', [make('h3', 'Bytes sent, by robot'), places[1], beliefs], '', { hidden: true });
   let swarm = '';
-  let drawnAt = -Infinity;
-  for (const select of choices) select.onchange = () => { drawnAt = -Infinity; };
+  let dueAt = 0;
+  for (const select of choices) select.onchange = () => { dueAt = 0; };
 
   function show(picture) {
     if (!access.plots) {
@@ -181,8 +183,8 @@ export function createPlots() {
     const cut = picture.robots.length > ROBOTS_DRAWN_MAX
       ? `; the ${ROBOTS_DRAWN_MAX} of ${picture.robots.length} robots that send most` : '';
     remark.textContent = window.Plotly ? `Since this page was opened${cut}.` : 'Loading plotly.';
-    if (!window.Plotly || document.hidden || performance.now() - drawnAt < DRAW_MS) return;
-    drawnAt = performance.now();
+    if (!window.Plotly || document.hidden || performance.now() < dueAt) return;
+    const start = performance.now();
     const sends = samples.at(-1).bytes;
     const robots = picture.robots.map((row) => row.robot)
       .sort((a, b) => (sends.get(b)?.total ?? 0) - (sends.get(a)?.total ?? 0))
@@ -191,6 +193,8 @@ export function createPlots() {
     beliefs.hidden = !samples.some((each) => [...each.subjects.values()].some((one) => one.beliefs.size));
     drawBytes(robots);
     if (!beliefs.hidden) drawBeliefs(robots);
+    const end = performance.now();
+    dueAt = end + Math.max(DRAW_MS, PAUSE_FACTOR * (end - start));
   }
 
   return {
