@@ -124,7 +124,7 @@ def _stop(record: TimedRecord[LoggedStop], robot: str) -> EventSummary:
     return EventSummary(record.fields.stop, record.fields.event.upper(), f'as known to {robot}')
 
 
-LISTED_STREAMS: Mapping[str, tuple[type, Callable[[Any, str], EventSummary]]] = {
+LISTED_STREAMS: Mapping[str, tuple[type[Any], Callable[[Any, str], EventSummary]]] = {
     'decisions': (LoggedDecision, _decision),
     'tasks': (LoggedTask, _task),
     'missions': (LoggedMission, _mission),

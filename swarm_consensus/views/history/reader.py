@@ -30,6 +30,7 @@ WRITE_DELAY_S = 3.0
 # Number of records that `around` reads beyond that.
 FOLLOWING = 10
 ANSWER_S = 3.0
+_NO_STREAM = 'this robot has no stream'
 
 # Reads a page: `read(robot, stream, **arguments)`, with the arguments of the client's `log.read`.
 ReadPage = Callable[..., Awaitable[Any]]
@@ -111,6 +112,11 @@ class EventLogReader:
         if stream not in PUBLIC_STREAMS:
             raise EventLogError(f"the stream '{stream}' is not public")
         page = await self._read(robot, stream, timeout=ANSWER_S, **arguments)
+        if page.reason.startswith(_NO_STREAM):
+            # The robot's own words list all of its streams, including the private ones.
+            raise EventLogError(
+                'the robot does not keep this stream (`event_streams: false`, or an older release)'
+            )
         if not page.status.answered:
             raise EventLogError(page.reason)
         return page

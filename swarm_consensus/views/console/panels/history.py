@@ -120,8 +120,10 @@ class HistoryPanel(Panel):
     async def _map(self, request: web.Request) -> web.StreamResponse:
         time_s = _time(request.query.get('time', ''), 'time')
         sources = await self._sources(request)
-        poses, objects, tasks = await asyncio.gather(
-            poses_at(self._reader, sources, time_s),
+        poses = await poses_at(self._reader, sources, time_s)
+        # A robot with a position was running then, so its objects and tasks are the most reliable.
+        sources.sort(key=lambda source: source.robot not in poses.items)
+        objects, tasks = await asyncio.gather(
             shared_layer_at(self._reader, sources, 'objects', time_s),
             shared_layer_at(self._reader, sources, 'tasks', time_s),
         )

@@ -12,6 +12,8 @@ import pytest
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.event_log.client.values import LogPage, LogRecord
 from swarm_consensus.features.event_log.protocol.records import Missing, Reason
+from swarm_consensus.features.event_log.settings import StreamSettings
+from swarm_consensus.features.event_log.store.worker import StreamWorker
 from swarm_consensus.msg import MemberEvent, MissionState, TaskState
 from swarm_consensus.views.history import moment, reader, records
 from swarm_consensus.views.history.events import LISTED_STREAMS, SCAN_RECORDS, event_page
@@ -233,6 +235,16 @@ def test_foreign_records_are_counted_and_not_shown(logs):
 def test_only_public_streams_are_read(logs, stream):
     with pytest.raises(EventLogError, match='not public'):
         asyncio.run(logs.reader.before('a', stream))
+
+
+def test_a_missing_stream_does_not_reveal_the_names_of_the_others(logs, tmp_path):
+    worker = StreamWorker(tmp_path, 'a', {'orders': StreamSettings()}, {}, print, print)
+    worker.read('stops', lambda stream: 0, 1, lambda said: logs.refusals.update(a=said.reason))
+    worker.close()
+    assert 'orders' in logs.refusals['a']
+    with pytest.raises(EventLogError, match='does not keep this stream') as error:
+        asyncio.run(logs.reader.before('a', 'stops'))
+    assert 'orders' not in str(error.value)
 
 
 def test_the_cache_is_bounded_and_does_not_survive_a_new_disk(logs, monkeypatch):
