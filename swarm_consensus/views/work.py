@@ -7,6 +7,7 @@ arrived as an event, and that time is on the observer's clock.
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace
@@ -21,7 +22,7 @@ Line = TypeVar('Line', TaskLine, MissionLine)
 _RANKS = {'NONDETERMINISTIC': 0, 'RUNNING': 1, 'STARTED': 1, 'STOPPING': 2, 'AWARDED': 3, 'OPEN': 4}
 
 
-class WorkCopy(Generic[Line]):
+class WorkCopy(ABC, Generic[Line]):
     """
     The lines of all tasks or of all missions; thread-safe.
 
@@ -82,9 +83,9 @@ class WorkCopy(Generic[Line]):
         with self._lock:
             if self.changed:
                 self.changed = False
-                live = [line for line in self._lines.values() if not line.ended]
+                live: list[Line] = [line for line in self._lines.values() if not line.ended]
                 live.sort(key=lambda line: (_RANKS[line.status], self._name(line)))
-                ended = [line for line in self._lines.values() if line.ended]
+                ended: list[Line] = [line for line in self._lines.values() if line.ended]
                 ended.sort(key=lambda line: (-self._recency(line), self._name(line)))
                 # Robots forget their oldest ended tasks without an event.
                 while self._ended_max is not None and len(ended) > self._ended_max:
@@ -94,30 +95,31 @@ class WorkCopy(Generic[Line]):
 
     def _timed(self, line: Line, old: Line | None, now_s: float | None) -> Line:
         if old is None or self._is_reused(line, old):
-            if now_s is None:
-                return line
-            if self._is_first(line):
-                return replace(line, added_s=now_s, since_s=now_s)
-            return line
-        since_s = old.since_s if old.status == line.status else now_s
-        if since_s is None and old.added_s is None:
-            return line
+            seen = now_s is not None and self._is_first(line)
+            return replace(line, added_s=now_s, since_s=now_s) if seen else line
+        # During changes that were not seen, the status may have changed and changed back.
+        seen = now_s is not None or self._version(line) == self._version(old)
+        since_s = old.since_s if seen and old.status == line.status else now_s
         return replace(line, added_s=old.added_s, since_s=since_s)
 
-    def _name(self, line: Line) -> str:
-        raise NotImplementedError
+    @abstractmethod
+    def _name(self, line: Line) -> str: ...
 
+    @abstractmethod
     def _version(self, line: Line) -> tuple[int, int]:
-        raise NotImplementedError
+        """Return a value that grows with each change."""
 
+    @abstractmethod
     def _recency(self, line: Line) -> float:
-        raise NotImplementedError
+        """Return a value that is higher for lines that ended later."""
 
+    @abstractmethod
     def _is_first(self, line: Line) -> bool:
-        raise NotImplementedError
+        """Return whether this is the state right after the addition."""
 
+    @abstractmethod
     def _is_gap(self, line: Line, old: Line | None) -> bool:
-        raise NotImplementedError
+        """Return whether a change between the two states was missed."""
 
     def _is_reused(self, line: Line, old: Line) -> bool:
         return old.ended and self._version(line) != self._version(old)

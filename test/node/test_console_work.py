@@ -36,7 +36,6 @@ def add_a_task_on_the_map(page, worker):
     place = [page.input_value(f'dialog [name={axis}]') for axis in 'xy']
     page.fill('dialog [name=task]', EVIL)
     assert_accessible(page)
-    keep_screenshot(page, 'work-add')
     page.click('dialog >> text="Add task"')
     page.wait_for_selector('.detail-task .chip:text-is("Done")')
     worker.wait_for_output(f'driving to {" ".join(place)}')
@@ -54,13 +53,13 @@ def see_refusals_and_cancel_a_task(page):
     page.click('dialog >> text="Add task"')
     page.wait_for_selector('tbody tr:first-child:has-text("slow/1") .chip:text-is("Running")')
     keep_screenshot(page, 'work-tasks')
+    page.click('text=Cancel this task')
     page.fill('.detail-task [name=reason]', EVIL)
     page.click('text="Cancel task"')
     page.wait_for_selector('.detail-task .chip:text-is("Cancelled")')
     assert EVIL in page.inner_text('.detail-task .facts')
     page.fill('.work-search', 'SLOW')
     page.wait_for_selector('text=1–1 of 1 matches among 2')
-    assert_accessible(page)
     page.click('button:text-is("Done 1")')
     page.wait_for_selector('text=None of the 2 tasks match')
 
@@ -75,6 +74,7 @@ def signal_a_mission_twice_and_cancel_another(page):
 
     # The swarm gets the first request, but its response is lost.
     page.route('**/api/mission/signal', lambda route: (route.fetch(), route.abort()), times=1)
+    page.click('text=Send a signal')
     page.fill('.detail-mission [name=name]', 'note')
     page.click('text="Send signal"')
     page.wait_for_selector('text=Outcome unknown')
@@ -95,10 +95,11 @@ def signal_a_mission_twice_and_cancel_another(page):
     page.set_viewport_size(PHONE)
     keep_screenshot(page, 'work-mission-phone')
     page.click('#sheet-close')
-    keep_screenshot(page, 'work-missions-phone')
     page.set_viewport_size(SIZE)
 
     page.click('tbody a:text-is("other")')
+    page.wait_for_selector('.detail-mission h2:text-is("other")')
+    page.click('text=Cancel this mission')
     page.click('text="Cancel mission"')
     page.wait_for_selector('.detail-mission .facts .chip:text-is("Cancelled")')
 

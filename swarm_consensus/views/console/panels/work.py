@@ -8,7 +8,7 @@ and again when the version in the collection `work` changes.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from itertools import islice, takewhile
 import json
 from typing import Any
@@ -247,7 +247,7 @@ def _list_response(
     request: web.Request,
     work: WorkView,
     lines: Sequence[Line],
-    statuses: Any,
+    statuses: Collection[str],
     words: Callable[[Line], tuple[str, ...]],
 ) -> web.Response:
     wanted = set(filter(None, request.query.get('status', '').split(',')))

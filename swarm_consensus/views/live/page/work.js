@@ -4,7 +4,7 @@ import { chip, facts, make, update } from './elements.js';
 import { counted } from './format.js';
 import { detail, link, page } from './router.js';
 import { actionForm, addTaskButton, field } from './work_forms.js';
-import { age, follow, listPage, pager, sourceNotice, time, TIMES_NOTE } from './work_list.js';
+import { age, follow, listPage, pager, sourceNotice, time } from './work_list.js';
 import { timeline } from './work_timeline.js';
 
 export { addTaskAt } from './work_forms.js';
@@ -82,19 +82,21 @@ function times(line) {
     ['Added', line.added_s != null && time(line.added_s)],
     [ended(line) ? 'Ended' : 'Status since', line.since_s != null && time(line.since_s)],
     ['Total time', line.added_s != null && total(line)],
-    ['Times', make('span', known ? "By the dashboard's clock" : TIMES_NOTE, 'muted')],
+    ['Times', make('span', known ? "On the dashboard's clock" : 'Unknown: the dashboard did not see its changes', 'muted')],
   ];
 }
 
 /**
- * Fill a sheet with what `path()` returns. `draw` returns the content, and `lineOf` the task or mission.
- * The forms are shown while it has not ended; their results stay.
+ * Fill a sheet with what `path()` returns. `draw` and `drawBelow` return the content above and below the forms,
+ * and `lineOf` the task or mission. The forms are shown while it has not ended; their results stay.
  */
-function sheet(element, id, { list, path, lineOf, draw, forms }) {
+function sheet(element, id, { list, path, lineOf, draw, drawBelow, forms }) {
   const body = make('div', make('p', 'Loading…', 'muted'), 'stack');
-  element.append(make('h2', id), make('div', [body, forms.map((form) => form.element)], 'stack'));
+  const below = make('section');
+  element.append(make('h2', id), make('div', [body, make('div', forms.map((form) => form.element)), below], 'stack'));
   const following = follow(list, path, (result, error) => {
     update(body, error && make('p', error, 'notice warn'), sourceNotice(), result && draw(result));
+    update(below, result && drawBelow?.(result));
     for (const form of forms) form.offer(Boolean(result) && !ended(lineOf(result)));
   });
   return {
@@ -120,7 +122,8 @@ detail('task', (element, id) => sheet(element, id, {
   ]),
   forms: [actionForm({
     path: '/api/task/cancel',
-    fields: [field('Reason for cancelling (optional)', 'reason')],
+    title: 'Cancel this task',
+    fields: [field('Reason (optional)', 'reason')],
     submit: ['Cancel task', 'danger'],
     body: (values) => ({ task: id, ...values }),
     done: 'The cancellation is recorded. The task ends when its robots have stopped.',
@@ -137,29 +140,28 @@ detail('mission', (element, id) => {
     list: 'missions',
     path: () => `/api/mission?${new URLSearchParams({ name: id, page: stepPage })}`,
     lineOf: (result) => result.line,
-    draw: ({ line, problem, ...history }) => [
-      facts([
-        ['Status', status(line)],
-        ['Code', line.name],
-        ['Worker', robotLinks([line.worker])],
-        ['Part of', line.parent && link('mission', line.parent)],
-        ['Run', line.run > 1 && `${line.run}; earlier runs are not kept`],
-        ['In progress', lines(line.under_way)],
-        ['Reason', line.reason],
-        ['Result', history.result != null && make('code', JSON.stringify(history.result))],
-        ...times(line),
-      ]),
-      make('section', [
-        make('h3', 'Timeline'),
-        problem ? make('p', `The history is unavailable: ${problem}`, 'notice warn') : [
-          history.pages > 1 && pager(history, 'steps, counted from the newest', turn, ['Newer', 'Older']),
-          timeline(history, ended(line)),
-        ],
-      ]),
+    draw: ({ line, result }) => facts([
+      ['Status', status(line)],
+      ['Code', line.name],
+      ['Worker', robotLinks([line.worker])],
+      ['Part of', line.parent && link('mission', line.parent)],
+      ['Run', line.run > 1 && `${line.run}; earlier runs are not kept`],
+      ['In progress', lines(line.under_way)],
+      ['Reason', line.reason],
+      ['Result', result != null && make('code', JSON.stringify(result))],
+      ...times(line),
+    ]),
+    drawBelow: (history) => [
+      make('h3', 'Timeline'),
+      history.problem ? make('p', `The history is unavailable: ${history.problem}`, 'notice warn') : [
+        history.pages > 1 && pager(history, 'steps, counted from the newest', turn, ['Newer', 'Older']),
+        timeline(history, ended(history.line)),
+      ],
     ],
     forms: [
       actionForm({
         path: '/api/mission/signal',
+        title: 'Send a signal',
         fields: [field('Signal', 'name', { required: true }), field('Payload as JSON (optional)', 'payload')],
         submit: ['Send signal', 'primary'],
         body: (values) => ({ mission: id, ...values }),
@@ -167,7 +169,8 @@ detail('mission', (element, id) => {
       }),
       actionForm({
         path: '/api/mission/cancel',
-        fields: [field('Reason for cancelling (optional)', 'reason')],
+        title: 'Cancel this mission',
+        fields: [field('Reason (optional)', 'reason')],
         submit: ['Cancel mission', 'danger'],
         body: (values) => ({ mission: id, ...values }),
         done: 'The request is recorded. The mission ends when its code has cleaned up.',

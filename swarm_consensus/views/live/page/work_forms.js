@@ -29,12 +29,15 @@ function outcome(answer, done) {
 
 /**
  * Return a form that posts `body(values)`: its `element`, `offer(shown)` and `close()`.
+ * With a `title`, it is collapsed below that text.
  * A request keeps its id until the swarm has applied or refused it, so that a retry is applied once.
  */
-export function actionForm({ path, fields, submit: [text, className], more, body, done, onDone }) {
+export function actionForm({ path, title, fields, submit: [text, className], more, body, done, onDone }) {
   const send = make('button', text, className, { type: 'submit' });
   const why = make('p', '', 'muted');
-  const controls = make('div', [fields, make('div', [send, more], 'toolbar'), why], 'stack', { hidden: true });
+  const inputs = make('div', [fields, make('div', [send, more], 'toolbar'), why], 'stack');
+  const controls = title ? make('details', [make('summary', title), inputs]) : inputs;
+  controls.hidden = true;
   const result = make('output');
   const form = make('form', [controls, result], 'work-form', { 'aria-label': text });
   const ids = new Map();
@@ -55,6 +58,7 @@ export function actionForm({ path, fields, submit: [text, className], more, body
     busy = false;
     if (answer.status === 'DECIDED' || answer.status === 'REFUSED') ids.delete(key);
     show(...outcome(answer, done));
+    result.scrollIntoView({ block: 'nearest' });
     if (answer.status !== 'DECIDED') return;
     // A second click must not send a signal twice.
     form.reset();

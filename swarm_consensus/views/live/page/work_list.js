@@ -8,7 +8,7 @@ import { collection, connected, now, updatedAt, watch } from './store.js';
 const TICK_MS = 1000;
 const TYPING_MS = 200;
 
-export const TIMES_NOTE = 'Robots report no times, so only changes that this dashboard saw have one, by its clock.';
+const TIMES_NOTE = "Times are on the dashboard's clock, and known only for changes that it saw.";
 
 const summary = () => collection('work').get('');
 

@@ -10,8 +10,6 @@ const TONES = {
 };
 const EVENT_TONES = { Completed: 'good', Failed: 'bad', 'Cancel requested': 'warn' };
 
-const seconds = (value) => (value < 60 ? `${value.toFixed(1)} s` : duration(value));
-
 /** Return the timeline of a page of steps. `last_s` is the time of the newest event. */
 export function timeline({ items: steps, last_s: last }, ended) {
   if (!steps.length) return make('p', 'The history is empty.', 'empty');
@@ -30,14 +28,14 @@ export function timeline({ items: steps, last_s: last }, ended) {
     return made;
   }
 
-  const length = (part) => part.end_s != null && make('span', seconds(part.end_s - part.start_s), 'muted nowrap');
+  const length = (part) => part.end_s != null && make('span', `after ${duration(part.end_s - part.start_s)}`, 'muted nowrap');
   const code = (text) => text && text !== 'null' && make('code', text);
 
   function attemptItem(attempt) {
     return make('li', [
       `Attempt ${attempt.number} `,
       attempt.robot ? ['on ', link('robot', attempt.robot)] : 'never started',
-      `: ${state(attempt)[0]} `, length(attempt), ' ', code(attempt.text),
+      `: ${state(attempt)[0]} `, length(attempt), make('div', code(attempt.text), 'muted'),
     ]);
   }
 
@@ -45,8 +43,8 @@ export function timeline({ items: steps, last_s: last }, ended) {
     const single = step.kind === 'event';
     const tone = single ? EVENT_TONES[step.name] ?? '' : state(step)[1];
     return make('li', [
+      make('span', `+${duration(step.start_s)}`, 'muted nowrap work-at'),
       make('div', [
-        make('span', `+${seconds(step.start_s)}`, 'muted nowrap work-at'),
         make('strong', step.kind === 'child' ? `Child mission ${step.name}` : step.name),
         !single && [chip(...state(step)), step.attempts.length > 1 && chip(`${step.attempts.length} attempts`, 'warn'), length(step)],
       ], 'work-step-head'),
@@ -54,13 +52,14 @@ export function timeline({ items: steps, last_s: last }, ended) {
         bar(step, single ? `work-point ${tone}` : step.attempts.length ? 'work-wait' : tone),
         step.attempts.map((attempt) => bar(attempt, state(attempt)[1])),
       ], 'work-track', { 'aria-hidden': 'true' }),
-      make('div', single ? step.text : code(step.text), 'muted'),
+      make('div', single ? step.text : code(step.text) && ['Input: ', code(step.text)], 'muted'),
       step.attempts.length > 0 && make('ol', step.attempts.map(attemptItem), 'work-attempts'),
     ], 'work-step');
   }
 
   return [
     make('ol', steps.map(stepItem), 'work-timeline', { 'aria-label': 'Steps' }),
-    make('p', "Times count from the start of the run, in the swarm's committed time, which pauses without a leader.", 'muted'),
+    make('p', "Times count from the start of the run, in the swarm's committed time. "
+      + 'It is exact to about a second, and pauses without a leader.', 'muted'),
   ];
 }
