@@ -15,7 +15,7 @@ from typing import Protocol
 from swarm_consensus.features.missions.protocol.activity_policy import ROBOT_ACTIVITY
 
 
-class HistoryEvent(Protocol):
+class _Event(Protocol):
     """An event as in msg/MissionEvent.msg."""
 
     @property
@@ -98,7 +98,7 @@ _EVENT_NAMES = {
 }
 
 
-def timeline(history: Iterable[HistoryEvent]) -> list[TimelineStep]:
+def timeline(history: Iterable[_Event]) -> list[TimelineStep]:
     """Return the steps of one run, in the order in which they started."""
     steps: list[TimelineStep] = []
     numbered: dict[str, TimelineStep] = {}
@@ -119,7 +119,7 @@ def timeline(history: Iterable[HistoryEvent]) -> list[TimelineStep]:
     return steps
 
 
-def _parse(patterns: dict[str, tuple[str, str]], event: HistoryEvent) -> tuple[str, dict[str, str]]:
+def _parse(patterns: dict[str, tuple[str, str]], event: _Event) -> tuple[str, dict[str, str]]:
     label, pattern = patterns.get(event.kind, ('', ''))
     match = re.fullmatch(pattern, event.text, re.DOTALL) if pattern else None
     return label, {} if match is None else match.groupdict()

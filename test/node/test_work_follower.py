@@ -8,6 +8,8 @@ import time
 
 from swarm_testing.mission_robots import PARAMETERS, MissionRobots, begun, ended
 from swarm_testing.patience import WAIT_S
+from swarm_testing.released import FIRST_RELEASE, sources_of
+from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.client import SwarmClient
 from swarm_consensus.features.tasks.client.methods import Tasks
@@ -82,3 +84,13 @@ def test_all_pages_are_read_then_events_followed_and_a_reboot_loses_nothing(
         robots.start('robot_1')
         until(listener, lambda w: not w.problem and len(w.tasks) == 1201)
         assert reads
+
+
+def test_missions_of_the_first_release_are_followed_without_events(processes, repository, tmp_path):
+    old = sources_of(FIRST_RELEASE, repository, tmp_path / 'old')
+    RobotProcesses(processes, 1).start('robot_1', environment=old)
+    with Listener() as listener:
+        until(listener, lambda w: w.robot and not w.problem)
+        with_client(lambda client: begun(client, 'm', 'missing_code'))
+        (mission,) = until(listener, lambda w: w.missions).missions
+    assert (mission.status, mission.added_s) == ('RUNNING', None)

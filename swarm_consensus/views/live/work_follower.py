@@ -42,6 +42,9 @@ SETTLE_S = 3.0
 # Pause between later checks. A line has about 100 bytes, so checks cost at most 0.5 kB/s.
 CHECK_S = 15.0
 CHECK_PER_LINE_S = 0.2
+# Checks are this much more frequent for a topic that is missing: the first release has no
+# `mission_events`.
+WITHOUT_EVENTS = 10
 NOT_HEARD = 'no robot is heard'
 
 # Returns all lines, and a note if the robot cannot list them all.
@@ -57,6 +60,7 @@ class _Feed(Generic[Line]):
         self._copy: WorkCopy[Line] = copy
         self._read: _Read[Line] = read
         self._convert: Callable[[Any], Line] = convert
+        self.topic = ''
         self.problem = ''
         # The robot of the last read, even if that failed.
         self.robot = ''
@@ -84,7 +88,8 @@ class _Feed(Generic[Line]):
 
     def step(self, node: Node, client: SwarmClient, robot: str, applied_index: int) -> None:
         waited_s = time.monotonic() - self._read_s
-        check = applied_index != self._index and waited_s >= self._check_s
+        check_s = self._check_s / (1 if node.count_publishers(self.topic) else WITHOUT_EVENTS)
+        check = applied_index != self._index and waited_s >= check_s
         if not self._reading and waited_s >= RETRY_S and (check or not self._in_sync):
             self._reading = True
             assert node.executor is not None
@@ -141,14 +146,18 @@ class WorkFollower:
         self.close()
         self.robot, self.client = robot, client
         renamed = {kind.rpartition('/')[2]: topic for topic, kind in topics.items()}
-        for kind, name, receive in (
-            (TaskStateMessage, 'task_events', self._tasks.on_event),
-            (MissionState, 'mission_events', self._missions.on_event),
+        for kind, name, feed in (
+            (TaskStateMessage, 'task_events', self._tasks),
+            (MissionState, 'mission_events', self._missions),
         ):
-            topic = renamed.get(kind.__name__, f'{client.namespace.rstrip("/")}/{name}')
+            feed.topic = renamed.get(kind.__name__, f'{client.namespace.rstrip("/")}/{name}')
             self._subscriptions.append(
                 self._node.create_subscription(
-                    kind, topic, receive, reliable_qos(EVENTS_DEPTH), event_callbacks=NO_EVENTS
+                    kind,
+                    feed.topic,
+                    feed.on_event,
+                    reliable_qos(EVENTS_DEPTH),
+                    event_callbacks=NO_EVENTS,
                 )
             )
 

@@ -190,6 +190,8 @@ class WorkPanel(Panel):
         )
         try:
             fields['payload'] = json.loads(fields.get('payload', '').strip() or 'null')
+            # Python also reads NaN and Infinity, which are not JSON.
+            json.dumps(fields['payload'], allow_nan=False)
         except (ValueError, RecursionError) as error:
             reason = f'the payload is not valid JSON (text needs double quotes): {error}'
             raise refusal(web.HTTPBadRequest, reason) from None

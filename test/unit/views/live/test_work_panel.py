@@ -88,6 +88,7 @@ def test_tasks_are_searched_filtered_and_paged(panel, query, matching, first):
         ('/api/task/add', {'x': 1, 'y': 2}, 400, "'task' must not be empty"),
         ('/api/task/add', {'task': 't', 'capabilities': [1]}, 400, 'list of names'),
         ('/api/mission/signal', {'mission': 'm', 'name': 'n', 'payload': 'hi'}, 400, 'JSON'),
+        ('/api/mission/signal', {'mission': 'm', 'name': 'n', 'payload': 'NaN'}, 400, 'JSON'),
     ],
 )
 def test_bad_input_gets_a_clear_error(panel, path, body, status, reason):
