@@ -300,6 +300,7 @@ def test_what_robots_send_and_believe_is_drawn_over_time(processes):
         probe.wait_until_ready()
         page.goto(f'{served.url}/#/consensus')
         page.wait_for_selector(ALL_ALIVE)
+        page.click('#plots button')
         budgets = {f'{robot}: one-copy budget' for robot in swarm.names}
 
         # A line has a gap while its robot is not heard, so compare values from a single poll.

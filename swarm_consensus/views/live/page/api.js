@@ -2,6 +2,8 @@
 
 import { collection } from './store.js';
 
+import { collection } from './store.js';
+
 const TIMEOUT_MS = 30_000;
 
 export class ApiError extends Error {
@@ -35,7 +37,8 @@ export function whyReadOnly() {
   if (collection('swarm').get('')?.in_process) {
     return 'Read only: run the simulation with --ros or --gazebo to make changes.';
   }
-  if (access.read_only) return 'Read only: start the dashboard with --token-file to make changes.';
+  if (collection('swarm').get('')?.in_process) return 'This simulation takes no requests.';
+  if (access.read_only) return 'Changes need a dashboard with --token-file.';
   return access.token ? '' : 'Enter the token at the top of the page to make changes.';
 }
 

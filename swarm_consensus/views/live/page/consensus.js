@@ -217,7 +217,7 @@ page('consensus', 'Consensus', (element) => {
   const [graph, plots, forms] = [createGraph(), createPlots(), createForms()];
   const column = (...parts) => make('div', parts.map((part) => part.element), 'stack');
   const columns = make('div', [column(members, detectors, links, traffic, log, plots),
-    column(graph, subjects, forms)], 'consensus-columns', { hidden: true });
+    column(graph, forms, subjects)], 'consensus-columns', { hidden: true });
   element.append(make('div', [state, columns], 'stack'));
 
   function setState(tone, text) {
@@ -244,9 +244,16 @@ page('consensus', 'Consensus', (element) => {
     for (const part of [graph, plots, forms]) part.show(view);
   }
 
-  const unfollow = follow('/api/live', show,
-    () => setState('unknown', 'No snapshot arrives: what this page shows is old.'));
+  // A browser that cannot keep up skips snapshots instead of falling behind.
+  let frame;
+  function later(draw) {
+    cancelAnimationFrame(frame);
+    frame = requestAnimationFrame(draw);
+  }
+  const unfollow = follow('/api/live', (view) => later(() => show(view)),
+    () => later(() => setState('unknown', 'No snapshot arrives: what this page shows is old.')));
   return () => {
+    cancelAnimationFrame(frame);
     unfollow();
     forms.close();
     plots.close();

@@ -113,7 +113,7 @@ function ranked(robots) {
   return [...robots].sort((a, b) => rank(a) - rank(b));
 }
 
-function decisionItem([id, { subject, choice, confidence, status, time_s: time }]) {
+function decisionItem([id, { subject, choice, confidence, status, voters, time_s: time }]) {
   const why = link('decision', id, 'why?');
   why.ariaLabel = `why? ${subject}`;
   return make('li', [
@@ -123,7 +123,8 @@ function decisionItem([id, { subject, choice, confidence, status, time_s: time }
       subject,
       choice && [': ', make('b', choice)],
     ], 'summary', { title: `${subject}: ${choice}` }),
-    choice && make('span', percent(confidence), 'aside'),
+    // The confidence of a proposed value is not measured.
+    choice && voters.length > 0 && make('span', percent(confidence), 'aside'),
     why,
   ], '', { 'data-key': subject });
 }

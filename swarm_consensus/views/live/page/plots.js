@@ -2,7 +2,7 @@
 // The dashboard serves plotly.js from the Python package plotly, if that is installed.
 
 import { access } from './api.js';
-import { byId, make, options } from './elements.js';
+import { button, byId, make, options } from './elements.js';
 
 const SAMPLES_MAX = 600;
 const DRAW_MS = 1000;
@@ -11,26 +11,17 @@ const PAUSE_FACTOR = 5;
 // More lines cannot be told apart, so only the busiest robots are drawn.
 const ROBOTS_DRAWN_MAX = 24;
 const HEIGHT = 260;
+// Lines are interrupted where no snapshot came for this long.
+const GAP_MS = 3000;
 
 const samples = [];
-let script = null;
-
-function load() {
-  script = make('script', '', '', { src: '/plotly.js' });
-  // The next snapshot starts another attempt.
-  script.onerror = () => {
-    script.remove();
-    script = null;
-  };
-  document.head.append(script);
-}
 
 // Plotly shows times as they are in UTC; people want those of their clocks.
 function local(ms) {
   return new Date(ms - new Date(ms).getTimezoneOffset() * 60000).toISOString().slice(0, 23);
 }
 
-// What of a picture is drawn later; the rest of it may go.
+// Returns the part of a snapshot that the plots need.
 function sample(picture) {
   const bytes = new Map();
   for (const row of picture.robots) {
@@ -54,7 +45,7 @@ function sample(picture) {
   return { time: local(Date.now()), bytes, subjects };
 }
 
-// Lets choose one of these; `first` is what nobody has chosen another one than yet.
+// Sets the options of a list and returns the chosen one; `first` is the default.
 function offer(select, wanted, first = '') {
   const chosen = select.value;
   options(select, wanted.map((each) => [each, each]));
@@ -77,7 +68,7 @@ function look(robot, style = {}) {
   };
 }
 
-// Names are those that others chose; plotly takes some markup in texts for what it looks like.
+// Plotly interprets some markup in texts, and names come from the network.
 const plain = (text) => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 
 function layout(lines, title, more) {
@@ -166,7 +157,18 @@ export function createPlots() {
     places[0],
   ]);
   const body = make('div', [make('h3', 'Bytes sent, by robot'), places[1], beliefs], '', { hidden: true });
+  // Loading plotly blocks the page, including the stop button, so the user has to ask for it.
+  const load = button('Draw plots', () => {
+    load.disabled = true;
+    const script = make('script', '', '', { src: '/plotly.js' });
+    script.onerror = () => {
+      load.disabled = false;
+      load.textContent = 'plotly did not load: try again';
+    };
+    document.head.append(script);
+  }, '', { hidden: true });
   let swarm = '';
+  let sampledAt = Infinity;
   let dueAt = 0;
   for (const select of choices) select.onchange = () => { dueAt = 0; };
 
@@ -175,15 +177,17 @@ export function createPlots() {
       remark.textContent = 'Plots need plotly where the dashboard runs: pip install plotly';
       return;
     }
-    if (!script) load();
+    load.hidden = Boolean(window.Plotly);
     if (swarm !== picture.swarm) samples.length = 0;
     swarm = picture.swarm;
+    if (performance.now() - sampledAt > GAP_MS) samples.push(sample({ robots: [], subjects: [] }));
+    sampledAt = performance.now();
     samples.push(sample(picture));
-    if (samples.length > SAMPLES_MAX) samples.shift();
+    samples.splice(0, samples.length - SAMPLES_MAX);
     const cut = picture.robots.length > ROBOTS_DRAWN_MAX
       ? `; the ${ROBOTS_DRAWN_MAX} of ${picture.robots.length} robots that send most` : '';
-    remark.textContent = window.Plotly ? `Since this page was opened${cut}.` : 'Loading plotly.';
-    if (!window.Plotly || document.hidden || performance.now() < dueAt) return;
+    remark.textContent = `Traffic and beliefs since this page was opened${cut}.`;
+    if (!window.Plotly || performance.now() < dueAt) return;
     const start = performance.now();
     const sends = samples.at(-1).bytes;
     const robots = picture.robots.map((row) => row.robot)
@@ -198,7 +202,7 @@ export function createPlots() {
   }
 
   return {
-    element: make('section', [make('h2', 'Over time'), remark, body], 'card', { id: 'plots' }),
+    element: make('section', [make('h2', 'Over time'), remark, load, body], 'card', { id: 'plots' }),
     show,
     close: () => places.forEach((place) => window.Plotly?.purge(place)),
   };

@@ -1,9 +1,11 @@
 // The stop button, and the bar that shows the stops in force and the result of the last request.
 
-import { ApiError, access, mayChange, post, watchAccess } from './api.js';
+import { ApiError, access, mayChange, post, watchAccess, whyReadOnly } from './api.js';
 import { byId, chip, update } from './elements.js';
 import { clock, listed } from './format.js';
 import { collection, connected, now, watch } from './store.js';
+
+const NOTE = byId('stop-note').textContent;
 
 // The stops that the user has seen. Only these are released, so a later stop still holds.
 let stops = [];
@@ -13,6 +15,8 @@ let requests = 0;
 
 function draw() {
   const focused = byId('stopping').contains(document.activeElement) && document.activeElement;
+  byId('stop').disabled = access.read_only;
+  update(byId('stop-note'), access.read_only ? `No safety function. ${whyReadOnly()}` : NOTE);
   byId('stopping').hidden = !stops.length && !result;
   update(byId('stops'), stops.length > 0 && `${connected ? 'Stop in force' : 'Last known stop'}: ${listed(stops)}`);
   update(byId('motion'), result && [chip(result.title, result.tone), ` ${result.text}`]);
@@ -73,11 +77,6 @@ export function startStop() {
   byId('stop').onclick = () => send('Stop', {}, describeStop);
   byId('release').onclick = () => send('Release', { stops }, describeRelease);
   byId('dismiss').onclick = () => report(null);
-  const note = byId('stop-note').textContent;
-  watchAccess(() => {
-    byId('stop').disabled = access.read_only;
-    update(byId('stop-note'), access.read_only ? 'No safety function. Needs a dashboard with --token-file.' : note);
-    draw();
-  });
+  watchAccess(draw);
   watch(['swarm', 'connection'], followStops);
 }
