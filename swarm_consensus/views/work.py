@@ -90,7 +90,7 @@ class WorkCopy(ABC, Generic[Line]):
                 # Robots forget their oldest ended tasks without an event.
                 while self._ended_max is not None and len(ended) > self._ended_max:
                     del self._lines[self._name(ended.pop())]
-                self._sorted = (*live, *ended)
+                self._sorted = tuple(live + ended)
             return self._sorted
 
     def _timed(self, line: Line, old: Line | None, now_s: float | None) -> Line:
