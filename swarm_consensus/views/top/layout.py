@@ -14,7 +14,7 @@ HEADER_LINES = 2
 _GAP = 2
 # A column is not cut below this width to make room for the columns after it.
 _WIDTH_KEPT = 20
-_WIDTHS_KEPT = {'finding': 80, 'doing': 40, 'sends': 60, 'reason': 40}
+_WIDTHS_KEPT = {'state': 32, 'finding': 80, 'doing': 40, 'sends': 60, 'reason': 40}
 
 
 def shares(wanted: Sequence[int], available: int) -> list[int]:

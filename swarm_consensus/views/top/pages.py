@@ -13,6 +13,9 @@ from swarm_consensus.views.values import SwarmView
 def _robots(view: SwarmView) -> Listing:
     """Return the robots; those that are not heard or have a problem come first."""
     listing = listings.robots(view)
+    for status, row in zip(view.robots, listing.rows, strict=True):
+        if status.role and not status.heard:
+            row.cells['role'] = f'was {row.cells["role"]}'
     troubled = {
         row.robot
         for row in view.robots
@@ -44,7 +47,7 @@ def _overview(view: SwarmView) -> list[Listing]:
     tasks = listings.tasks(each for each in view.work.tasks if not each.ended)
     missions = listings.missions(each for each in view.work.missions if not each.ended)
     return [
-        _robots(view).showing('robot', 'state', 'doing', 'battery', 'sees', 'role', 'why'),
+        _robots(view).showing('robot', 'state', 'doing', 'battery', 'sees', 'why'),
         listings.findings(view).showing('level', 'finding'),
         _decisions(view),
         replace(tasks, title='active tasks'),
@@ -84,7 +87,7 @@ def robot_page(view: SwarmView, robot: str) -> list[Listing]:
         *_work(view),
         _detectors(view),
         _subjects(view),
-        listings.links(view.link_rows),
+        listings.links(row for row in view.link_rows if row.robot == robot),
     ]
     return [
         replace(each, rows=[row for row in each.rows if robot in row.robots]) for each in tables

@@ -215,6 +215,8 @@ class TopScreen:
         matching = sum(len(each.rows) for each in self._listed())
         if self._filter:
             lines.append(Text(f'{matching} of {self._unfiltered_rows} rows match', 'bold'))
+        elif self._page == 'overview' and all(each.title != 'findings' for each in self._listed()):
+            lines.append(Text('findings: none reported'))
         elif not matching and not lines:
             lines.append(Text(f'{self._page}: none reported'))
         return lines

@@ -78,6 +78,7 @@ def test_the_overview_shows_activities_findings_decisions_and_keys(small: SwarmV
     assert '\nr2 alive working on paint' in text
     assert text.count('r2: the disk is full') == 1
     assert 'target dock' in text and 'paint STARTED r2' in text and 'sweep' not in text
+    assert 'findings: none reported' in Terminal(replace(small, findings=(), alarms=())).press()
     assert '7 findings' in text and 'q quit' in text and 'not shown' not in text
 
 
@@ -130,6 +131,7 @@ def test_the_cursor_stays_on_its_row_when_the_order_changes(small: SwarmView) ->
 
 def test_a_lost_swarm_and_a_stop_are_in_the_first_line_of_every_page(small: SwarmView) -> None:
     robots = tuple(replace(row, heard=False, age_s=4.0) for row in small.robots)
+    assert 'was leader' in Terminal(replace(small, robots=robots)).press('2')
     for key in ('1', '3', 'enter'):
         text = Terminal(replace(small, robots=robots)).press(key)
         assert text.startswith('LOST: no robot of zoo heard for 4 s') and 'leads' not in text
