@@ -9,8 +9,8 @@ import sys
 import time
 
 from swarm_consensus.cli._support.dashboard_flag import add_dashboard_flag, dashboard_command
+from swarm_consensus.cli._support.live_console import live_console
 from swarm_consensus.core.cli.arguments import seconds
-from swarm_consensus.core.cli.printing import live_console
 
 GROUP = 'try'
 

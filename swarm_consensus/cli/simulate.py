@@ -10,8 +10,8 @@ import os
 import sys
 from typing import Any
 
+from swarm_consensus.cli._support.live_console import live_console
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.cli.printing import live_console
 from swarm_consensus.simulation import report as storm_report
 from swarm_consensus.simulation.adversary import arena
 from swarm_consensus.simulation.adversary import report as agreed_report

@@ -16,10 +16,11 @@ from rich.console import Console, Group
 from rich.live import Live
 
 from swarm_consensus.cli._support.keyboard import keyboard
+from swarm_consensus.cli._support.live_console import live_console
 from swarm_consensus.cli.asking import add_file_arguments
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.cli.arguments import seconds
-from swarm_consensus.core.cli.printing import live_console, print_json
+from swarm_consensus.core.cli.printing import print_json
 from swarm_consensus.core.cli.silence import silence_hint
 from swarm_consensus.views.activities import activities
 from swarm_consensus.views.text import NO_ROBOT

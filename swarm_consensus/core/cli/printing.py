@@ -9,10 +9,7 @@ import io
 import json
 import re
 import sys
-from typing import TYPE_CHECKING, Any, TextIO, cast
-
-if TYPE_CHECKING:
-    from rich.console import Console
+from typing import Any, TextIO, cast
 
 # Control characters except bell, tab and newline, and overrides of the writing direction.
 _CONTROLS = re.compile('[\x00-\x06\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]')
@@ -63,18 +60,6 @@ class _EscapingStream:
 def unescaped(stream: TextIO) -> TextIO:
     """Return the stream wrapped by `escaped_output`, for code that writes its own colours."""
     return stream.rich_proxied_file if isinstance(stream, _EscapingStream) else stream
-
-
-def live_console(stream: TextIO) -> Console:
-    """
-    Return a console for rich's `Live` and `Progress`.
-
-    They wrap the standard streams once more, and a default console would then escape its own codes.
-    """
-    # Imported late, since most verbs do not need rich.
-    from rich.console import Console
-
-    return Console(file=unescaped(stream))
 
 
 @contextmanager

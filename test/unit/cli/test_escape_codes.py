@@ -11,8 +11,9 @@ import rich.console
 import rich.live
 
 from swarm_consensus.cli._support.console import Console
+from swarm_consensus.cli._support.live_console import live_console
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.cli.printing import escaped_output, live_console, print_bytes
+from swarm_consensus.core.cli.printing import escaped_output, print_bytes
 
 
 class Terminal(io.StringIO):
