@@ -26,6 +26,7 @@ from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
 
 from swarm_consensus.core.settings.version import package_version
+from swarm_consensus.msg import Belief
 
 WIDTH, HEIGHT, GRAY = 320, 240, 90
 # The model's box is at x 80..240 and y 120..200 of the image.
@@ -70,12 +71,13 @@ def test_the_sheet_shows_a_robot_and_subscribes_to_its_camera_only_while_open(pr
         body = Body(node, 'robot_1')
         camera = probe.publisher(Image, 'image', qos_profile_sensor_data)
         battery, level = probe.publisher(BatteryState, 'battery_state'), BatteryState()
-        image = gray_image()
+        image, beliefs = gray_image(), probe.publisher(Belief, 'belief')
 
         def publish() -> None:
             image.header.stamp = node.get_clock().now().to_msg()
             camera.publish(image)
             battery.publish(level)
+            beliefs.publish(Belief(subject='sign', labels=[EVIL, 'b'], log_likelihood=[0.0, -20.0]))
 
         def shows(*texts: str) -> None:
             probe.wait_for(lambda: all(text in sheet.inner_text() for text in texts))
@@ -108,6 +110,7 @@ def test_the_sheet_shows_a_robot_and_subscribes_to_its_camera_only_while_open(pr
         page.set_viewport_size(PHONE)
         keep_screenshot(page, 'robot_phone')
 
+        shows(f'sign\t{EVIL}\t> 99 %')
         level.percentage = 0.8
         sheet.get_by_label('Camera', exact=True).select_option('image')
         shows('no task is open', '80 %', 'Without boxes')

@@ -91,7 +91,7 @@ function links(robot) {
       percent(each.loss_out),
       percent(each.loss_in),
       each.round_trip_s == null ? '-' : `${(1e3 * each.round_trip_s).toFixed(1)} ms`,
-    ]))),
+    ], each.problem === 'not heard' ? 'stale' : ''))),
     leftOut(robot.links_left_out, 'better link'),
   ]);
 }
