@@ -26,7 +26,7 @@ from bench.dashboard_fleet import OBJECTS, ROBOTS, TASKS
 from bench.radio_hosts import swarm_up
 from bench.rows import row
 
-FLEET_S = 1800.0
+FLEET_S = 300.0
 ROUTES = ('map', 'map/robot/robot_7', 'tasks', 'decisions', 'consensus')
 ROUTE_S = 8.0
 QUIET_ROBOTS = 5
