@@ -29,6 +29,8 @@ from bench.rows import row
 FLEET_S = 300.0
 ROUTES = ('map', 'map/robot/robot_7', 'tasks', 'decisions', 'consensus')
 ROUTE_S = 8.0
+# Identifies the page's main thread in a trace, which has all processes of the browser.
+MARK = 'bench'
 QUIET_ROBOTS = 5
 SETTLE_S, TRAFFIC_S = 8.0, 20.0
 # Resolves in the frame after the one in which the page has drawn the whole first state.
@@ -64,7 +66,7 @@ def speed(address: str) -> list[dict[str, Any]]:
     with browser_page() as page:
         browser = page.context.browser
         for route in ROUTES:
-            browser.start_tracing(page=page, categories=['toplevel', '__metadata'])
+            browser.start_tracing(page=page, categories=['toplevel', 'blink.user_timing'])
             page.goto(f'{address}#/{route}')
             if route == ROUTES[0]:
                 painted_ms, *shown = page.evaluate(PAINTED)
@@ -77,6 +79,7 @@ def speed(address: str) -> list[dict[str, Any]]:
                 found.append(row('100 robots: with all data', painted_ms / 1e3, 's', goal=2.0))
                 _pan_and_zoom(page)
             page.wait_for_timeout(ROUTE_S * 1e3)
+            page.evaluate('(name) => void performance.mark(name)', MARK)
             wall_ms, cpu_ms = _longest_task(json.loads(browser.stop_tracing())['traceEvents'])
             name = f'100 robots: longest task, {route}'
             found.append(row(name, wall_ms, 'ms', goal=100.0, peer='CPU', peer_value=cpu_ms))
@@ -94,11 +97,7 @@ def _pan_and_zoom(page: Any) -> None:
 
 def _longest_task(events: list[dict[str, Any]]) -> tuple[float, float]:
     """Return the longest wall time and the longest CPU time of a main-thread task, in ms."""
-    main = {
-        (each['pid'], each['tid'])
-        for each in events
-        if each['name'] == 'thread_name' and each['args']['name'] == 'CrRendererMain'
-    }
+    main = {(each['pid'], each['tid']) for each in events if each['name'] == MARK}
     tasks = [each for each in events if (each['pid'], each['tid']) in main and 'dur' in each]
     return max(x['dur'] for x in tasks) / 1e3, max(x.get('tdur', 0) for x in tasks) / 1e3
 
