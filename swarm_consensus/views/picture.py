@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from swarm_consensus.core.decisions.belief_health import is_blind
 from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.events import RadioStatus, RobotStatus
+from swarm_consensus.core.runtime.events import Peer, RadioStatus, RobotStatus
 from swarm_consensus.views.decision_log import DecisionLog
 from swarm_consensus.views.findings import alarm_lines, swarm_findings
 from swarm_consensus.views.links import (
@@ -160,9 +160,14 @@ class Picture:
             for name, robot in self._robots.items()
             if robot.findings is not None and now_ns - robot.findings_ns <= self._stale_ns
         }
+        said: dict[str, list[Peer]] = {}
+        for status in heard.values():
+            for peer in status.peers:
+                if peer.state is not None:
+                    said.setdefault(peer.robot, []).append(peer)
         rows = tuple(
             replace(
-                self._row(name, heard, now_ns),
+                self._row(name, heard, said.get(name, ()), now_ns),
                 apart=tuple(apart.get(name, ())),
                 problem=problems.get(name, ''),
                 diagnosed=name in reported,
@@ -207,14 +212,11 @@ class Picture:
     def _statuses(self) -> dict[str, RobotStatus]:
         return {name: robot.status for name, robot in self._robots.items()}
 
-    def _row(self, name: str, heard: Mapping[str, RobotStatus], now_ns: int) -> RobotRow:
+    def _row(
+        self, name: str, heard: Mapping[str, RobotStatus], said: Sequence[Peer], now_ns: int
+    ) -> RobotRow:
+        """Return the row of a robot; `said` has the fresh reports of its peers about it."""
         robot = self._robots.get(name)
-        said = [
-            peer
-            for status in heard.values()
-            for peer in status.peers
-            if peer.robot == name and peer.state is not None
-        ]
         states = [peer.state for peer in said if peer.state is not None]
         here = name in heard
         if here:

@@ -98,7 +98,7 @@ class Dashboard:
         self._settings = settings
         self._context = PanelContext(listener, access, in_process)
         self._context.map_options = settings.map_options
-        # The stop button has its own clients, so other requests cannot delay or break it.
+        # The stop button has its own clients, so slow or large requests cannot delay or break it.
         self._stop_clients = ClientPool()
         self.panels = tuple(kind(self._context) for kind in PANELS)
         self._feed = ViewerFeed(self._context, self.panels, settings.period_s, self._prepare_stop)
@@ -264,7 +264,12 @@ class Dashboard:
         # Only users who may answer can read the assistants' questions.
         await self._context.authorize(request)
         await request_fields(request)
-        questions = await self._context.ask_any(questions_now)
+        # An open page polls this small read. A further client would be a further DDS participant,
+        # to which every robot announces itself once a second.
+        view = self._context.last_view if self._context.watched else None
+        questions = await self._context.ask_in_turn(
+            self._stop_clients, view or await self._context.look(), questions_now
+        )
         shown = ('key', 'index', 'asker', 'tool', 'arguments')
         return json_response(
             {'questions': [{name: getattr(each, name) for name in shown} for each in questions]}
