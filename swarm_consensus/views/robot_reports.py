@@ -7,6 +7,7 @@ of one monotonic clock.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 import math
@@ -23,6 +24,8 @@ WARNINGS_MAX = 20
 CHARACTERS_MAX = 400
 # WorkerState.range has this default, which is no measurement.
 RANGE_UNKNOWN_M = 1e9
+# The pace of a simulated clock is measured over this many stamps, and counts down to this limit.
+STAMPS_KEPT, PACE_MIN = 6, 0.1
 _NUMBER = re.compile(r'(?<![\w.])\d+(?:\.\d+)?')
 
 
@@ -34,6 +37,7 @@ class WarningLine:
     :param node: name of the node, relative to the robot's namespace.
     :param first_age_s: time since it first arrived; `last_age_s` since it last did.
     :param log_only: whether it came only from /rosout, which, unlike diagnostics, is not public.
+    :param ended: whether a later diagnostic status no longer has it.
     """
 
     node: str
@@ -42,6 +46,7 @@ class WarningLine:
     first_age_s: float
     last_age_s: float
     log_only: bool = False
+    ended: bool = False
 
 
 @value
@@ -52,7 +57,7 @@ class RobotDetails:
     :param version: of its package, with the commit; '' if it is not reported.
     :param range_m: how far its battery lets it drive; None if it is not reported.
     :param clock_s: estimated time of its ROS clock; None if it is not known.
-    :param warnings: newest first.
+    :param warnings: newest first, and ended ones last.
     :param warnings_left_out: number of older warnings.
     """
 
@@ -64,14 +69,17 @@ class RobotDetails:
     warnings_left_out: int = 0
 
 
-@value
+@dataclass(slots=True)
 class _Warning:
+    """A warning; `status` names the diagnostic status that has it, and is '' for a log line."""
+
     node: str
     severity: Severity
     text: str
     first_s: float
     last_s: float
-    log_only: bool
+    status: str
+    ended: bool = False
 
 
 @dataclass(slots=True)
@@ -80,7 +88,7 @@ class _Reports:
     The newest reports in one namespace.
 
     :param diagnosed: the fields that come from the diagnostics of nav_worker, at `diagnosed_s`.
-    :param clock: a stamp of the robot, and the time of its arrival.
+    :param stamps: the newest stamps of the robot, each with the time of its arrival.
     """
 
     worker: WorkerDuty = WorkerDuty.NONE
@@ -92,9 +100,36 @@ class _Reports:
     stops: tuple[str, ...] = ()
     hold: str = ''
     version: str = ''
-    clock: tuple[float, float] | None = None
+    stamps: deque[tuple[float, float]] = field(default_factory=lambda: deque(maxlen=STAMPS_KEPT))
     warnings: dict[tuple[str, str], _Warning] = field(default_factory=dict)
     dropped: int = 0
+
+    @property
+    def pace(self) -> float:
+        """Seconds of the robot's clock per real second; a simulation may be slower or faster."""
+        if len(self.stamps) < 2:
+            return 1.0
+        (first_s, first_at_s), (last_s, last_at_s) = self.stamps[0], self.stamps[-1]
+        # Stamps that arrive in a burst, or from a clock that was set back, measure nothing.
+        if last_at_s - first_at_s < 1.0 or last_s <= first_s:
+            return 1.0
+        return max(PACE_MIN, (last_s - first_s) / (last_at_s - first_at_s))
+
+    def is_recent(self, arrival_s: float, now_s: float) -> bool:
+        """Return whether a report that follows the robot's clock is still current."""
+        return (now_s - arrival_s) * min(self.pace, 1.0) <= SILENT_S
+
+    def clock_s(self, now_s: float) -> float | None:
+        """Return the estimated time of the robot's clock."""
+        if not self.stamps or not self.is_recent(self.stamps[-1][1], now_s):
+            return None
+        stamp_s, arrival_s = self.stamps[-1]
+        return stamp_s + (now_s - arrival_s) * self.pace
+
+    def end_warnings(self, status: str) -> None:
+        """Mark the warnings of a diagnostic status as ended; those that last are added again."""
+        for each in self.warnings.values():
+            each.ended |= each.status == status
 
 
 class RobotReports:
@@ -140,10 +175,12 @@ class RobotReports:
     ) -> None:
         """Add the diagnostic status of a consensus_node, given its full name."""
         reports = self._of(node.rpartition('/')[0])
-        reports.version, reports.clock = version[:CHARACTERS_MAX], (stamp_s, now_s)
+        reports.version = version[:CHARACTERS_MAX]
+        reports.stamps.append((stamp_s, now_s))
+        reports.end_warnings(node)
         for each in findings:
             # The node logs the same text, so the two share a line.
-            self.add_warning(node, each.severity, str(each), now_s)
+            self.add_warning(node, each.severity, str(each), now_s, status=node)
 
     def add_status(
         self, name: str, level: int, message: str, values: Mapping[str, str], now_s: float
@@ -151,11 +188,12 @@ class RobotReports:
         """Add any other diagnostic status; its name is `<full name of the node>: <part>`."""
         node, _, part = name.partition(': ')
         node = '/' + node.lstrip('/')
+        reports = self._of(node.rpartition('/')[0])
+        reports.end_warnings(name)
         if level != OK:
             severity = Severity.WARNING if level == WARN else Severity.ERROR
-            self.add_warning(node, severity, message, now_s)
+            self.add_warning(node, severity, message, now_s, status=name)
         if part == 'worker' and 'task' in values:
-            reports = self._of(node.rpartition('/')[0])
             reports.diagnosed_s = now_s
             reports.diagnosed = DutyRow(
                 task=values['task'],
@@ -165,17 +203,21 @@ class RobotReports:
             )
 
     def add_warning(
-        self, node: str, severity: Severity, text: str, now_s: float, logged: bool = False
+        self, node: str, severity: Severity, text: str, now_s: float, status: str = ''
     ) -> None:
-        """Add a warning or an error of a node, given its full name; `logged` if from /rosout."""
+        """
+        Add a warning or an error of a node, given its full name.
+
+        :param status: name of the diagnostic status that has it; '' for a line of /rosout.
+        """
         if len(text) > CHARACTERS_MAX:
             text = f'{text[:CHARACTERS_MAX]} ... ({len(text) - CHARACTERS_MAX} more characters)'
         reports = self._of(node.rpartition('/')[0])
         key = node, _NUMBER.sub('', text)
         before = reports.warnings.pop(key, None)
         first_s = now_s if before is None else before.first_s
-        log_only = logged and (before is None or before.log_only)
-        reports.warnings[key] = _Warning(node, severity, text, first_s, now_s, log_only)
+        status = status or ('' if before is None else before.status)
+        reports.warnings[key] = _Warning(node, severity, text, first_s, now_s, status)
         if len(reports.warnings) > WARNINGS_MAX:
             del reports.warnings[next(iter(reports.warnings))]
             reports.dropped += 1
@@ -187,7 +229,7 @@ class RobotReports:
         reports = self._reports.get(namespace.rstrip('/')) or _Reports()
         diagnosed = now_s - reports.diagnosed_s <= SILENT_S
         worker = reports.worker
-        if worker is not WorkerDuty.NONE and now_s - reports.worker_s > SILENT_S:
+        if worker is not WorkerDuty.NONE and not reports.is_recent(reports.worker_s, now_s):
             worker = WorkerDuty.SILENT
         row = reports.diagnosed if diagnosed else DutyRow()
         return replace(row, worker=worker, stops=reports.stops, hold=reports.hold)
@@ -212,14 +254,13 @@ class RobotReports:
             key=lambda each: -each.last_s,
         )
         # Lasting warnings repeat, so an order by their last arrival would change all the time.
-        shown = sorted(warnings[:WARNINGS_MAX], key=lambda each: -each.first_s)
+        shown = sorted(warnings[:WARNINGS_MAX], key=lambda each: (each.ended, -each.first_s))
         reports = self._reports.get(namespace.rstrip('/')) or _Reports()
-        clock = reports.clock
         return RobotDetails(
             version=reports.version,
-            range_m=reports.range_m if now_s - reports.worker_s <= SILENT_S else None,
+            range_m=reports.range_m if reports.is_recent(reports.worker_s, now_s) else None,
             capabilities=reports.capabilities,
-            clock_s=clock[0] + now_s - clock[1] if clock and now_s - clock[1] <= SILENT_S else None,
+            clock_s=reports.clock_s(now_s),
             warnings=tuple(
                 WarningLine(
                     each.node.removeprefix(own),
@@ -227,7 +268,8 @@ class RobotReports:
                     each.text,
                     now_s - each.first_s,
                     now_s - each.last_s,
-                    each.log_only,
+                    not each.status,
+                    each.ended,
                 )
                 for each in shown
             ),

@@ -23,8 +23,8 @@ def draw(pixels: Pixels, boxes: Boxes, labels: Sequence[str]) -> NDArray[np.uint
     """Return an image with boxes, labels and scores, as RGB [height, width, 3]."""
     image = Image.fromarray(as_rgb(pixels))
     pen = ImageDraw.Draw(image)
-    line = max(1, round(min(image.size) / 200))
-    font = ImageFont.load_default(max(10, min(image.size) // 36))
+    line = max(1, round(min(image.size) / 140))
+    font = ImageFont.load_default(max(14, min(image.size) // 28))
     # Draw the best box last, on top of the others.
     for corners, score, number in reversed(
         list(zip(boxes.corners.tolist(), boxes.scores, boxes.classes, strict=True))
@@ -36,7 +36,8 @@ def draw(pixels: Pixels, boxes: Boxes, labels: Sequence[str]) -> NDArray[np.uint
         caption = f'{labels[number]} {score:.2f}'
         frame = pen.textbbox((left + line, top + line), caption, font)
         pen.rectangle(frame, color)
-        pen.text((left + line, top + line), caption, (0, 0, 0), font)
+        is_light = 0.299 * red + 0.587 * green + 0.114 * blue > 0.5  # luma of ITU-R BT.601
+        pen.text((left + line, top + line), caption, 'black' if is_light else 'white', font)
     return np.asarray(image)
 
 

@@ -50,4 +50,4 @@ def report_log(reports: RobotReports, message: Log, now_s: float) -> None:
         severity = Severity.WARNING if message.level < LoggingSeverity.ERROR else Severity.ERROR
         # A logger is named after its node, with dots for slashes.
         node = '/' + message.name.replace('.', '/')
-        reports.add_warning(node, severity, message.msg, now_s, logged=True)
+        reports.add_warning(node, severity, message.msg, now_s)

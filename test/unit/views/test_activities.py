@@ -109,9 +109,9 @@ def test_warnings_belong_to_one_robot_and_repetitions_share_a_line() -> None:
     reports, namespaces = RobotReports(), ['/r1', '/r10', '/r1/arm']
     for second in range(3):
         reports.add_status('r1/eye: detection', ERROR, f'no frame for {second} s', {}, second)
-    reports.add_warning('/r1/costmap/costmap', Severity.WARNING, 'slow', 3.0, logged=True)
+    reports.add_warning('/r1/costmap/costmap', Severity.WARNING, 'slow', 3.0)
     reports.add_consensus('/r1/consensus_node', '', [Finding('c', 'full', 'delete')], 0.0, 4.0)
-    reports.add_warning('/r1/consensus_node', Severity.WARNING, 'full: delete', 4.0, logged=True)
+    reports.add_warning('/r1/consensus_node', Severity.WARNING, 'full: delete', 4.0)
     for other in ('/r10/node', '/r1/arm/node', '/node'):
         reports.add_warning(other, Severity.ERROR, 'of another robot', 4.0)
     found = reports.details('/r1', namespaces, 10.0).warnings
@@ -133,3 +133,25 @@ def test_warnings_are_bounded_and_say_what_is_left_out() -> None:
     for number in range(NAMESPACES_MAX):
         reports.add_warning(f'/other{number}/node', Severity.WARNING, 'text', 100.0)
     assert not reports.details('/r1', ['/r1'], 100.0).warnings
+
+
+def test_a_warning_ends_only_with_a_later_status_that_lacks_it() -> None:
+    reports, node = RobotReports(), '/r1/consensus_node'
+    reports.add_consensus(node, '', [Finding('a', 'no quorum'), Finding('b', 'full')], 0.0, 0.0)
+    reports.add_warning(node, Severity.WARNING, 'logged', 0.0)
+    reports.add_status('/r1/eye: detection', WARN, 'slow', {}, 0.0)
+    reports.add_status('/r1/eye: places', WARN, 'no depth', {}, 0.0)
+    reports.add_consensus(node, '', [Finding('b', 'full')], 1.0, 1.0)
+    reports.add_status('/r1/eye: detection', OK, 'fine', {}, 1.0)
+    found = reports.details('/r1', ['/r1'], 60.0).warnings
+    assert (len(found), {each.text for each in found if each.ended}) == (5, {'no quorum', 'slow'})
+
+
+def test_a_slow_simulation_slows_the_clock_and_the_timeout_of_the_worker() -> None:
+    reports = RobotReports()
+    for second in range(3):
+        reports.add_consensus('/r1/consensus_node', '', (), second, 5.0 * second)
+    reports.add_worker('/r1', WorkerDuty.ON, 1e9, [], 10.0)
+    assert reports.details('/r1', ['/r1'], 20.0).clock_s == pytest.approx(4.0)
+    assert reports.duty('/r1', 20.0).worker is WorkerDuty.ON
+    assert reports.duty('/r1', 40.0).worker is WorkerDuty.SILENT

@@ -106,8 +106,8 @@ function warnings({ details, private_warnings: hidden, in_process: inProcess }) 
   return section('Recent warnings', [
     details.warnings.length
       ? make('ul', details.warnings.map((each) => make('li', [
-        chip(each.severity, severityTone(each.severity)), ' ', muted(`${each.node}, ${when(each)}`),
-        make('div', each.text),
+        each.ended ? chip('no longer reported') : chip(each.severity, severityTone(each.severity)), ' ', muted(`${each.node}, ${when(each)}`),
+        make('div', each.text, each.ended ? 'muted' : ''),
       ])), 'robot-warnings')
       : !hidden && note('None has arrived since the dashboard started.'),
     hidden > 0 && note(`Shown only with the token: ${counted(hidden, 'line')} of its logs.`),
