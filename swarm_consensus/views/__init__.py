@@ -1,7 +1,7 @@
 """
-Human-readable snapshots of a swarm, built from the robots' reports and rendered as text.
+Human-readable snapshots of a swarm, built from the robots' reports.
 
-Except in `live/`, values go in and out; there is no ROS, clock, thread or file. All input comes
-from other processes, so it is bounded and never assumed to be consistent; contradictions are
-displayed as such.
+`live/` receives the reports from ROS, `console/` serves them to a browser, and `top/` shows them in
+a terminal. All input comes from other processes, so it is bounded and never assumed to be
+consistent; contradictions are displayed as such.
 """
