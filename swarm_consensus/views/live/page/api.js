@@ -2,8 +2,6 @@
 
 import { collection } from './store.js';
 
-import { collection } from './store.js';
-
 const TIMEOUT_MS = 30_000;
 
 export class ApiError extends Error {
