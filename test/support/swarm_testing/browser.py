@@ -58,7 +58,11 @@ def browser_page() -> Iterator[Any]:
 
             page.on('console', hear)
             page.on('dialog', lambda dialog: (wrong.append(dialog.message), dialog.dismiss()))
-            yield page
+            try:
+                yield page
+            except Exception as error:
+                error.add_note(f'script errors of the page: {wrong}')
+                raise
             assert not wrong, wrong
             # The style sheet is blocked once when the script loads, not once per plot.
             assert len(refused) <= 1, refused

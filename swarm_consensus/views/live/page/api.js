@@ -33,9 +33,8 @@ export const mayChange = () => !access.read_only && access.token !== '';
 /** Return what the user must do before changes are possible, or ''. */
 export function whyReadOnly() {
   if (collection('swarm').get('')?.in_process) {
-    return 'Read only: run the simulation with --ros or --gazebo to make changes.';
+    return 'Changes need a simulation with --ros or --gazebo.';
   }
-  if (collection('swarm').get('')?.in_process) return 'This simulation takes no requests.';
   if (access.read_only) return 'Changes need a dashboard with --token-file.';
   return access.token ? '' : 'Enter the token at the top of the page to make changes.';
 }

@@ -1,6 +1,12 @@
 // Numbers and times as text. A missing value becomes '-', never 0.
 
-export const percent = (share) => (share == null ? '-' : `${(100 * share).toFixed(0)} %`);
+export function percent(share) {
+  if (share == null) return '-';
+  // Rounding must not turn "almost" into "certainly".
+  const whole = Math.round(100 * share);
+  if (whole === 100 && share < 1) return '>99 %';
+  return whole === 0 && share > 0 ? '<1 %' : `${whole} %`;
+}
 
 export function rate(bytesPerSecond) {
   if (bytesPerSecond >= 1e6) return `${(bytesPerSecond / 1e6).toFixed(1)} MB/s`;
@@ -19,8 +25,14 @@ export function duration(seconds) {
 // Creating a formatter is slow, and `toLocaleTimeString` creates one for each call.
 const TIME = new Intl.DateTimeFormat([], { timeStyle: 'medium', hourCycle: 'h23' });
 
-/** Return the local time of day of a Unix time in seconds. */
-export const clock = (seconds) => (seconds == null ? '-' : TIME.format(1e3 * seconds));
+// Under simulated time, a robot's clock begins at 0.
+const SIMULATED_BELOW_S = 1e8;
+
+/** Return the local time of day of a Unix time in seconds, or the age of a simulation. */
+export function clock(seconds) {
+  if (seconds == null) return '-';
+  return seconds < SIMULATED_BELOW_S ? `sim ${duration(seconds)}` : TIME.format(1e3 * seconds);
+}
 
 export const counted = (count, noun) => `${count} ${noun}${count === 1 ? '' : 's'}`;
 

@@ -120,7 +120,7 @@ function decisionItem([id, { subject, choice, confidence, status, voters, time_s
     make('span', clock(time), 'aside'),
     make('span', [
       status !== 'DECIDED' && [chip(status.toLowerCase().replaceAll('_', ' '), 'warn'), ' '],
-      subject,
+      subject.replace(/^object\/(?=object_)/, ''),
       choice && [': ', make('b', choice)],
     ], 'summary', { title: `${subject}: ${choice}` }),
     // The confidence of a proposed value is not measured.

@@ -62,9 +62,9 @@ function show({ questions }) {
   badge('questions', waiting.size, 'busy');
 }
 
+// The message is visible only beside questions, because most swarms have no assistant.
 function showProblem(error) {
-  byId('asked').hidden = false;
-  byId('asked-problem').textContent = `Whether an assistant waits is unknown: ${error.message}`;
+  byId('asked-problem').textContent = `These questions may be out of date: ${error.message}`;
 }
 
 function load() {
