@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from array import array
 from dataclasses import replace
+import io
 from itertools import combinations
 import math
 from typing import Any
@@ -11,6 +12,7 @@ from typing import Any
 from geometry_msgs.msg import PoseStamped, PoseWithCovarianceStamped
 from nav_msgs.msg import OccupancyGrid, Odometry, Path
 import numpy as np
+from PIL import Image
 import pytest
 from swarm_testing.browser import PHONE, assert_accessible, console_page, keep_screenshot
 from swarm_testing.dashboard import EVIL, Served
@@ -35,7 +37,6 @@ RECORD_LABELS = """() => {
   };
   window.labels = [];
 }"""
-OPACITY = "(canvas, [x, y]) => canvas.getContext('2d').getImageData(x, y, 1, 1).data[3]"
 
 
 def grid(frame: str = 'map') -> OccupancyGrid:
@@ -114,8 +115,11 @@ def test_the_map_shows_floor_plan_robots_and_objects_where_they_are(swarm, proce
                 'y': box['height'] / 2 - (y - 4) * scale,
             }
 
-        def opacity(x: float, y: float) -> int:
-            return canvas.evaluate(OPACITY, list(pixel(x, y).values()))
+        def is_dark(*places: tuple[float, float]) -> list[bool]:
+            image = Image.open(io.BytesIO(canvas.screenshot())).convert('L')
+            return [
+                image.getpixel(tuple(map(round, pixel(*each).values()))) < 128 for each in places
+            ]
 
         page.click('.map-tools >> text=List')
         shows(
@@ -130,9 +134,9 @@ def test_the_map_shows_floor_plan_robots_and_objects_where_they_are(swarm, proce
         shows('.map-legend', 'Planned route', '95 % region')
         assert_accessible(page)
         page.click('.map-tools >> text=List')
-        probe.wait_for(
-            lambda: (opacity(9.3, 0.3), opacity(0.7, 0.3), opacity(3.3, 2)) == (255, 0, 255)
-        )
+        # The block, the opposite corners of the room, and the route.
+        places = (9.3, 0.3), (0.7, 0.3), (9.3, 7.7), (3.3, 2.0)
+        probe.wait_for(lambda: is_dark(*places) == [True, False, False, True])
         # Odometry of another frame is not received for long.
         probe.wait_for(lambda: repeated[3][0].get_subscription_count() == 0)
 
@@ -143,7 +147,7 @@ def test_the_map_shows_floor_plan_robots_and_objects_where_they_are(swarm, proce
         for one, other in combinations(labels, 2):
             apart = any(one[n + 2] <= other[n] or other[n + 2] <= one[n] for n in (1, 2))
             assert apart, (one, other)
-        shows('.map-crowd', 'more labels')
+        shows('.map-crowd', 'labels hidden')
         keep_screenshot(page, 'map')
 
         canvas.click(position=pixel(1.0, 7.0))
@@ -161,14 +165,14 @@ def test_the_map_shows_floor_plan_robots_and_objects_where_they_are(swarm, proce
         shows('.map-offer', 'x 3.0 m, y 7.0 m')
         page.keyboard.press('Escape')
         canvas.press('0')
-        probe.wait_for(lambda: opacity(9.3, 0.3) == 255)
+        probe.wait_for(lambda: is_dark((8.2, 0.8), (7.8, 0.8)) == [True, False])
         canvas.click(position=pixel(8.0, 6.0))
         page.wait_for_url('**/map/object/object_0')
         shows('.map-offer', 'Add a task at this object')
         page.goto(f'{served.url}/#/map')
 
         page.set_viewport_size(PHONE)
-        probe.wait_for(lambda: opacity(9.3, 0.3) == 255)
+        probe.wait_for(lambda: is_dark((8.2, 0.8), (7.8, 0.8)) == [True, False])
         keep_screenshot(page, 'map-phone')
         canvas.click(position=pixel(7.0, 3.0))
         page.wait_for_url('**/map/robot/robot_2')

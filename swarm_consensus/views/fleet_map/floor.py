@@ -16,7 +16,7 @@ from swarm_consensus.core.geometry.occupancy import FREE, OCCUPIED, Rectangle, g
 
 # Larger grids are reduced, so that drawing stays fast.
 SIDE_MAX = 2048
-# Opacity of unknown cells; map_paint.js uses the same one around the plan.
+# Opacity of unknown cells; map.css uses the same one around the plan.
 UNKNOWN_ALPHA = 26
 
 # The opacity of each cell value, indexed by its byte.

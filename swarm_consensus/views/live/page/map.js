@@ -1,6 +1,6 @@
 // The map: the floor plan with robots, routes, tasks, objects and radio links.
 
-import { ApiError, mayChange, request, whyReadOnly } from './api.js';
+import { mayChange, whyReadOnly } from './api.js';
 import { button, make, update } from './elements.js';
 import { counted } from './format.js';
 import { coordinates, legendEntries, sceneTables, stylesOf, unplacedNote } from './map_legend.js';
@@ -39,7 +39,6 @@ class MapView {
   #notes = [];
   #painted = [];
   #floor = null;
-  #floorId = null;
   #floorProblem = '';
   // The view follows these bounds until the user moves it. They only grow, so that it stays calm.
   #bounds = null;
@@ -113,7 +112,10 @@ class MapView {
     const legends = toggle('Legend', isWide, (on) => {
       parts.legend.hidden = !on;
     });
+    const image = make('img', '', '', { alt: '' });
     const parts = {
+      image,
+      plan: make('div', image, 'map-floor', { hidden: true }),
       canvas: make('canvas', '', 'map-canvas', { tabindex: 0, role: 'application' }),
       tools: make('div', [
         button('+', zoom(ZOOM_STEP), '', { 'aria-label': 'Zoom in' }),
@@ -130,7 +132,7 @@ class MapView {
     };
     const { canvas, tools, scale, crowd, offer, empty, list, legend, notes } = parts;
     const keys = [make('div', '', 'map-cross'), make('p', KEYS, 'map-keys', { 'aria-hidden': 'true' })];
-    parts.stage = make('div', [canvas, keys, empty, offer, tools, scale, crowd], 'map-stage');
+    parts.stage = make('div', [parts.plan, canvas, keys, empty, offer, tools, scale, crowd], 'map-stage');
     parts.stage.onkeydown = (event) => {
       if (event.key !== 'Escape' || !this.#offered) return;
       event.preventDefault();
@@ -141,25 +143,34 @@ class MapView {
     this.#parts = parts;
   }
 
-  async #loadFloor() {
-    const item = collection('floor').get('');
-    if (item?.id === this.#floorId) return;
-    this.#floorId = item?.id;
-    let [floor, problem] = [null, ''];
-    try {
-      if (item) floor = { ...item, image: await createImageBitmap(await (await request('/api/floor.png')).blob()) };
-    } catch (error) {
-      if (!(error instanceof ApiError)) throw error;
-      problem = `The floor plan did not load: ${error.message}.`;
-    }
-    if (item?.id !== this.#floorId) return;
+  #loadFloor() {
+    const floor = collection('floor').get('') ?? null;
     // After a failure, the next connection tries again.
-    if (problem) this.#floorId = null;
-    this.#floor?.image.close();
-    [this.#floor, this.#floorProblem, this.#bounds] = [floor, problem, null];
-    this.#grow();
-    this.#describe();
-    this.#redraw();
+    if (floor?.id === this.#floor?.id && !this.#floorProblem) return;
+    const { plan, image, stage } = this.#parts;
+    [this.#floor, this.#bounds] = [floor, null];
+    const show = (isLoaded) => {
+      plan.hidden = !isLoaded;
+      stage.classList.toggle('map-has-floor', isLoaded);
+      this.#floorProblem = floor && !isLoaded ? 'The floor plan is not loaded.' : '';
+      this.#grow();
+      this.#describe();
+      this.#redraw();
+    };
+    image.onload = () => show(floor !== null);
+    image.onerror = () => show(false);
+    if (floor) image.src = `/api/floor.png?id=${floor.id}`;
+    else show(false);
+  }
+
+  // The plan is an image below the canvas, so that the browser scales it off the main thread.
+  #placeFloor() {
+    const { plan, image } = this.#parts;
+    const { x, y, yaw, width } = this.#floor;
+    const [left, top] = this.#view.toScreen(x, y);
+    const scale = (width * this.#view.scale) / image.naturalWidth;
+    plan.style.transform = `translate(${left}px, ${top}px) rotate(${-yaw}rad) scale(${scale}) translateY(-100%)`;
+    image.classList.toggle('map-enlarged', scale * devicePixelRatio >= 1);
   }
 
   #grow() {
@@ -265,8 +276,8 @@ class MapView {
     update(scale, metres >= 1000 ? `${metres / 1000} km` : `${Number(metres.toPrecision(1))} m`);
     scale.style.width = `${metres * view.scale}px`;
     scale.hidden = !this.#bounds;
-    const { items, hidden } = paint(prepare(canvas, view.width, view.height), this.#theme, view, this.#scene, {
-      floor: this.#floor,
+    if (!this.#parts.plan.hidden) this.#placeFloor();
+    const { items, hiddenTasks, hiddenLinks } = paint(prepare(canvas, view.width, view.height), this.#theme, view, this.#scene, {
       showsLinks: this.#showsLinks,
       emphasized: [selected(), this.#hovered].filter(Boolean),
       covered: [tools, scale, crowd].map((each) => (
@@ -274,9 +285,9 @@ class MapView {
     });
     this.#painted = items;
     const unlabelled = items.filter(({ label }) => !label).length;
-    const missing = [unlabelled && counted(unlabelled, 'more label'), hidden && counted(hidden, 'more open task')];
-    crowd.hidden = !unlabelled && !hidden;
-    update(crowd, `Zoom in for ${missing.filter(Boolean).join(' and ')}`);
+    const missing = [[unlabelled, 'label'], [hiddenTasks, 'open task'], [hiddenLinks, 'link']].filter(([count]) => count);
+    crowd.hidden = !missing.length;
+    update(crowd, `${missing.map((each) => counted(...each)).join(', ')} hidden: zoom in or point at a symbol`);
     if (this.#offered) this.#placeOffer();
   }
 }

@@ -19,11 +19,7 @@ export function stylesOf({ robots, tasks, objects, lines }) {
 
 export function legendEntries(theme, styles) {
   const [width, height] = SWATCH;
-  const symbol = (style) => (pen) => {
-    const scale = Math.min(1, 8 / SYMBOLS[style].radius);
-    pen.scale(scale, scale);
-    drawSymbol(pen, theme, style, [width / 2 / scale, height / 2 / scale]);
-  };
+  const symbol = (style) => (pen) => drawSymbol(pen, theme, style, [width / 2, height / 2], Math.min(1, 8 / SYMBOLS[style].radius));
   const line = (style) => (pen) => drawLine(pen, theme, style, [[0, height / 2], [width, height / 2]]);
   return [
     ...Object.entries(SYMBOLS).map(([style, { title }]) => [style, title, symbol(style)]),

@@ -3,12 +3,14 @@
 import { LabelSpace } from './map_labels.js';
 import { SYMBOLS, TURN, drawEllipse, drawLine, drawSymbol } from './map_symbols.js';
 
-// Opacity of unknown space; views/fleet_map/floor.py uses the same one.
-const UNKNOWN_ALPHA = 26 / 255;
 const GRID_PX = 110;
 // Limits for the time that a frame takes. Zooming in shows the rest.
-const LABELS_MAX = 400;
-const OPEN_TASKS_MAX = 1500;
+const LABELS_MAX = 250;
+const OPEN_TASKS_MAX = 600;
+// With more links than this, only poor ones and those of an emphasized robot are drawn.
+const LINKS_MAX = 60;
+// Symbols shrink if they have less than this area each, in square pixels.
+const CROWDED_AREA = 2500;
 // With more robots in view than this, their labels have only the name.
 const NOTES_MAX = 15;
 // With more open tasks in view than this, their names would only be noise.
@@ -18,28 +20,6 @@ const TEXT_MAX = 28;
 const LABEL_ORDER = ['troubled', 'stale', 'held', 'working', 'idle', 'decided', 'undecided', 'taken', 'open'];
 
 export const isSame = (one, other) => one?.kind === other?.kind && one?.id === other?.id;
-
-/** The image is a mask, so that the walls get the colour of the theme. The canvas must be empty. */
-function paintFloor(pen, theme, view, { image, x, y, yaw, width, height }) {
-  pen.save();
-  pen.globalAlpha = UNKNOWN_ALPHA;
-  pen.fillRect(0, 0, view.width, view.height);
-  pen.globalAlpha = 1;
-  pen.save();
-  pen.translate(...view.toScreen(x, y));
-  pen.rotate(-yaw);
-  const box = [0, -height * view.scale, width * view.scale, height * view.scale];
-  // Enlarged cells keep their edges; when they are reduced, thin walls must not vanish.
-  pen.imageSmoothingEnabled = box[2] * devicePixelRatio < image.width;
-  pen.imageSmoothingQuality = 'medium';
-  pen.clearRect(...box);
-  pen.drawImage(image, ...box);
-  pen.restore();
-  pen.globalCompositeOperation = 'source-in';
-  pen.fillStyle = theme['map-wall'];
-  pen.fillRect(0, 0, view.width, view.height);
-  pen.restore();
-}
 
 function paintGrid(pen, theme, view) {
   const step = view.roundLength(GRID_PX) * view.scale;
@@ -132,25 +112,29 @@ function paintLabels(pen, theme, view, items, { emphasized, covered }) {
 
 /**
  * Paint a scene. `emphasized` are the {kind, id} that get a ring; `covered` are boxes without labels.
- * Returns the painted {mark, at, radius, label} from bottom to top, and the number of marks left out.
+ * Returns the painted {mark, at, radius, label} from bottom to top, and how many were left out.
  */
-export function paint(pen, theme, view, scene, { floor, showsLinks, emphasized, covered }) {
-  if (floor) paintFloor(pen, theme, view, floor);
+export function paint(pen, theme, view, scene, { showsLinks, emphasized, covered }) {
   paintGrid(pen, theme, view);
-  const visible = (marks) => marks
-    .map((mark) => ({ mark, at: view.toScreen(mark.x, mark.y), radius: SYMBOLS[mark.style].radius + (mark.yaw == null ? 0 : 5) }))
-    .filter(({ at, radius }) => view.contains(at, radius));
+  const visible = (marks) => marks.map((mark) => ({ mark, at: view.toScreen(mark.x, mark.y) }))
+    .filter(({ at }) => view.contains(at, SYMBOLS.idle.radius));
   const [tasks, objects, robots] = [scene.tasks, scene.objects, scene.robots].map(visible);
   const open = tasks.filter(({ mark }) => mark.style === 'open');
   const drawn = thinned(open);
   const items = [...drawn, ...tasks.filter(({ mark }) => mark.style !== 'open'), ...objects, ...robots];
+  const size = items.length * CROWDED_AREA > view.width * view.height ? 0.65 : 1;
+  for (const item of items) item.radius = size * (SYMBOLS[item.mark.style].radius + (item.mark.yaw == null ? 0 : 5));
+  const links = showsLinks ? scene.lines.filter(({ ends }) => ends) : [];
+  const matters = ({ style, ends }) => ['weak', 'one_way'].includes(style)
+    || emphasized.some(({ kind, id }) => kind === 'robot' && ends.includes(id));
+  const drawnLinks = links.length > LINKS_MAX ? links.filter(matters) : links;
 
   for (const item of objects) paintObjectDetails(pen, theme, view, item);
-  for (const { style, points, ends } of scene.lines) {
-    if (showsLinks || !ends) drawLine(pen, theme, style, points.map((point) => view.toScreen(...point)));
+  for (const { style, points } of [...drawnLinks, ...scene.lines.filter(({ ends }) => !ends)]) {
+    drawLine(pen, theme, style, points.map((point) => view.toScreen(...point)));
   }
   for (const { mark, at, radius } of items) {
-    drawSymbol(pen, theme, mark.style, at, mark.yaw);
+    drawSymbol(pen, theme, mark.style, at, size, mark.yaw);
     if (!emphasized.some((each) => isSame(each, mark))) continue;
     pen.beginPath();
     pen.arc(...at, radius + 3, 0, TURN);
@@ -158,5 +142,5 @@ export function paint(pen, theme, view, scene, { floor, showsLinks, emphasized, 
     pen.stroke();
   }
   paintLabels(pen, theme, view, items, { emphasized, covered });
-  return { items, hidden: open.length - drawn.length };
+  return { items, hiddenTasks: open.length - drawn.length, hiddenLinks: links.length - drawnLinks.length };
 }

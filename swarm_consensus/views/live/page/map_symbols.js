@@ -1,7 +1,7 @@
 // The symbols and lines of the map; the legend draws the same ones. No two differ by colour alone.
 
 export const TURN = 2 * Math.PI;
-const COLORS = ['card', 'line', 'edge', 'ink', 'faint', 'blue', 'good', 'warn', 'bad', 'map-wall', 'map-object'];
+const COLORS = ['card', 'line', 'edge', 'ink', 'faint', 'blue', 'good', 'warn', 'bad', 'map-object'];
 
 export function readTheme(element) {
   const style = getComputedStyle(element);
@@ -48,8 +48,9 @@ function drawSign(pen, theme, sign, [x, y], color) {
 }
 
 /** Draw a symbol. A robot gets a tip only if its heading `yaw` is known. */
-export function drawSymbol(pen, theme, style, [x, y], yaw = null) {
-  const { radius, color, filled, diamond, dash = [], sign } = SYMBOLS[style];
+export function drawSymbol(pen, theme, style, [x, y], size, yaw = null) {
+  const radius = size * SYMBOLS[style].radius;
+  const { color, filled, diamond, dash = [], sign } = SYMBOLS[style];
   pen.beginPath();
   if (diamond) {
     for (const [right, down] of [[1, 0], [0, 1], [-1, 0], [0, -1]]) pen.lineTo(x + right * radius, y + down * radius);
