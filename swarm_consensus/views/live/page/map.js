@@ -284,7 +284,7 @@ class MapView {
         { left: each.offsetLeft, top: each.offsetTop, width: each.offsetWidth, height: each.offsetHeight })),
     });
     this.#painted = items;
-    const unlabelled = items.filter(({ label }) => !label).length;
+    const unlabelled = items.filter(({ label, namedByRobot }) => !label && !namedByRobot).length;
     const missing = [[unlabelled, 'label'], [hiddenTasks, 'open task'], [hiddenLinks, 'link']].filter(([count]) => count);
     crowd.hidden = !missing.length;
     update(crowd, `${missing.map((each) => counted(...each)).join(', ')} hidden: zoom in or point at a symbol`);

@@ -67,7 +67,7 @@ function paintLabel(pen, theme, space, item, withNote) {
   const color = { robot: 'ink', object: 'map-object' }[mark.kind] ?? SYMBOLS[mark.style].color;
   const lines = [[shortened(mark.text), `${isRobot ? 700 : 400} 12px ${theme.font}`, color]];
   if (withNote && mark.note) lines.push([shortened(mark.note), `400 11px ${theme.font}`, 'faint']);
-  const width = 8 + Math.max(...lines.map(([text, font]) => Object.assign(pen, { font }).measureText(text).width));
+  const width = 4 + Math.max(...lines.map(([text, font]) => Object.assign(pen, { font }).measureText(text).width));
   const height = lines.length * LINE_PX + 2;
   // A larger symbol may be at the same place, such as the task at an object.
   item.label = space.place(at, radius, width, height) ?? space.place(at, radius + 7, width, height);
@@ -76,14 +76,15 @@ function paintLabel(pen, theme, space, item, withNote) {
     return;
   }
   const { left, top } = item.label;
-  Object.assign(pen, { globalAlpha: 0.85, fillStyle: theme.card, textAlign: 'left', textBaseline: 'middle' });
-  pen.beginPath();
-  pen.roundRect(left, top, width, height, 4);
-  pen.fill();
-  pen.globalAlpha = 1;
+  item.showsNote = lines.length > 1;
+  // A halo keeps the text readable on walls and lines.
+  Object.assign(pen, { strokeStyle: theme.card, lineWidth: 3, textAlign: 'left', textBaseline: 'middle' });
+  pen.setLineDash([]);
   lines.forEach(([text, font, name], number) => {
+    const start = [left + 2, top + 1.5 + (number + 0.5) * LINE_PX];
     Object.assign(pen, { font, fillStyle: theme[name] });
-    pen.fillText(text, left + 4, top + 1.5 + (number + 0.5) * LINE_PX);
+    pen.strokeText(text, ...start);
+    pen.fillText(text, ...start);
   });
 }
 
@@ -105,8 +106,10 @@ function paintLabels(pen, theme, view, items, { emphasized, covered }) {
   items.forEach(block);
   const isOpen = ({ mark }) => mark.style === 'open';
   const namesOpen = items.filter(isOpen).length <= OPEN_NAMES_MAX;
-  for (const item of labelled) {
-    if (!isFirst(item) && (namesOpen || !isOpen(item))) paintLabel(pen, theme, space, item, false);
+  const named = new Set(robots.filter(({ showsNote }) => showsNote).map(({ mark }) => mark.note));
+  for (const item of labelled.filter((each) => !isFirst(each))) {
+    item.namedByRobot = item.mark.style === 'taken' && named.has(item.mark.id);
+    if (!item.namedByRobot && (namesOpen || !isOpen(item))) paintLabel(pen, theme, space, item, false);
   }
 }
 
