@@ -109,7 +109,7 @@ def test_the_map_shows_floor_plan_robots_and_objects_where_they_are(swarm, proce
 
         def pixel(x: float, y: float) -> dict[str, float]:
             box = canvas.bounding_box()
-            scale = min((box['width'] - 32) / 10, (box['height'] - 88) / 8)
+            scale = min((box['width'] - 20) / 10, (box['height'] - 88) / 8)
             return {
                 'x': box['width'] / 2 + (x - 5) * scale,
                 'y': box['height'] / 2 - (y - 4) * scale,

@@ -5,7 +5,7 @@ const SCALE_MIN = 1e-3;
 const SCALE_MAX = 2000;
 const SPAN_MIN_M = 4;
 // The margins of a fitted map leave room for the buttons and the scale.
-const MARGIN_PX = { across: 16, up: 44 };
+const MARGIN_PX = { across: 10, up: 44 };
 // A pointer that moves less than this clicks.
 const DRAG_PX = 5;
 const KEY_PAN_PX = 40;
