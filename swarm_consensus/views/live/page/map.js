@@ -17,7 +17,7 @@ const EMPTY = 'Nothing has a position yet. Robots appear here when they take tas
   + 'amcl_pose, pose, localization_pose or odom in the frame of the map.';
 const SCALE_PX = 110;
 const REACH_PX = 5;
-const NARROW_PX = 700;
+const WIDE = matchMedia('(min-width: 701px)');
 
 function toggle(text, isOn, onChange) {
   const made = button(text, () => {
@@ -108,10 +108,13 @@ class MapView {
       parts.list.hidden = !on;
       this.#describe();
     });
-    const isWide = window.innerWidth > NARROW_PX;
-    const legends = toggle('Legend', isWide, (on) => {
+    const legends = toggle('Legend', WIDE.matches, (on) => {
       parts.legend.hidden = !on;
     });
+    WIDE.addEventListener('change', () => {
+      legends.ariaPressed = WIDE.matches;
+      parts.legend.hidden = !WIDE.matches;
+    }, { signal: this.#closed.signal });
     const image = make('img', '', '', { alt: '' });
     const parts = {
       image,
@@ -123,11 +126,11 @@ class MapView {
         button('Fit', () => this.#fit()), links, legends, lists,
       ], 'map-tools'),
       scale: make('div', '', 'map-scale'),
-      crowd: make('div', '', 'map-crowd', { hidden: true }),
+      crowd: make('div', '', 'map-crowd', { hidden: true, title: 'Zoom in, or point at a symbol' }),
       offer: make('div', '', 'map-offer', { hidden: true, role: 'status' }),
       empty: make('p', EMPTY, 'map-empty'),
       list: make('div', '', 'map-list stack', { hidden: true, tabindex: 0, role: 'group', 'aria-label': 'The map as a list' }),
-      legend: make('ul', '', 'map-legend', { hidden: !isWide, 'aria-label': 'Legend' }),
+      legend: make('ul', '', 'map-legend', { hidden: !WIDE.matches, 'aria-label': 'Legend' }),
       notes: make('ul', '', 'map-notes'),
     };
     const { canvas, tools, scale, crowd, offer, empty, list, legend, notes } = parts;
@@ -287,7 +290,7 @@ class MapView {
     const unlabelled = items.filter(({ label, namedByRobot }) => !label && !namedByRobot).length;
     const missing = [[unlabelled, 'label'], [hiddenTasks, 'open task'], [hiddenLinks, 'link']].filter(([count]) => count);
     crowd.hidden = !missing.length;
-    update(crowd, `${missing.map((each) => counted(...each)).join(', ')} hidden: zoom in or point at a symbol`);
+    update(crowd, `${missing.map((each) => counted(...each)).join(', ')} hidden`);
     if (this.#offered) this.#placeOffer();
   }
 }
