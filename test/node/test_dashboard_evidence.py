@@ -14,10 +14,15 @@ from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithP
 LABELS = ['cat', EVIL, 'fox']
 PARAMETERS = {
     'objects': True,
-    'subjects': ['animal', 'track'],
+    'subjects': ['animal', 'sound', 'track'],
     'subject.animal.labels': LABELS,
     'subject.animal.quorum': 'all',
     'subject.animal.deadline': 600.0,
+    'subject.sound.labels': LABELS,
+    'subject.sound.level': 'agreed',
+    'subject.sound.quorum': 'all',
+    'subject.sound.deadline': 600.0,
+    'subject.sound.evidence_age_max': 3600.0,
     'subject.track.labels': LABELS,
     'subject.track.level': 'fused',
     'subject.track.deadline': 600.0,
@@ -64,7 +69,7 @@ def test_a_click_opens_the_original_evidence(processes):
         def sense(beliefs: dict[str, tuple[str, float]]) -> None:
             for robot, (label, probability) in beliefs.items():
                 # robot_3 has no belief about the track.
-                for subject in ('animal',) if robot == 'robot_3' else ('animal', 'track'):
+                for subject in PARAMETERS['subjects'][: 2 if robot == 'robot_3' else 3]:
                     probe.believe(robot, label, subject, probability, LABELS)
                 cameras[robot].publish(detections(probe, *DETECTED[robot]))
             probe.turn(0.1)
@@ -80,9 +85,9 @@ def test_a_click_opens_the_original_evidence(processes):
             page.wait_for_selector(f'.evidence-quality b:text-is("{quality}")')
             return ' '.join(page.inner_text('.evidence-sheet').split())
 
-        probe.wait_for(lambda: answers(BELIEFS) == ['cat', 'cat'])
+        probe.wait_for(lambda: answers(BELIEFS) == ['cat', 'cat', 'cat'])
         changed = dict.fromkeys(swarm.names, ('fox', 0.99))
-        probe.wait_for(lambda: answers(changed) == ['cat', 'fox'])
+        probe.wait_for(lambda: answers(changed) == ['cat', 'cat', 'fox'])
         page.click('.evidence-answers tr[data-key=animal] a:text("beliefs")')
         probe.wait_for(
             lambda: answers(changed) and texts(page, '.evidence-said') == 3 * ['fox 99 %']
@@ -99,6 +104,9 @@ def test_a_click_opens_the_original_evidence(processes):
         assert 'Confidence 80 % 97.3 % met Quorum 3 robots 3 robots met Deadline 600 s' in sheet
         assert_accessible(page)
         keep_screenshot(page, 'evidence_decision')
+
+        open_sheet('.evidence-answers tr[data-key=sound]', 'Exact evidence.')
+        assert texts(page, '.evidence-said') == SAID
 
         sheet = open_sheet(
             '.evidence-decisions tr:has-text("track"):has-text("cat")', 'Exact evidence.'

@@ -17,7 +17,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord
 from swarm_consensus.views.evidence.ids import DecisionId, decision_id
-from swarm_consensus.views.evidence.search import newest
+from swarm_consensus.views.evidence.search import NotRecordedError, newest
 from swarm_consensus.views.history.reader import EventLogError, EventLogReader, LoggedRecord
 from swarm_consensus.views.values import DecisionLine, SwarmView
 
@@ -100,7 +100,7 @@ async def _logged(reader: EventLogReader, view: SwarmView, key: DecisionId) -> L
         in_time = any_time or any(abs(each - key.time_ms) < 2.0 for each in times_ms)
         return in_time and (message.subject, message.level, message.revision) == wanted
 
-    with suppress(EventLogError):
+    with suppress(NotRecordedError):
         return await newest(reader, robot, 'decisions', matches, key.time_ms / 1e3 + WRITTEN_S)
     # The time is unknown or simulated, or the clocks differ.
     return await newest(reader, robot, 'decisions', matches)
@@ -114,7 +114,7 @@ async def _recorded(
         # An answer whose confidence has only drifted has the record of an earlier revision.
         time_s = (await _logged(reader, view, key)).time_s
         return await _search(reader, robot, line, time_s + WRITTEN_S, time_s + LAG_S)
-    with suppress(EventLogError):
+    with suppress(NotRecordedError):
         return await _search(reader, robot, line, key.time_ms / 1e3 + WRITTEN_S)
     return await _search(reader, robot, line, None)
 
@@ -137,7 +137,7 @@ async def _search(
     recorded = (record.subject, record.choice, record.status.name, record.index, record.voters)
     same = recorded == (line.subject, line.choice, line.status, line.index, line.voters)
     if not same or (record.revision != line.revision and line.level != 'fused'):
-        raise EventLogError("its stream 'evidence' has no record of it")
+        raise NotRecordedError("its stream 'evidence' has no record of it")
     return record
 
 

@@ -13,6 +13,10 @@ RECORDS_MAX = 3_000
 PAGE_FIRST, PAGE_MAX = 20, 500
 
 
+class NotRecordedError(EventLogError):
+    """A stream was read, but the searched part lacks the record."""
+
+
 async def newest(
     reader: EventLogReader,
     robot: str,
@@ -23,7 +27,8 @@ async def newest(
     """
     Return the newest matching record that was written before a time.
 
-    :raises EventLogError: the stream cannot be read or has no such record; the text says which.
+    :raises NotRecordedError: there is none among the searched records.
+    :raises EventLogError: the stream cannot be read.
     """
     span = await reader.before(robot, stream, time_s=before_s, count=PAGE_FIRST)
     count, searched, damaged = PAGE_FIRST, 0, 0
@@ -41,4 +46,4 @@ async def newest(
         problem += f' among the {searched} that were searched'
     elif span.start:
         problem += ', and older records have expired'
-    raise EventLogError(f'{problem}; {damaged} records are damaged' if damaged else problem)
+    raise NotRecordedError(f'{problem}; {damaged} records are damaged' if damaged else problem)
