@@ -49,7 +49,7 @@ function explanation(found, ruleTitle) {
     ]),
     make('p', found.sentence, 'evidence-sentence'),
     found.decision && make('p', link('decision', found.decision, 'Why this label was decided')),
-    make('p', [make('b', quality), found.note], `notice evidence-quality ${tone}`, { 'data-key': 'quality' }),
+    make('p', [make('b', quality), found.note, found.quality === 'unavailable' && ' Trying again…'], `notice evidence-quality ${tone}`, { 'data-key': 'quality' }),
     found.testimonies.length > 0 && section('Who said what', [
       list(found.testimonies.map((each) => (
         testimony(each, chip(each.stance, STANCE_TONES[each.stance]), `evidence-${each.stance}`)))),
@@ -82,9 +82,14 @@ function sheet(kind, path, periodMs, draw) {
     const problem = make('div');
     const body = make('div', make('p', 'Asking the robots…', 'muted'), 'stack evidence-sheet');
     element.append(problem, body);
-    let shown = false;
+    let shown = null;
     const stop = poll(() => get(`${path}?${new URLSearchParams({ id })}`), periodMs, (found) => {
-      shown = true;
+      // A short outage must not take away evidence that is already shown.
+      if (found.quality === 'unavailable' && shown?.testimonies.length) {
+        update(problem, make('p', `Not up to date, trying again. ${found.note}`, 'notice warn'));
+        return;
+      }
+      shown = found;
       update(problem);
       update(body, draw(found));
       if (found.settled) stop();
