@@ -37,6 +37,8 @@ class WorkCopy(ABC, Generic[Line]):
         self._lines: dict[str, Line] = {}
         # Names with an event since the current read began; None between reads.
         self._touched: set[str] | None = None
+        # A page can overtake events. These are the lines before it, for the times of those events.
+        self._overtaken: dict[str, Line | None] = {}
         self._sorted: tuple[Line, ...] = ()
         self.changed = False
 
@@ -55,10 +57,14 @@ class WorkCopy(ABC, Generic[Line]):
             if found is None:
                 return
             lines = {name: self._lines[name] for name in touched if name in self._lines}
+            self._overtaken = {}
             for line in found:
                 name = self._name(line)
                 if name not in lines or self._version(line) > self._version(lines[name]):
-                    lines[name] = self._timed(line, self._lines.get(name), None)
+                    old = self._lines.get(name)
+                    lines[name] = self._timed(line, old, None)
+                    if old is None or self._version(line) > self._version(old):
+                        self._overtaken[name] = old
             self.changed = self.changed or lines != self._lines
             self._lines = lines
 
@@ -71,8 +77,14 @@ class WorkCopy(ABC, Generic[Line]):
         name = self._name(line)
         with self._lock:
             old = self._lines.get(name)
-            if old is None or self._version(line) >= self._version(old):
-                self._lines[name] = self._timed(line, old, now_s)
+            late = old is not None and self._version(line) <= self._version(old)
+            timed = self._timed(line, self._overtaken.get(name, old) if late else old, now_s)
+            if old is not None and self._version(line) < self._version(old):
+                if name in self._overtaken:
+                    self._overtaken[name] = timed
+            else:
+                self._overtaken.pop(name, None)
+                self._lines[name] = timed
                 self.changed = True
                 if self._touched is not None:
                     self._touched.add(name)

@@ -75,15 +75,14 @@ class _Feed(Generic[Line]):
         self._in_sync = False
         self._resyncs += 1
 
-    def on_event(self, message: Any) -> None:
+    def on_event(self, message: Any, now_s: float | None) -> None:
         try:
             line = self._convert(message)
         except ValueError:
             # The read fails in the same way, and reports the cause.
             self.resync()
             return
-        # A robot that has just booted publishes old changes again.
-        if self._copy.add_event(line, time.time() if self._in_sync else None):
+        if self._copy.add_event(line, now_s):
             self.resync()
 
     def step(self, node: Node, client: SwarmClient, robot: str, applied_index: int) -> None:
@@ -135,6 +134,8 @@ class WorkFollower:
         self.client: SwarmClient | None = None
         self.robot = ''
         self._status: RobotStatus | None = None
+        # The boot in which each robot has caught up; before that, it publishes old changes again.
+        self._caught_up: dict[str, int] = {}
         self._view = WorkView()
 
     def follow(self, robot: str, client: SwarmClient, topics: Mapping[str, str]) -> None:
@@ -155,11 +156,17 @@ class WorkFollower:
                 self._node.create_subscription(
                     kind,
                     feed.topic,
-                    feed.on_event,
+                    self._receiver(feed),
                     reliable_qos(EVENTS_DEPTH),
                     event_callbacks=NO_EVENTS,
                 )
             )
+
+    def _receiver(self, feed: _Feed[Any]) -> Callable[[Any], None]:
+        def receive(message: Any) -> None:
+            feed.on_event(message, time.time() if self.robot in self._caught_up else None)
+
+        return receive
 
     def close(self) -> None:
         """Stop following the robot; the lines stay and are marked as out of date."""
@@ -170,6 +177,10 @@ class WorkFollower:
 
     def on_status(self, status: RobotStatus) -> None:
         """Check the status of any robot for a reboot or a snapshot, which have no events."""
+        if status.has_quorum and status.applied_index >= status.commit_index > 0:
+            self._caught_up[status.robot] = status.incarnation
+        elif self._caught_up.get(status.robot) != status.incarnation:
+            self._caught_up.pop(status.robot, None)
         if status.robot != self.robot:
             return
         before, self._status = self._status, status

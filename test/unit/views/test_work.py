@@ -52,6 +52,14 @@ def test_only_changes_that_were_seen_have_a_time():
     assert times()['new'] == (30.0, 30.0)
 
 
+def test_events_that_a_page_has_overtaken_still_give_their_times():
+    tasks = read(TaskCopy(), [task('a', 'AWARDED', 3, 7)])
+    for revision, status in enumerate(['OPEN', 'AWARDED', 'AWARDED'], start=1):
+        tasks.add_event(task('a', status, revision, 4 + revision), 10.0 * revision)
+    (line,) = tasks.lines()
+    assert (line.added_s, line.since_s) == (10.0, 20.0)
+
+
 def test_a_gap_is_reported_and_an_old_event_is_not():
     tasks = read(TaskCopy(), [task('a', 'AWARDED', 2, 5)])
     assert not tasks.add_event(task('a', 'OPEN', 1, 4), 0.0)

@@ -8,6 +8,7 @@ and again when the version in the collection `work` changes.
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from collections.abc import Callable, Collection, Sequence
 from itertools import islice, takewhile
 import json
@@ -259,7 +260,8 @@ def _list_response(
     found = [line for line in lines if line.status in wanted] if wanted else lines
     if search := request.query.get('search', '').strip().casefold():
         found = [line for line in found if search in '\n'.join(words(line)).casefold()]
-    source = {'robot': work.robot, 'problem': work.problem, 'total': len(lines)}
+    counts = dict(Counter(line.status for line in lines))
+    source = {'robot': work.robot, 'problem': work.problem, 'total': len(lines), 'counts': counts}
     return json_response({**source, **_page(found, _page_number(request))})
 
 

@@ -3,7 +3,7 @@
 import { ApiError, get } from './api.js';
 import { button, make, row, table, update } from './elements.js';
 import { clock, duration } from './format.js';
-import { collection, connected, now, updatedAt, watch } from './store.js';
+import { collection, connected, now, updatedAt } from './store.js';
 
 const TICK_MS = 1000;
 const TYPING_MS = 200;
@@ -87,6 +87,8 @@ export function pager({ page, pages, first, items, matching }, noun, turn, [back
 
 /** Fill a page with a list and return its clean-up. `filters` are [text, statuses] pairs. */
 export function listPage(element, { name, title, action, none, filters, headings, key, cells }) {
+  // From the same response as the rows, so that the two always agree.
+  let counts = null;
   const query = { search: '', status: '', page: 1 };
   const search = make('input', '', 'work-search', { type: 'search', placeholder: 'Search names, robots, reasons', 'aria-label': `Search ${name}` });
   const choices = make('div', '', 'toolbar', { role: 'group', 'aria-label': 'Filter by status' });
@@ -104,7 +106,6 @@ export function listPage(element, { name, title, action, none, filters, headings
   }
 
   function drawChoices() {
-    const counts = summary()?.robot ? summary()[name] : null;
     update(choices, [['All', []], ...filters].map(([text, statuses]) => {
       const count = counts && Object.entries(counts)
         .reduce((sum, [status, n]) => sum + (!statuses.length || statuses.includes(status) ? n : 0), 0);
@@ -117,9 +118,13 @@ export function listPage(element, { name, title, action, none, filters, headings
   function content(result, error) {
     if (result.items.length) {
       const stale = error || result.problem ? 'stale' : '';
+      const rows = result.items.map(cells);
+      // The last column has the details, which are often empty.
+      const columns = rows.some((each) => each.at(-1).length) ? headings.length : -1;
       return [
         pager(result, result.matching < result.total ? `matches among ${result.total.toLocaleString()}` : name, (page) => change({ page })),
-        table(title, headings, result.items.map((item) => row(key(item), cells(item), stale))),
+        table(title, headings.slice(0, columns),
+          result.items.map((item, at) => row(key(item), rows[at].slice(0, columns), stale))),
         make('p', TIMES_NOTE, 'muted'),
       ];
     }
@@ -129,6 +134,8 @@ export function listPage(element, { name, title, action, none, filters, headings
   }
 
   const following = follow(name, () => `/api/${name}?${new URLSearchParams(query)}`, (result, error) => {
+    counts = result?.robot ? result.counts : null;
+    drawChoices();
     update(body, error && make('p', error, 'notice warn'), sourceNotice(), result && content(result, error));
   });
   let typing;
@@ -136,10 +143,9 @@ export function listPage(element, { name, title, action, none, filters, headings
     clearTimeout(typing);
     typing = setTimeout(() => change({ search: search.value }), TYPING_MS);
   };
-  const unwatch = watch('work', drawChoices);
+  drawChoices();
   return () => {
     clearTimeout(typing);
-    unwatch();
     following.stop();
   };
 }
