@@ -401,6 +401,7 @@ class SwarmView:
     :param link_rows: the links that robots measure, worst first.
     :param legacy: robots that keep the swarm from using direct frames.
     :param duties: by robot; `activities.py` puts them into words.
+    :param simulated_time: whether /clock is published; stamps and ages may then be simulated time.
     """
 
     swarm: str
@@ -425,6 +426,7 @@ class SwarmView:
     detectors: tuple[DetectorRow, ...] = ()
     findings: tuple[Finding, ...] = ()
     duties: Mapping[str, DutyRow] = field(default_factory=dict)
+    simulated_time: bool = False
 
     @property
     def to_ask(self) -> str:

@@ -12,7 +12,6 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 import math
 import threading
-import time
 from typing import Any
 
 from diagnostic_msgs.msg import DiagnosticArray
@@ -37,6 +36,7 @@ from swarm_consensus.views.live.graph import topics_of
 from swarm_consensus.views.live.report_messages import report_log, report_status, report_worker
 from swarm_consensus.views.live.stage_statuses import stage_status
 from swarm_consensus.views.live.work_follower import WorkFollower
+from swarm_consensus.views.paced_clock import PacedClock
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.places import Place
 from swarm_consensus.views.robot_reports import RobotDetails, RobotReports
@@ -98,10 +98,10 @@ class _Station:
     """
     A consensus_node in the graph; its first status identifies the robot and swarm.
 
-    :param heard_s: steady-clock time of its last status.
+    :param heard_s: observer's time of its last status.
     :param early_radio: a radio status that waits for the first status of its boot.
     :param odom_m: odometry position in `odom_frame`; None if none was received yet.
-    :param worker_m: position reported for tasks; `worker_s` is its steady-clock time.
+    :param worker_m: position reported for tasks; `worker_s` is its observer's time.
     """
 
     namespace: str
@@ -139,6 +139,7 @@ class SwarmObserver:
         logs: bool = False,
     ) -> None:
         self._node = node
+        self._clock = PacedClock()
         self._swarm = swarm
         self._chosen = bool(swarm)
         self._picture = picture or Picture()
@@ -186,16 +187,17 @@ class SwarmObserver:
         with self._lock:
             others = self._running().keys() - {self._swarm}
             namespaces = {each.robot: each.namespace for each in self._ours()}
-            detectors = self._detectors.rows(namespaces, time.monotonic())
-            picture = self._picture.look(time.monotonic_ns(), sorted(others), detectors)
-            since = time.monotonic() - ENDED_S
+            detectors = self._detectors.rows(namespaces, self._clock.now_s())
+            picture = self._picture.look(self._clock.now_ns(), sorted(others), detectors)
+            since = self._clock.now_s() - ENDED_S
             duties = {
-                each.robot: self._reports.duty(each.namespace, time.monotonic())
+                each.robot: self._reports.duty(each.namespace, self._clock.now_s())
                 for each in self._ours()
                 if each.heard_s >= since
             }
         stops = tuple(sorted({stop for each in duties.values() for stop in each.stops}))
         alarms = picture.alarms + hold_alarms({robot: each.hold for robot, each in duties.items()})
+        picture = replace(picture, simulated_time=self._clock.simulated)
         return replace(picture, places=self.places(), stops=stops, alarms=alarms, duties=duties)
 
     def details_of(self, robot: str) -> RobotDetails:
@@ -205,7 +207,7 @@ class SwarmObserver:
             return RobotDetails()
         with self._lock:
             namespaces = [each.namespace for each in self._stations.values()]
-            return self._reports.details(namespace, namespaces, time.monotonic())
+            return self._reports.details(namespace, namespaces, self._clock.now_s())
 
     def namespace_of(self, robot: str) -> str:
         """Return the namespace of a robot, or '' if it was never discovered."""
@@ -219,7 +221,7 @@ class SwarmObserver:
         The position reported for tasks takes precedence, since it is in the task frame. Odometry is
         used only if its frame is the target frame or empty.
         """
-        oldest = time.monotonic() - WORKER_AGE_MAX_S
+        oldest = self._clock.now_s() - WORKER_AGE_MAX_S
         found = {}
         with self._lock:
             for each in self._ours():
@@ -241,7 +243,7 @@ class SwarmObserver:
 
     def _running(self) -> Counter[str]:
         """Return the running swarms with their number of reporting robots."""
-        since = time.monotonic() - ENDED_S
+        since = self._clock.now_s() - ENDED_S
         return Counter(each.swarm for each in self._stations.values() if each.heard_s >= since)
 
     def _ours(self) -> list[_Station]:
@@ -255,6 +257,7 @@ class SwarmObserver:
         if self._closed:
             # The executor may already hold the timer when it is destroyed.
             return
+        self._clock.simulated = self._node.count_publishers('/clock') > 0
         self._follow()
         for name, namespace in self._node.get_node_names_and_namespaces():
             station = self._stations.get(f'{namespace}:{name}')
@@ -310,17 +313,18 @@ class SwarmObserver:
             return
         with self._lock:
             station.robot, station.swarm = status.robot, status.swarm
-            station.heard_s = time.monotonic()
+            station.heard_s = self._clock.now_s()
             self._swarm = self._swarm or status.swarm
             if station.swarm != self._swarm:
                 return
+            self._clock.tell_stamp(status.robot, stamp_to_ns(message.stamp) / 1e9)
             self._work.on_status(status)
             seen = self._sights.get((status.swarm, status.robot))
             if seen is not None:
                 status = replace(
                     status, sees=seen.sees, sight_problems=seen.problems, admission=seen.admission
                 )
-            self._picture.tell_status(status, time.monotonic_ns(), stamp_to_ns(message.stamp))
+            self._picture.tell_status(status, self._clock.now_ns(), stamp_to_ns(message.stamp))
             if station.early_radio is not None:
                 self._tell_radio(station, station.early_radio)
             early, station.early = station.early, []
@@ -343,21 +347,21 @@ class SwarmObserver:
         for each in message.status:
             seen = sighted(each)
             with self._lock:
-                report_status(self._reports, each, seen, stamp_s, time.monotonic())
+                report_status(self._reports, each, seen, stamp_s, self._clock.now_s())
             if seen is not None:
                 if len(self._sights) >= SIGHTS_MAX:
                     self._sights.clear()
                 self._sights[seen.swarm, seen.robot] = seen
                 if seen.swarm == self._swarm and seen.findings is not None:
                     with self._lock:
-                        self._picture.tell_findings(seen.robot, seen.findings, time.monotonic_ns())
+                        self._picture.tell_findings(seen.robot, seen.findings, self._clock.now_ns())
             elif (stage := stage_status(each)) is not None:
                 with self._lock:
-                    self._detectors.add(stage, time.monotonic())
+                    self._detectors.add(stage, self._clock.now_s())
 
     def _on_log(self, message: Log) -> None:
         with self._lock:
-            report_log(self._reports, message, time.monotonic())
+            report_log(self._reports, message, self._clock.now_s())
 
     def _on_decision(self, station: _Station, message: Decision) -> None:
         with self._lock:
@@ -384,15 +388,15 @@ class SwarmObserver:
                     message.labels,
                     message.labels_hash,
                     message.log_likelihood,
-                    time.monotonic_ns(),
+                    self._clock.now_ns(),
                 )
 
     def _on_worker(self, station: _Station, message: WorkerState) -> None:
         place = _place(message)
         with self._lock:
-            report_worker(self._reports, station.namespace, message, time.monotonic())
+            report_worker(self._reports, station.namespace, message, self._clock.now_s())
             if message.on_duty and place is not None:
-                station.worker_m, station.worker_s = place, time.monotonic()
+                station.worker_m, station.worker_s = place, self._clock.now_s()
 
     def _on_stop(self, station: _Station, message: StopState) -> None:
         with self._lock:

@@ -56,6 +56,7 @@ class OverviewPanel(Panel):
             'network': network(view),
             'other_swarms': view.other_swarms,
             'in_process': self.context.in_process,
+            'simulated_time': view.simulated_time,
             'decisions_left_out': max(0, len(view.decisions) - DECISIONS_MAX),
         }
 

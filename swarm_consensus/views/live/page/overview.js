@@ -59,7 +59,7 @@ function trouble(robot) {
 
 function showConnection(swarm, robots) {
   const deaf = !robots.some((robot) => robot.heard);
-  let [tone, word, outage] = ['good', swarm.in_process ? 'Simulation' : 'Live', ''];
+  let [tone, word, outage] = ['good', swarm.in_process || swarm.simulated_time ? 'Simulation' : 'Live', ''];
   if (!connected && !failed) {
     [tone, word] = ['unknown', 'Connecting'];
   } else if (!connected) {
