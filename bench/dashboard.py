@@ -28,11 +28,15 @@ from bench.rows import row
 
 FLEET_S = 300.0
 ROUTES = ('map', 'map/robot/robot_7', 'tasks', 'decisions', 'consensus')
-ROUTE_S = 8.0
-# Identifies the page's main thread in a trace, which has all processes of the browser.
-MARK = 'bench'
+ROUTE_S = 5.0
 QUIET_ROBOTS = 5
-SETTLE_S, TRAFFIC_S = 8.0, 20.0
+SETTLE_S, TRAFFIC_S = 10.0, 15.0
+# Browsers report only tasks of 50 ms or more.
+WATCH_TASKS = """
+  window.longTasks = [];
+  new PerformanceObserver((list) => longTasks.push(...list.getEntries().map((x) => x.duration)))
+    .observe({ type: 'longtask' });
+"""
 # Resolves in the frame after the one in which the page has drawn the whole first state.
 PAINTED = """async () => {
   const store = await import('/page/store.js');
@@ -64,9 +68,8 @@ def speed(address: str) -> list[dict[str, Any]]:
         tasks = sum(json.load(response)['work']['task_counts'].values())
     found = []
     with browser_page() as page:
-        browser = page.context.browser
+        page.add_init_script(WATCH_TASKS)
         for route in ROUTES:
-            browser.start_tracing(page=page, categories=['toplevel', 'blink.user_timing'])
             page.goto(f'{address}#/{route}')
             if route == ROUTES[0]:
                 painted_ms, *shown = page.evaluate(PAINTED)
@@ -79,10 +82,9 @@ def speed(address: str) -> list[dict[str, Any]]:
                 found.append(row('100 robots: with all data', painted_ms / 1e3, 's', goal=2.0))
                 _pan_and_zoom(page)
             page.wait_for_timeout(ROUTE_S * 1e3)
-            page.evaluate('(name) => void performance.mark(name)', MARK)
-            wall_ms, cpu_ms = _longest_task(json.loads(browser.stop_tracing())['traceEvents'])
-            name = f'100 robots: longest task, {route}'
-            found.append(row(name, wall_ms, 'ms', goal=100.0, peer='CPU', peer_value=cpu_ms))
+            longest_ms = page.evaluate('Math.max(0, ...longTasks.splice(0))')
+            name = f'100 robots: longest task (0: under 50 ms), {route}'
+            found.append(row(name, longest_ms, 'ms', goal=100.0))
     return found
 
 
@@ -93,13 +95,6 @@ def _pan_and_zoom(page: Any) -> None:
     page.mouse.down()
     page.mouse.move(600, 500, steps=10)
     page.mouse.up()
-
-
-def _longest_task(events: list[dict[str, Any]]) -> tuple[float, float]:
-    """Return the longest wall time and the longest CPU time of a main-thread task, in ms."""
-    main = {(each['pid'], each['tid']) for each in events if each['name'] == MARK}
-    tasks = [each for each in events if (each['pid'], each['tid']) in main and 'dur' in each]
-    return max(x['dur'] for x in tasks) / 1e3, max(x.get('tdur', 0) for x in tasks) / 1e3
 
 
 def traffic() -> list[dict[str, Any]]:
