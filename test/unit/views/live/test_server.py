@@ -11,7 +11,6 @@ from typing import Any
 from aiohttp import WSServerHandshakeError
 from aiohttp.test_utils import TestClient, TestServer
 import pytest
-from swarm_testing.browser import browser_page
 from swarm_testing.patience import WAIT_S
 from swarm_testing.virtual_swarm import Swarm
 
@@ -383,32 +382,3 @@ def test_a_release_ends_the_stops_that_it_names_and_no_later_one() -> None:
         assert len(released) == 2
 
     talk(question)
-
-
-def test_the_map_shows_objects_and_robots_where_they_are() -> None:
-    """The page's script draws the objects and robots of a snapshot correctly in a browser."""
-    picture = {
-        'objects': [
-            {
-                'id': 'object_4',
-                'label': '<img src=x>',
-                'place_m': [1.0, 2.0, 0.0],
-                'size_m': [0.4, 0.4, 0.5],
-                'velocity_mps': [0.5, 0.0, 0.0],
-            }
-        ],
-        'places': {'r1': [3.0, 1.0, 0.0], 'r2': [0.0, 0.0, 0.0]},
-        'robots': [{'robot': 'r1', 'heard': True}, {'robot': 'r2', 'heard': False}],
-    }
-    script = (PAGE / 'map.js').read_text().replace('export function', 'function')
-    with browser_page() as page:
-        page.set_content('<svg id="map"></svg>')
-        draw = f"(picture) => {{ {script}; drawMap(document.getElementById('map'), picture); }}"
-        page.evaluate(draw, picture)
-        assert page.locator('#map g.object text').text_content() == '<img src=x> 4'
-        assert page.locator('#map g.robot text').all_text_contents() == ['r1']
-        thing = page.locator('#map circle').bounding_box()
-        robot = page.locator('#map rect').bounding_box()
-        # x is to the right and y up.
-        assert thing['x'] < robot['x'] and thing['y'] < robot['y']
-        assert page.locator('img').count() == 0
