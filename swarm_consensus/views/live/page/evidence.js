@@ -2,7 +2,8 @@
 
 import { get, poll } from './api.js';
 import { button, chip, make, row, table, update } from './elements.js';
-import { statusChip, timeText } from './evidence_sheet.js';
+import { statusChip } from './evidence_sheet.js';
+import { clock } from './format.js';
 import { link, page } from './router.js';
 import { watch } from './store.js';
 
@@ -38,7 +39,7 @@ const sections = [
       make('b', each.choice),
       make('td', each.sure, 'nowrap'),
       [statusChip(each.status), each.reason && make('div', each.reason, 'muted evidence-reason')],
-      make('td', timeText(each.time_s), 'nowrap'),
+      make('td', clock(each.time_s), 'nowrap'),
       each.level,
       make('td', each.robots, 'nowrap'),
     ]),

@@ -7,8 +7,6 @@ import { detail, link } from './router.js';
 
 const EXPLAIN_MS = 3000;
 const BELIEFS_MS = 1000;
-// Under simulated time, a robot's clock begins at 0.
-const SIMULATED_BELOW_S = 1e9;
 
 const STATUS_TONES = { DECIDED: 'good', LOW_CONFIDENCE: 'warn', NOT_ROBUST: 'warn', UNKNOWN: 'unknown' };
 const STANCE_TONES = { agrees: 'good', dissents: 'warn', unsure: 'unknown' };
@@ -20,8 +18,6 @@ const QUALITIES = {
 };
 
 export const statusChip = (status) => chip(status.toLowerCase().replace('_', ' '), STATUS_TONES[status] ?? 'bad');
-
-export const timeText = (seconds) => (seconds < SIMULATED_BELOW_S ? `${duration(seconds)} simulated` : clock(seconds));
 
 /** Return one robot's line: its name, a remark, its label with a bar, and details. */
 function testimony({ robot, label, probability, sure, detail: more }, remark, className) {
@@ -45,7 +41,7 @@ function explanation(found, ruleTitle) {
     make('header', [
       make('h2', found.title),
       found.status && statusChip(found.status),
-      found.time_s != null && make('span', ` at ${timeText(found.time_s)}`, 'muted'),
+      found.time_s != null && make('span', ` at ${clock(found.time_s)}`, 'muted'),
     ]),
     make('p', found.sentence, 'evidence-sentence'),
     found.decision && make('p', link('decision', found.decision, 'Why this label was decided')),

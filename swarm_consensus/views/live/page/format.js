@@ -26,7 +26,7 @@ export function duration(seconds) {
 const TIME = new Intl.DateTimeFormat([], { timeStyle: 'medium', hourCycle: 'h23' });
 
 // Under simulated time, a robot's clock begins at 0.
-const SIMULATED_BELOW_S = 1e8;
+const SIMULATED_BELOW_S = 1e9;
 
 /** Return the local time of day of a Unix time in seconds, or the age of a simulation. */
 export function clock(seconds) {

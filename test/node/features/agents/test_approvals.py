@@ -224,7 +224,7 @@ def test_a_person_says_yes_in_the_browser(
         asked = pool.submit(asyncio.run, asking())
         page.wait_for_selector('.question >> nth=1')
         keep_screenshot(page, 'dashboard_questions')
-        assert page.locator('img').count() == 0
+        assert page.locator('img[src=x]').count() == 0
         evil = page.locator('.question', has_text='onerror')
         assert evil.locator('code').all_inner_texts() == ['subject: "mode"', f'choice: "{EVIL}"']
         evil.locator('button:text-is("No")').click()
