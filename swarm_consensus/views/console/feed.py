@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 import logging
 import time
 
@@ -20,7 +20,7 @@ from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.views.console.changes import EncodedState, change_messages, encoded
 from swarm_consensus.views.console.panel import Panel, PanelContext
 from swarm_consensus.views.console.web_requests import refusal
-from swarm_consensus.views.values import SwarmView
+from swarm_consensus.views.values import SwarmView, WorkView
 
 VIEWERS_MAX = 64
 # A viewer that is unresponsive for this many seconds is disconnected.
@@ -33,10 +33,12 @@ class _Viewer:
     An open WebSocket.
 
     :param follows: whether it gets changes; otherwise it gets whole snapshots.
+    :param brief: whether its snapshots omit tasks, missions and objects, which can be megabytes.
     """
 
     socket: web.WebSocketResponse
     follows: bool
+    brief: bool
     state: EncodedState | None = None
     sending: asyncio.Task[None] | None = None
 
@@ -83,7 +85,8 @@ class ViewerFeed:
     async def _serve(self, request: web.Request, follows: bool) -> web.StreamResponse:
         if len(self._viewers) >= VIEWERS_MAX:
             raise refusal(web.HTTPServiceUnavailable, f'{VIEWERS_MAX} others look already')
-        viewer = _Viewer(web.WebSocketResponse(heartbeat=HEARTBEAT_S, max_msg_size=1024), follows)
+        socket = web.WebSocketResponse(heartbeat=HEARTBEAT_S, max_msg_size=1024)
+        viewer = _Viewer(socket, follows, 'brief' in request.query)
         await viewer.socket.prepare(request)
         self._viewers.add(viewer)
         self._context.watched = True
@@ -122,9 +125,10 @@ class ViewerFeed:
 
     def _messages(self, view: SwarmView, viewers: list[_Viewer]) -> list[tuple[_Viewer, list[str]]]:
         result = []
-        if plain := [each for each in viewers if not each.follows]:
-            snapshot = [msgspec.json.encode(view).decode()]
-            result += [(viewer, snapshot) for viewer in plain]
+        for brief in {each.brief for each in viewers if not each.follows}:
+            shown = replace(view, work=WorkView(), objects=()) if brief else view
+            snapshot = [msgspec.json.encode(shown).decode()]
+            result += [(x, snapshot) for x in viewers if not x.follows and x.brief == brief]
         if following := [each for each in viewers if each.follows]:
             state, now_s = self._state(view), time.time()
             # Viewers that keep up have the same state, and share the messages.

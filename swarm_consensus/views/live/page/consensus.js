@@ -250,7 +250,7 @@ page('consensus', 'Consensus', (element) => {
     cancelAnimationFrame(frame);
     frame = requestAnimationFrame(draw);
   }
-  const unfollow = follow('/api/live', (view) => later(() => show(view)),
+  const unfollow = follow('/api/live?brief', (view) => later(() => show(view)),
     () => later(() => setState('unknown', 'No snapshot arrives: what this page shows is old.')));
   return () => {
     cancelAnimationFrame(frame);
