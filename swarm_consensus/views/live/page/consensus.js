@@ -9,6 +9,7 @@ import { link, page } from './router.js';
 import { follow } from './socket.js';
 
 const ROBOTS_SHOWN = 20;
+const SLICE_MS = 10;
 const ROWS_SHOWN = 8;
 const STATE_TONES = { alive: 'good', suspect: 'warn', dead: 'bad' };
 const DETECTOR_TONES = { working: 'good', warning: 'warn', waiting: 'unknown' };
@@ -225,7 +226,8 @@ page('consensus', 'Consensus', (element) => {
     update(state, text);
   }
 
-  function show(view) {
+  // Each `yield` is a point at which the drawing may continue in the next frame.
+  function* show(view) {
     columns.hidden = !view.swarm;
     if (!view.swarm) {
       setState('unknown', 'No robot is heard yet.');
@@ -233,25 +235,36 @@ page('consensus', 'Consensus', (element) => {
     }
     const whole = view.leader && view.parts.length === 1 && !view.out_of_reach.length;
     setState(!view.has_quorum ? 'bad' : whole ? 'good' : 'warn', summary(view));
-    members.show(view.robots);
-    detectors.show(view.detectors);
-    links.show(view.link_rows);
+    yield members.show(view.robots);
+    yield detectors.show(view.detectors);
+    yield links.show(view.link_rows);
     const legacy = view.legacy.length
       ? ` Every frame goes to all robots (older release or format_max: ${view.legacy.join(', ')}).` : '';
-    traffic.show(view.robots.filter((robot) => robot.heard && robot.sends), `With headers; ~ marks an estimate.${legacy}`);
-    log.show([...view.decisions].reverse());
-    subjects.show(view.subjects);
-    for (const part of [graph, plots, forms]) part.show(view);
+    yield traffic.show(view.robots.filter((robot) => robot.heard && robot.sends), `With headers; ~ marks an estimate.${legacy}`);
+    yield log.show([...view.decisions].reverse());
+    yield subjects.show(view.subjects);
+    for (const part of [graph, plots, forms]) yield part.show(view);
   }
 
   // A browser that cannot keep up skips snapshots instead of falling behind.
-  let frame;
-  function later(draw) {
+  let [frame, drawing, waiting] = [0, null, null];
+  function draw() {
+    if (!drawing) [drawing, waiting] = [show(waiting), null];
+    const end = performance.now() + SLICE_MS;
+    while (drawing && performance.now() < end) {
+      if (drawing.next().done) drawing = null;
+    }
+    if (drawing || waiting) frame = requestAnimationFrame(draw);
+  }
+  const unfollow = follow('/api/live?brief', (view) => {
+    waiting = view;
     cancelAnimationFrame(frame);
     frame = requestAnimationFrame(draw);
-  }
-  const unfollow = follow('/api/live?brief', (view) => later(() => show(view)),
-    () => later(() => setState('unknown', 'No snapshot arrives: what this page shows is old.')));
+  }, () => {
+    cancelAnimationFrame(frame);
+    drawing = null;
+    setState('unknown', 'No snapshot arrives: what this page shows is old.');
+  });
   return () => {
     cancelAnimationFrame(frame);
     unfollow();

@@ -22,8 +22,10 @@ export function duration(seconds) {
   return `${Math.floor(whole / 3600)} h ${Math.floor((whole % 3600) / 60)} min`;
 }
 
-// Creating a formatter is slow, and `toLocaleTimeString` creates one for each call.
-const TIME = new Intl.DateTimeFormat([], { timeStyle: 'medium', hourCycle: 'h23' });
+// The first use of `Intl` loads locale data and blocks the page, so this module does without it.
+const timeOfDay = (date) => [date.getHours(), date.getMinutes(), date.getSeconds()]
+  .map((part) => String(part).padStart(2, '0')).join(':');
+const padded = (name) => name.toLowerCase().replace(/\d+/g, (digits) => digits.padStart(20, '0'));
 
 // Under simulated time, a robot's clock begins at 0.
 const SIMULATED_BELOW_S = 1e9;
@@ -31,7 +33,7 @@ const SIMULATED_BELOW_S = 1e9;
 /** Return the local time of day of a Unix time in seconds, or the age of a simulation. */
 export function clock(seconds) {
   if (seconds == null) return '-';
-  return seconds < SIMULATED_BELOW_S ? `sim ${duration(seconds)}` : TIME.format(1e3 * seconds);
+  return seconds < SIMULATED_BELOW_S ? `sim ${duration(seconds)}` : timeOfDay(new Date(1e3 * seconds));
 }
 
 export const counted = (count, noun) => `${count} ${noun}${count === 1 ? '' : 's'}`;
@@ -43,4 +45,7 @@ export function listed(names, limit = 3) {
 }
 
 /** Compare names so that robot_2 comes before robot_10. */
-export const byName = new Intl.Collator('en', { numeric: true }).compare;
+export function byName(one, other) {
+  const [first, second] = [padded(one), padded(other)];
+  return (first > second) - (first < second);
+}

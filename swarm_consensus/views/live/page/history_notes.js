@@ -4,12 +4,11 @@ import { make } from './elements.js';
 import { clock } from './format.js';
 import { now } from './store.js';
 
-const DATE = new Intl.DateTimeFormat([], { dateStyle: 'medium' });
-
 /** Return the time of day, with the date unless it is today. */
 export function moment(seconds) {
-  const day = DATE.format(1e3 * seconds);
-  return day === DATE.format(1e3 * now()) ? clock(seconds) : `${day} ${clock(seconds)}`;
+  const date = new Date(1e3 * seconds);
+  if (date.toDateString() === new Date(1e3 * now()).toDateString()) return clock(seconds);
+  return `${date.toLocaleDateString()} ${clock(seconds)}`;
 }
 
 /** Return a list of the server's notes; those with the same text share a line. */

@@ -10,13 +10,15 @@ import { startOverview } from './overview.js';
 import { startQuestions } from './questions.js';
 import { start } from './router.js';
 import { startStop } from './stop.js';
-import { connect } from './store.js';
+import { connect, pause } from './store.js';
 import { startToken } from './token.js';
 
 // The stop comes before the pages, so that it works even if one of them fails.
 connect();
 startToken();
 startStop();
+await pause();
 start();
+await pause();
 startOverview();
 startQuestions();

@@ -66,7 +66,7 @@ class MapView {
       picked: (at) => this.#pick(at),
       hovered: (at) => this.#hover(at),
     });
-    const resizes = new ResizeObserver(() => this.#paint());
+    const resizes = new ResizeObserver(() => this.#redraw());
     resizes.observe(stage);
     const unwatch = watch('floor', () => this.#loadFloor());
     signal.onabort = () => {

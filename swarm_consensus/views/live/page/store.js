@@ -2,6 +2,9 @@
 
 import { follow } from './socket.js';
 
+// Longer work is interrupted, so that the stop button responds.
+const SLICE_MS = 15;
+
 const collections = new Map();
 const watchers = new Set();
 const changed = new Set();
@@ -34,16 +37,24 @@ export function watch(names, callback) {
   return () => watchers.delete(watcher);
 }
 
+/** Let the browser handle input before the caller continues. */
+export const pause = () => new Promise((resolve) => { setTimeout(resolve); });
+
 function mark(name) {
   // Unlike animation frames, timers also run in a hidden tab, whose title shows the headline.
   if (!changed.size) setTimeout(notify);
   changed.add(name);
 }
 
-function notify() {
+async function notify() {
   const due = [...watchers].filter(({ names }) => names.some((name) => changed.has(name)));
   changed.clear();
+  let since = performance.now();
   for (const watcher of due) {
+    if (performance.now() - since > SLICE_MS) {
+      await pause();
+      since = performance.now();
+    }
     // An error in one panel must not freeze the others.
     try {
       if (watchers.has(watcher)) watcher.callback();
