@@ -7,20 +7,27 @@ Start a station, which offers the robots' topics and services on this host (docs
 from __future__ import annotations
 
 from dataclasses import replace
+from pathlib import Path
 
 from launch import LaunchContext, LaunchDescription
 from launch.action import Action
 from launch.actions import DeclareLaunchArgument, OpaqueFunction
+from launch.launch_description_sources import get_launch_description_from_python_launch_file
 
-from swarm_consensus.cli._support.launch import actions_of, argument, common_arguments
+from swarm_consensus.cli._support.launch import actions_of, argument
 from swarm_consensus.core.processes.domains import graph_domain
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.stations.identity import station_identity
 from swarm_consensus.features.stations.station_spec import compose_station, station_graph
 
+INHERITED = ('log_level', 'respawn', 'view')
+
 
 def generate_launch_description() -> LaunchDescription:
     """Return the description that `ros2 launch` runs."""
+    swarm = get_launch_description_from_python_launch_file(
+        str(Path(__file__).with_name('swarm.launch.py'))
+    )
     return LaunchDescription(
         [
             DeclareLaunchArgument('swarm_file', description='The swarm.yaml of the robots.'),
@@ -29,7 +36,7 @@ def generate_launch_description() -> LaunchDescription:
                 default_value='',
                 description="Name of the station's key; empty: the only one on this machine.",
             ),
-            *common_arguments(),
+            *(each for each in swarm.get_launch_arguments() if each.name in INHERITED),
             OpaqueFunction(function=_nodes),
         ]
     )

@@ -16,7 +16,7 @@ from launch.actions import DeclareLaunchArgument, OpaqueFunction
 from launch.substitutions import PathJoinSubstitution
 from launch_ros.substitutions import FindPackageShare
 
-from swarm_consensus.cli._support.launch import actions_of, argument, common_arguments, load
+from swarm_consensus.cli._support.launch import actions_of, argument, load
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.simulation.node.simulated import simulated
 
@@ -61,7 +61,24 @@ def generate_launch_description() -> LaunchDescription:
                 choices=['true', 'false'],
                 description='Start the embedded world as well, and take time and radio from it.',
             ),
-            *common_arguments(),
+            DeclareLaunchArgument(
+                'log_level',
+                default_value='info',
+                choices=['debug', 'info', 'warn', 'error', 'fatal'],
+                description='How much the nodes log.',
+            ),
+            DeclareLaunchArgument(
+                'respawn',
+                default_value='true',
+                choices=['true', 'false'],
+                description='Restart a node that died.',
+            ),
+            DeclareLaunchArgument(
+                'view',
+                default_value='false',
+                choices=['true', 'false'],
+                description='Also run view_node, which draws the swarm for RViz and Foxglove.',
+            ),
             OpaqueFunction(function=_nodes),
         ]
     )

@@ -181,10 +181,7 @@ def test_make_launch_and_run_find_what_is_named(page: Path) -> None:
     assert set(re.findall(r'\bmake ([a-z][a-z-]*)', code)) <= targets
     arguments = {
         name
-        for file in (
-            *(ROOT / 'launch').glob('*.launch.py'),
-            ROOT / 'swarm_consensus/cli/_support/launch.py',
-        )
+        for file in (ROOT / 'launch').glob('*.launch.py')
         for name in re.findall(r"DeclareLaunchArgument\(\s*'(\w+)'", file.read_text())
     }
     for file, rest in re.findall(r'ros2 launch swarm_consensus (\S+)(.*)', code):

@@ -9,14 +9,7 @@ import tempfile
 
 from launch import LaunchContext
 from launch.action import Action
-from launch.actions import (
-    DeclareLaunchArgument,
-    EmitEvent,
-    ExecuteProcess,
-    LogInfo,
-    RegisterEventHandler,
-    Shutdown,
-)
+from launch.actions import EmitEvent, ExecuteProcess, LogInfo, RegisterEventHandler, Shutdown
 from launch.event_handlers import OnProcessExit, OnShutdown
 from launch.events import matches_action
 from launch.events.process import ProcessExited, ShutdownProcess
@@ -40,30 +33,6 @@ from swarm_consensus.views.settings import ViewSettings
 from swarm_consensus.views.view_spec import compose_view
 
 RESPAWN_DELAY = 2.0  # s
-
-
-def common_arguments() -> list[Action]:
-    """Declare the launch arguments that `actions_of` reads."""
-    return [
-        DeclareLaunchArgument(
-            'log_level',
-            default_value='info',
-            choices=['debug', 'info', 'warn', 'error', 'fatal'],
-            description='How much the nodes log.',
-        ),
-        DeclareLaunchArgument(
-            'respawn',
-            default_value='true',
-            choices=['true', 'false'],
-            description='Restart a node that died.',
-        ),
-        DeclareLaunchArgument(
-            'view',
-            default_value='false',
-            choices=['true', 'false'],
-            description='Also run view_node, which draws the swarm for RViz and Foxglove.',
-        ),
-    ]
 
 
 def argument(context: LaunchContext, name: str) -> str:
