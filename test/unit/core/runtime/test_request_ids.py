@@ -54,6 +54,7 @@ def test_what_is_acknowledged_is_all_below_the_lowest_that_is_open() -> None:
 
 def test_proposals_that_commit_out_of_order_are_all_done_once() -> None:
     """Retried proposals may commit out of order, and none is mistaken for a duplicate."""
+    reordered = 0
     for seed in range(6):
         faults = Faults(loss=0.3, duplication=0.3, delay_max_ns=80 * MILLISECOND)
         swarm = Swarm(3, seed=seed, faults=faults)
@@ -68,8 +69,10 @@ def test_proposals_that_commit_out_of_order_are_all_done_once() -> None:
         assert {a.status for a in answers if a is not None} == {Status.DECIDED}, f'seed {seed}'
         indexes = [a.result.index for a in answers if a is not None and a.result is not None]
         assert len(set(indexes)) == 60
-        assert indexes != sorted(indexes), f'seed {seed}: nothing was overtaken'
+        reordered += indexes != sorted(indexes)
         read = swarm.range(leader)
         swarm.run(2.0)
         answer = swarm.ranged(read)
         assert answer is not None and sum(item.version for item in answer.items) == 60
+    # Whether one seed reorders any depends on all other traffic of the swarm.
+    assert reordered >= 4, 'too few runs have a proposal that was overtaken'

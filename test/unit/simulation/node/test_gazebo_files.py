@@ -180,6 +180,6 @@ def calls(tree: ast.AST, function: str) -> list[ast.Call]:
 
 def test_every_launched_process_is_in_the_network_of_the_swarm() -> None:
     """Every process gets the swarm's environment; checked in the source, as `launch` needs ROS."""
-    tree = ast.parse((ROOT / 'swarm_consensus' / 'cli' / '_launch.py').read_text())
+    tree = ast.parse((ROOT / 'swarm_consensus' / 'cli' / '_support' / 'launch.py').read_text())
     started = calls(tree, 'Node') + calls(tree, 'ExecuteProcess')
     assert started and all('additional_env' in {k.arg for k in call.keywords} for call in started)
