@@ -49,6 +49,7 @@ MEASURED = {
     *('age_s', 'time_ns', 'latency_s', 'old_s', 'rate_hz', 'round_trip_s', 'loss_in', 'loss_out'),
     *('term', 'index', 'commit_index', 'applied_index', 'lag', 'proposer', 'worker', 'health'),
     *('bytes_per_second', 'one_copy_bytes_per_second', 'waiting_bytes', 'coalesced', 'probability'),
+    *('added_s', 'since_s', 'history_length', 'incarnation', 'added_index', 'changed_index'),
 }
 
 
@@ -312,7 +313,9 @@ def test_five_robots_work_through_a_station_as_on_a_shared_graph(
         work_until_stopped(site, model)
 
         def equal() -> bool:
-            assert fields_of(site.http('picture')) == on_a_shared_graph
+            found, shared = fields_of(site.http('picture')), on_a_shared_graph
+            paths = sorted(x for x in {*found, *shared} if found.get(x, ...) != shared.get(x, ...))
+            assert not paths, str([(x, found.get(x), shared.get(x)) for x in paths])
             return True
 
         until(equal)
