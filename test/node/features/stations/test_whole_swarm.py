@@ -49,7 +49,7 @@ MEASURED = {
     *('age_s', 'time_ns', 'latency_s', 'old_s', 'rate_hz', 'round_trip_s', 'loss_in', 'loss_out'),
     *('term', 'index', 'commit_index', 'applied_index', 'lag', 'proposer', 'worker', 'health'),
     *('bytes_per_second', 'one_copy_bytes_per_second', 'waiting_bytes', 'coalesced', 'probability'),
-    *('added_s', 'since_s', 'history_length', 'incarnation', 'added_index', 'changed_index'),
+    *('added_s', 'since_s', 'history_length', 'incarnation'),
 }
 
 
@@ -251,7 +251,7 @@ def fields_of(picture: Picture) -> dict[str, object]:
         if value and isinstance(value, (dict, list)):
             for key, each in value.items() if isinstance(value, dict) else enumerate(value):
                 yield from leaves(each, f'{path}/{key}')
-        elif path.rpartition('/')[2] in MEASURED:
+        elif path.rpartition('/')[2] in MEASURED or '/covariance/' in path:
             yield path, type(value).__name__
         elif isinstance(value, str):
             yield path, STOP_NAME.sub('STOP', value)
