@@ -25,6 +25,13 @@ class _StoreSwarmFile(argparse.Action):
             namespace.swarm_file = values
 
 
+def add_swarm_argument(parser: argparse.ArgumentParser) -> None:
+    """Declare `--swarm`, which selects one of several swarms in a domain."""
+    parser.add_argument(
+        '--swarm', default='', help='name of the swarm (default: the first one discovered)'
+    )
+
+
 def add_file_arguments(parser: argparse.ArgumentParser, *, positional: bool = False) -> None:
     """
     Let a verb take the swarm.yaml, which `main` then uses to reach the robots.

@@ -12,7 +12,7 @@ import ssl
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli.asking import add_file_arguments
+from swarm_consensus.cli.asking import add_file_arguments, add_swarm_argument
 from swarm_consensus.core.cli.silence import warn_of_silence
 
 if TYPE_CHECKING:
@@ -29,9 +29,7 @@ NO_AIOHTTP = 'the dashboard needs aiohttp: pip install aiohttp plotly'
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     add_file_arguments(parser, positional=True)
-    parser.add_argument(
-        '--swarm', default='', help='name of the swarm (default: the first one discovered)'
-    )
+    add_swarm_argument(parser)
     parser.add_argument(
         '--host',
         default='127.0.0.1',

@@ -17,7 +17,7 @@ from rich.live import Live
 
 from swarm_consensus.cli._support.keyboard import keyboard
 from swarm_consensus.cli._support.live_console import live_console
-from swarm_consensus.cli.asking import add_file_arguments
+from swarm_consensus.cli.asking import add_file_arguments, add_swarm_argument
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.cli.arguments import seconds
 from swarm_consensus.core.cli.printing import print_json
@@ -46,9 +46,7 @@ REDRAW_S = 0.5
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     add_file_arguments(parser, positional=True)
-    parser.add_argument(
-        '--swarm', default='', help='name of the swarm (default: the first one discovered)'
-    )
+    add_swarm_argument(parser)
     parser.add_argument(
         '--period',
         type=seconds,

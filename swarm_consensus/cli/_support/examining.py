@@ -7,7 +7,7 @@ import os
 import time
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli.asking import add_file_arguments
+from swarm_consensus.cli.asking import add_file_arguments, add_swarm_argument
 from swarm_consensus.core.cli.arguments import seconds
 
 if TYPE_CHECKING:
@@ -22,9 +22,7 @@ LISTEN_SHARE = 0.75
 def add_examining_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments that select the swarm; `arguments.shell` is the user's environment."""
     add_file_arguments(parser, positional=True)
-    parser.add_argument(
-        '--swarm', default='', help='name of the swarm (default: the first one discovered)'
-    )
+    add_swarm_argument(parser)
     parser.add_argument(
         '--timeout',
         type=seconds,
