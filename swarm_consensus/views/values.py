@@ -354,7 +354,7 @@ class WorkerDuty(Enum):
     ON = 'on'
     PAUSED = 'paused'
     OFF = 'off'
-    # It has reported before, but not recently.
+    # The last report of the worker has timed out.
     SILENT = 'silent'
 
 

@@ -98,7 +98,7 @@ class FleetMap:
                 self._routes.pop(robot, None)
 
     def tell_notes(self, notes: Sequence[str]) -> None:
-        """Replace the sentences that say why a source is not shown."""
+        """Set the messages that explain why the data of a topic is missing from the map."""
         self._notes = notes
 
     def collections(self, view: SwarmView, now_s: float) -> dict[str, dict[str, object]]:
