@@ -74,7 +74,7 @@ class DecisionReadRequest(FeatureInput):
     timeout_ns: int
 
     def refused_without_log(self, reason: str) -> DecisionReadResponse | None:
-        """See `FeatureInput`."""
+        """Refuse a linearizable read; any other is served from the local state."""
         refused = DecisionReadResponse(self.key, Status.REFUSED, reason, 0, '', ())
         return refused if self.linearizable else None
 

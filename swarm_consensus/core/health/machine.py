@@ -7,8 +7,7 @@ machine, or need a comparison, so the robot only reports them and `swarm doctor`
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 import re
 import shutil
@@ -18,15 +17,13 @@ import msgspec
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.core.storage.port import Storage
-from swarm_consensus.core.storage.wrapper import Arguments, StorageWrapper
 
 # Key of the report among the diagnostic values of consensus_node.
 MACHINE = 'machine'
 # A log grows to 16 MiB by default, and a snapshot is written before the old one is removed.
 FREE_BYTES_LOW, FREE_BYTES_NONE = 100_000_000, 1_000_000
 # A disk is slow if those of its last writes that ended within `RECENT_S` took `SLOW_S` in total.
-WRITES_KEPT, RECENT_S, SLOW_S = 20, 60.0, 2.0
+RECENT_S, SLOW_S = 60.0, 2.0
 _IN_MEMORY = ('tmpfs', 'ramfs')
 _CLEANED = ('/tmp', '/var/tmp')
 
@@ -63,17 +60,16 @@ class MachineReport:
 
 
 class MachineWatch:
-    """Measures the machine of one robot, given its storage directory. It is not thread-safe."""
+    """
+    Measures the machine of one robot, given its storage directory. It is not thread-safe.
 
-    def __init__(self, directory: Path) -> None:
+    :param writes: `DiskWrites.recent` of the robot; empty if it does not run.
+    """
+
+    def __init__(self, directory: Path, writes: Iterable[tuple[float, float]] = ()) -> None:
         self._directory = directory
         self._temporary = why_temporary(directory)
-        # The end on the monotonic clock, and the duration, in s.
-        self._writes: deque[tuple[float, float]] = deque(maxlen=WRITES_KEPT)
-
-    def timed(self, storage: Storage) -> Storage:
-        """Return a storage whose writes are measured."""
-        return _WatchedStorage(storage, self._writes.append)
+        self._writes = writes
 
     def findings(self) -> Iterator[Finding]:
         """Yield the findings of the disk."""
@@ -94,18 +90,6 @@ class MachineWatch:
             writes_s[(len(writes_s) - 1) // 2] if writes_s else None,
             kernel_limits(),
         )
-
-
-class _WatchedStorage(StorageWrapper):
-    def __init__(self, storage: Storage, add: Callable[[tuple[float, float]], None]) -> None:
-        super().__init__(storage)
-        self._add = add
-
-    def _around(self, write: Callable[[*Arguments], None], *arguments: *Arguments) -> None:
-        start_s = time.monotonic()
-        write(*arguments)
-        end_s = time.monotonic()
-        self._add((end_s, end_s - start_s))
 
 
 def full_disk(directory: str, free_bytes: int | None) -> Iterator[Finding]:

@@ -59,7 +59,7 @@ class TransferRequest(FeatureInput):
     timeout_ns: int
 
     def refused_without_log(self, reason: str) -> TransferResponse:
-        """See `FeatureInput`."""
+        """Refuse the transfer, since a robot without the log cannot ask the leader."""
         return TransferResponse(self.key, Status.REFUSED, reason, '')
 
 
@@ -73,7 +73,7 @@ class VoterChangeRequest(FeatureInput):
     timeout_ns: int
 
     def refused_without_log(self, reason: str) -> VoterChangeResponse:
-        """See `FeatureInput`."""
+        """Refuse the change, since it must be committed to the log."""
         return VoterChangeResponse(self.key, Status.REFUSED, reason, (), ())
 
 

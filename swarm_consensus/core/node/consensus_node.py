@@ -21,6 +21,7 @@ from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPo
 from rclpy.subscription import Subscription
 
 from swarm_consensus.core.comparison.installed import INSTALLED, installed
+from swarm_consensus.core.health.disk_writes import DiskWrites
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.node.belief_topics import BeliefTopics
 from swarm_consensus.core.node.consensus_settings import folder_from, on_damage_from, tuned_from
@@ -98,6 +99,7 @@ class ConsensusNode(ManagedNode):
         self._runtime_ended = False
         self._simulation: SimulationLink | None = None
         self._taps = TopicTaps()
+        self._disk_writes = DiskWrites()
         self._frames: FrameLink | None = None
         self._search: LinkSearch | None = None
         self._parts: list[NodePart] = []
@@ -144,6 +146,7 @@ class ConsensusNode(ManagedNode):
             link_problems=self._link_problems,
             keyring=self._keyring,
         )
+        self._disk_writes = context.disk_writes
         enabled = list(enabled_parts(values))
         for make in (
             *[manifest.load(part.factory) for manifest, part in enabled if part.taps],
@@ -278,12 +281,11 @@ class ConsensusNode(ManagedNode):
             arguments: dict[str, Any] = {}
             for part in self._parts:
                 arguments |= part.runtime_arguments(folder, opened.incarnation)
-                storage = part.wrap_storage(storage)
             self._runtime = RobotRuntime(
                 config,
                 clock=clock,
                 transport=transport,
-                storage=storage,
+                storage=self._disk_writes.timed(storage),
                 incarnation=opened.incarnation,
                 restored=opened.restored,
                 random=random,

@@ -17,6 +17,7 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.qos import QoSProfile
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
+from swarm_consensus.core.health.disk_writes import DiskWrites
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.node.name_conflicts import NameConflicts
@@ -26,7 +27,6 @@ from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.core.runtime.events import RobotStatus
-from swarm_consensus.core.storage.port import Storage
 
 if TYPE_CHECKING:
     from swarm_consensus.core.transport.keyring import Keyring
@@ -54,6 +54,7 @@ class PartContext:
     :param keyring: the valid keys and their roles; None if the swarm has no keys.
     :param findings: callbacks that return the findings of parts; called in the runtime thread.
     :param status_observers: called in that thread with each status and all findings of the robot.
+    :param disk_writes: the timing of the writes of the runtime.
     """
 
     node: ManagedNode
@@ -75,6 +76,7 @@ class PartContext:
     status_observers: list[Callable[[RobotStatus, tuple[Finding, ...]], None]] = field(
         default_factory=list
     )
+    disk_writes: DiskWrites = field(default_factory=DiskWrites)
 
 
 class NodePart:
@@ -111,10 +113,6 @@ class NodePart:
         :raises OSError: the directory cannot be used.
         """
         return {}
-
-    def wrap_storage(self, storage: Storage) -> Storage:
-        """Return the storage that the runtime uses; called in the runtime thread."""
-        return storage
 
     def recorded_settings(self) -> dict[str, Any]:
         """Return, as plain data, the settings a replay needs besides the parameters."""

@@ -25,7 +25,6 @@ from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.core.runtime.events import Misbehaved, RobotStatus, StatusReport
-from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.msg import Misbehaviour, RadioStatus, SwarmStatus
 
 DIAGNOSTICS_DEPTH = 10
@@ -48,6 +47,7 @@ class StatusTopics(NodePart):
         self._findings_of_parts = context.findings
         self._observers = context.status_observers
         self._values = context.values
+        self._writes = context.disk_writes.recent
         self._version = f'{config.profile.version} {config.profile.commit}'.strip()
         context.findings.append(lambda: self._machine.findings())
         self._logged: tuple[str, ...] = ()
@@ -66,13 +66,9 @@ class StatusTopics(NodePart):
     def begin(self, driver: Driver) -> None:
         """Watch the disk and the addresses of this host."""
         super().begin(driver)
-        self._machine: MachineWatch = MachineWatch(folder_from(self._values))
+        self._machine: MachineWatch = MachineWatch(folder_from(self._values), self._writes)
         if self._watches_addresses:
             self._watch = self._node.watch_addresses(self._is_alone, 'no other robot is heard')
-
-    def wrap_storage(self, storage: Storage) -> Storage:
-        """Measure the writes."""
-        return self._machine.timed(storage)
 
     def end(self) -> None:
         """Stop watching the host addresses."""

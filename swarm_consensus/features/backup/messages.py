@@ -23,7 +23,7 @@ class BackupRequest(FeatureInput):
     timeout_ns: int
 
     def refused_without_log(self, reason: str) -> BackupResponse | None:
-        """See `FeatureInput`."""
+        """Refuse to copy the replicated state; the robot's own data needs no log."""
         return BackupResponse(self.key, Status.REFUSED, reason) if self.replicated_state else None
 
 

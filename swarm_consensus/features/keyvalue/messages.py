@@ -50,7 +50,7 @@ class RangeRequest(FeatureInput):
     timeout_ns: int
 
     def refused_without_log(self, reason: str) -> RangeResponse | None:
-        """See `FeatureInput`."""
+        """Refuse a linearizable read; any other is served from the local state."""
         return RangeResponse(self.key, Status.REFUSED, reason, 0) if self.linearizable else None
 
 

@@ -8,9 +8,8 @@ during a scrape, and are left out once it has expired. No label holds a subject,
 from __future__ import annotations
 
 from collections import Counter as Tally
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 import threading
-import time
 from typing import TypeVar
 
 from prometheus_client import (
@@ -28,8 +27,6 @@ from swarm_consensus.core.membership.protocol.messages import MemberState
 from swarm_consensus.core.runtime.events import RadioStatus, RobotStatus
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.core.settings.version import package_version
-from swarm_consensus.core.storage.port import Storage
-from swarm_consensus.core.storage.wrapper import Arguments, StorageWrapper
 from swarm_consensus.features.metrics.vitals import StatusSample, Vitals
 
 Labels = TypeVar('Labels', bound=tuple[str, ...])
@@ -92,9 +89,9 @@ class RobotMetrics:
         """Store the number of stops that hold."""
         self._stops = count
 
-    def timed(self, storage: Storage) -> Storage:
-        """Return a storage whose writes are measured."""
-        return _TimedStorage(storage, self._vitals, self._writes.observe)
+    def written(self, duration_s: float) -> None:
+        """Count a disk write."""
+        self._writes.observe(duration_s)
 
     def render(self) -> str:
         """Return all metrics in Prometheus' text format."""
@@ -129,22 +126,6 @@ class RobotMetrics:
         if (sample := vitals.fresh()) is not None:
             yield _gauge('stops', 'Fleet stops that hold on this robot.', self._stops)
             yield from _of_sample(sample)
-
-
-class _TimedStorage(StorageWrapper):
-    def __init__(self, storage: Storage, vitals: Vitals, written: Callable[[float], None]) -> None:
-        super().__init__(storage)
-        self._vitals = vitals
-        self._written = written
-
-    def _around(self, write: Callable[[*Arguments], None], *arguments: *Arguments) -> None:
-        began_s = time.perf_counter()
-        self._vitals.writing = True
-        try:
-            write(*arguments)
-        finally:
-            self._vitals.writing = False
-        self._written(time.perf_counter() - began_s)
 
 
 def _of_sample(sample: StatusSample) -> Iterator[Metric]:

@@ -18,7 +18,6 @@ from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.core.runtime.events import RobotStatus
-from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.features.metrics.listener import (
     NO_PACKAGE,
     ListenError,
@@ -47,7 +46,7 @@ class MetricsEndpoint(NodePart):
         self._values = context.values
         self._settings = config.of(MetricsSettings)
         self._robot = robot_header(config.swarm, config.robot)
-        self._vitals = Vitals()
+        self._vitals = Vitals(writing=lambda: context.disk_writes.under_way)
         self._server: EndpointServer | None = None
         self._problem = ''
         # The end of the log at this boot. Decisions up to there are published again, not made.
@@ -62,6 +61,7 @@ class MetricsEndpoint(NodePart):
         self._metrics = collector.RobotMetrics(
             self._vitals, {'swarm': config.swarm, 'robot': config.robot}
         )
+        context.disk_writes.observers.append(self._metrics.written)
         context.status_observers.append(self._on_status)
         for topic, take in (('decision', self._on_decision), ('stop_state', self._on_stop_state)):
             context.taps.add(self._node.resolve_topic_name(topic), take, listens=False)
@@ -79,10 +79,6 @@ class MetricsEndpoint(NodePart):
         super().begin(driver)
         self._boot_index = None
         self._vitals.begin()
-
-    def wrap_storage(self, storage: Storage) -> Storage:
-        """Measure the writes."""
-        return storage if self._metrics is None else self._metrics.timed(storage)
 
     def end(self) -> None:
         """Discard the last status."""

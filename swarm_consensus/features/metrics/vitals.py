@@ -40,18 +40,22 @@ class Vitals:
     What the endpoint knows about the node.
 
     :param clock: returns monotonic seconds.
-    :ivar writing: whether a disk write is under way.
+    :param writing: returns whether a disk write is under way.
     :ivar leader_changes: how many leaders this robot has seen elected.
     :ivar quorum_losses: how often it lost its quorum, other than for a handover.
     """
 
-    def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
+    def __init__(
+        self,
+        clock: Callable[[], float] = time.monotonic,
+        writing: Callable[[], bool] = lambda: False,
+    ) -> None:
         self._clock = clock
         self._activated_s: float | None = None
         self._last: StatusSample | None = None
         self._executor_s = 0.0
         self._leader_term = 0
-        self.writing = False
+        self._writing = writing
         self.leader_changes = self.quorum_losses = 0
 
     def begin(self) -> None:
@@ -102,7 +106,7 @@ class Vitals:
             return ''
         if now_s > (last.expires_s if last else activated_s + START_S):
             silence_s = now_s - (last.at_s if last else activated_s)
-            cause = ', and a disk write is under way' if self.writing else ''
+            cause = ', and a disk write is under way' if self._writing() else ''
             return f'the loop is stuck: it has reported no status for {silence_s:.0f} s{cause}'
         if last is not None and (silence_s := now_s - self._executor_s) > LATE_S:
             return f'the executor is stuck: it has run no ROS timer for {silence_s:.0f} s'
