@@ -8,6 +8,8 @@ from dataclasses import replace
 from swarm_consensus.cli._support.examining import add_examining_arguments, examine
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.cli.printing import print_json
+from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.settings.problems import SwarmFileError
 
 GROUP = 'operate'
 
@@ -23,6 +25,16 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar='CODE',
         help='leave out the findings with this code; may be repeated',
     )
+    parser.set_defaults(print_file_error_as_json=_print_file_error)
+
+
+def _print_file_error(error: SwarmFileError) -> None:
+    findings = [
+        Finding('file-invalid', each.located(error.file), severity=Severity.ERROR).to_json()
+        for each in error.problems
+    ]
+    gap = 'the swarm: its swarm.yaml cannot be used'
+    print_json(json_text({'swarm': '', 'heard': [], 'findings': findings, 'unexamined': [gap]}))
 
 
 def run(arguments: argparse.Namespace) -> int:

@@ -82,8 +82,9 @@ def check_findings(
         # Imported late, since it loads the cryptography.
         from swarm_consensus.core.link.zenoh.checks import date_problems
 
-        for problem in date_problems(swarm.network.certificates, members):
-            yield Finding('certificate-date', problem)
+        robots = {robot.name for robot in swarm.robots}
+        for name, problem in date_problems(swarm.network.certificates, members).items():
+            yield Finding('certificate-date', problem, robots=(name,) if name in robots else ())
     if swarm.keys_folder and swarm.network.link == 'shared':
         yield Finding(
             'services-open',

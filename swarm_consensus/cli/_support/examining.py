@@ -41,4 +41,5 @@ def examine(arguments: argparse.Namespace) -> Diagnosis:
 
     timeout_s = arguments.timeout
     deadline_s = max(arguments.began_s + timeout_s, time.monotonic() + LISTEN_SHARE * timeout_s)
-    return diagnose(arguments.described, arguments.swarm, deadline_s, arguments.shell)
+    own_domain = next(iter(arguments.domains[1:]), None)
+    return diagnose(arguments.described, arguments.swarm, deadline_s, arguments.shell, own_domain)

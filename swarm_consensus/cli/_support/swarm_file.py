@@ -21,7 +21,10 @@ def run_with_file(run: Callable[[argparse.Namespace], int], arguments: argparse.
     try:
         swarm = load_swarm(arguments.swarm_file, robots=[])
     except SwarmFileError as error:
-        print(error, file=sys.stderr)
+        if getattr(arguments, 'json', False) and hasattr(arguments, 'print_file_error_as_json'):
+            arguments.print_file_error_as_json(error)
+        else:
+            print(error, file=sys.stderr)
         return 1
     network, domains = swarm.network, [graph_domain(swarm.network)]
     # The defaults of the domains depend on the environment, which changes below.

@@ -17,7 +17,10 @@ _SYMPTOMS = {
     'disk-slow': ('no-progress',),
     'fleet-too-large': ('budget-exceeded',),
     'node-silent': _WITHOUT_EVIDENCE,
+    'certificate-date': ('link-problem',),
 }
+# These explain why a robot is not heard, if the network does not. The first is preferred.
+_CAUSES_OF_ABSENCE = ('certificate-date', 'link-problem', 'too-many-nodes')
 # These are symptoms if their text names the topic of the cause.
 _SYMPTOMS_OF_TOPIC = {
     'topic-no-publisher': _WITHOUT_EVIDENCE,
@@ -38,7 +41,9 @@ def causes(
     :param findings: the findings of all examinations except the network's.
     :param absent: the robots that are expected and not heard.
     """
+    findings = [each for each in findings if not _restates_absence(each, absent)]
     found = [*network.findings, *_unexplained(network.findings, absent, view)]
+    found, findings = _with_known_causes(found, findings, absent, view)
     codes = network.symptoms | (SYMPTOMS_OF_ABSENCE if absent else frozenset())
     if all(each.robots and set(each.robots) <= set(absent) for each in found):
         # An absent robot does not make another one lag.
@@ -53,8 +58,41 @@ def causes(
             severity=Severity.ERROR if worst.severity is Severity.ERROR else cause.severity,
         )
         findings = [each for each in findings if each.code not in codes]
-    findings = [each for each in findings if not _restates_absence(each, absent)]
     return merged(_without_symptoms([*found, *findings]))
+
+
+def _with_known_causes(
+    absences: Sequence[Finding],
+    findings: Sequence[Finding],
+    absent: Collection[str],
+    view: SwarmView,
+) -> tuple[list[Finding], list[Finding]]:
+    """Replace `robot-absent` with the findings that explain it; return those, and the rest."""
+    found, rest = list(absences), list(findings)
+    anyone = any(row.heard for row in view.robots)
+    for code in _CAUSES_OF_ABSENCE:
+        vague = {x for each in found if each.code == 'robot-absent' for x in each.robots}
+        explained: set[str] = set()
+        for cause in [each for each in rest if each.code == code]:
+            # The limit of nodes never hides all robots.
+            affected = absent if code == 'too-many-nodes' and anyone else cause.robots
+            if robots := tuple(x for x in affected if x in vague):
+                explained.update(robots)
+                rest.remove(cause)
+                severity = cause.severity if anyone else Severity.ERROR
+                text = f'not heard; {cause.text}'
+                found.append(replace(cause, text=text, severity=severity, robots=robots))
+        found = list(_still_absent(found, explained))
+    return found, rest
+
+
+def _still_absent(findings: Sequence[Finding], explained: Collection[str]) -> Iterator[Finding]:
+    """Yield the findings, with the explained robots removed from `robot-absent`."""
+    for each in findings:
+        if each.code != 'robot-absent' or not each.robots:
+            yield each
+        elif robots := tuple(x for x in each.robots if x not in explained):
+            yield replace(each, robots=robots)
 
 
 def _restates_absence(finding: Finding, absent: Collection[str]) -> bool:
@@ -105,6 +143,8 @@ def _without_symptoms(findings: Sequence[Finding]) -> Iterator[Finding]:
 def _explains(cause: Finding, other: Finding) -> bool:
     if other.code in _SYMPTOMS_OF_TOPIC.get(cause.code, ()):
         return cause.text.partition(': ')[0] in other.text.replace(':', ' ').split()
+    if (cause.code, other.code) == ('settings-differ', 'task-problem'):
+        return 'tasks_' in cause.text and 'by other settings' in other.text
     if cause.code in _QUOTING and other.code in _QUOTING:
         order = list(_QUOTING)
         one, two = (x.identity[1].split(': ', _QUOTING[x.code])[-1] for x in (cause, other))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from dataclasses import dataclass, replace
 import time
 from typing import Any
@@ -68,7 +69,11 @@ class Diagnosis:
 
 
 def diagnose(
-    swarm: Swarm | None, name: str, deadline_s: float, shell: Mapping[str, str]
+    swarm: Swarm | None,
+    name: str,
+    deadline_s: float,
+    shell: Mapping[str, str],
+    own_domain: int | None = None,
 ) -> Diagnosis:
     """
     Examine a swarm in the ROS domain of the environment.
@@ -76,9 +81,12 @@ def diagnose(
     :param name: name of the swarm; '' selects the first one discovered.
     :param deadline_s: the `time.monotonic()` at which to stop waiting for robots.
     :param shell: the environment before the swarm.yaml was applied to it.
+    :param own_domain: if a station is used, the domain of the robots on this machine.
     """
     collector = StatusCollector()
-    with Listener(name, extend=collector.subscribe) as listener, ThreadPoolExecutor(1) as pool:
+    with ExitStack() as stack:
+        listener = stack.enter_context(Listener(name, extend=collector.subscribe))
+        pool = stack.enter_context(ThreadPoolExecutor(1))
 
         def look() -> tuple[SwarmView, dict[str, list[NodeStatus]]]:
             view = listener.look()
@@ -89,13 +97,19 @@ def diagnose(
 
         probing = pool.submit(examine_network, Scope(swarm, lambda: look()[0], deadline_s))
         time.sleep(LISTEN_MIN_S)
+        local = None
+        if own_domain is not None and absent_robots(swarm, look()[0]):
+            # A robot whose link is down can report that only on its own graph.
+            local = stack.enter_context(Listener(name, domain_id=own_domain))
         while time.monotonic() < deadline_s and not _is_complete(swarm, *look()):
             time.sleep(_POLL_S)
         network = probing.result()
         view, statuses = look()
+        on_own_graph = local.look().findings if local else ()
     absent = absent_robots(swarm, view)
     results = (
         Examination(view.findings, tuple(_unheard(absent, view, statuses))),
+        Examination(tuple(_link_problems(on_own_graph, absent))),
         _examine_station(swarm, bool(statuses) or _STATION in collector.subjects()),
         examine_machines(swarm, view, statuses),
         examine_nodes(swarm, view, statuses),
@@ -139,6 +153,13 @@ def _unheard(absent: Sequence[str], view: SwarmView, examined: Collection[str]) 
         )
     if absent or not any(row.heard for row in view.robots):
         yield f'the state and the sensors of {listed(absent) or "the robots"}: not heard'
+
+
+def _link_problems(findings: Sequence[Finding], absent: Collection[str]) -> Iterator[Finding]:
+    """Yield the problems that absent robots report about their links."""
+    for each in findings:
+        if each.code == 'link-problem' and (robots := [x for x in each.robots if x in absent]):
+            yield replace(each, robots=tuple(robots))
 
 
 def _examine_station(swarm: Swarm | None, answered: bool) -> Examination:

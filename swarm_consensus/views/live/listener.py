@@ -25,6 +25,7 @@ class Listener:
     :param swarm: name of the swarm to observe; '' selects the first one discovered.
     :param picture: the `Picture` to update; None creates a new one.
     :param extend: adds further subscriptions to the node before it spins.
+    :param domain_id: the ROS domain; None takes it from the environment.
     """
 
     def __init__(
@@ -32,13 +33,15 @@ class Listener:
         swarm: str = '',
         picture: Picture | None = None,
         extend: Callable[[Node], object] = lambda _: None,
+        domain_id: int | None = None,
     ) -> None:
+        self._domain_id = domain_id
         self._extend = extend
         self._swarm = swarm
         self._picture = picture
 
     def __enter__(self) -> Self:
-        self._context = make_context()
+        self._context = make_context(self._domain_id)
         try:
             self._node = Node(
                 'swarm_view',

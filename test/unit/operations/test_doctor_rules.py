@@ -100,6 +100,21 @@ def test_an_absent_robot_does_not_explain_that_another_one_lags() -> None:
     assert [each.text for each in causes(lags, network, ('b',), EMPTY)] == ['blocked', 'a lags']
 
 
+def test_a_certificate_explains_only_the_absence_of_its_own_robot() -> None:
+    findings = [
+        Finding('link-problem', 'refused', robots=('b',)),
+        Finding('certificate-date', 'expired', robots=('b',)),
+        Finding('too-many-nodes', '32 nodes'),
+    ]
+    found = causes(findings, Examination(), ('b', 'c'), EMPTY)
+    assert [(x.code, x.robots) for x in found] == [
+        ('robot-absent', ('c',)),
+        ('certificate-date', ('b',)),
+        # No robot is heard, which this limit cannot cause.
+        ('too-many-nodes', ()),
+    ]
+
+
 def test_a_cause_hides_only_the_symptoms_of_its_own_robot_and_topic() -> None:
     findings = [
         Finding('disk-full', 'the disk is full', robots=('a',)),

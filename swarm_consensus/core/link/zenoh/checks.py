@@ -44,7 +44,7 @@ def check_zenoh(settings: LinkSettings) -> None:
     check_config(settings)
 
 
-def date_problems(folder: str, names: Iterable[str]) -> list[str]:
-    """Describe each certificate of these members that is here, but not valid now."""
-    found = (date_problem(certificate_files(folder, name)) for name in sorted(names))
-    return [problem for problem in found if problem]
+def date_problems(folder: str, names: Iterable[str]) -> dict[str, str]:
+    """Describe each certificate of these members that is here, but not valid now, by member."""
+    found = {name: date_problem(certificate_files(folder, name)) for name in sorted(names)}
+    return {name: problem for name, problem in found.items() if problem}
