@@ -150,6 +150,7 @@ def test_a_person_proposes_and_hands_over_and_reads_the_decision_just_made(
         page.wait_for_selector('#connection:text-is("Live")')
         leader = probe.leader()
         page.wait_for_selector(f'#consensus-state:has-text("{leader} leads")')
+        page.wait_for_selector('#graph g.robot >> nth=2')
         assert page.locator('#graph g.robot').count() == 3
         # The lines are drawn once the dashboard receives from all three robots directly.
         page.wait_for_selector('#graph line.both >> nth=2', state='attached')

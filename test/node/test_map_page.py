@@ -14,7 +14,7 @@ from nav_msgs.msg import OccupancyGrid, Odometry, Path
 import numpy as np
 from PIL import Image
 import pytest
-from swarm_testing.browser import PHONE, assert_accessible, console_page, keep_screenshot
+from swarm_testing.browser import PHONE, SIZE, assert_accessible, console_page, keep_screenshot
 from swarm_testing.dashboard import EVIL, Served
 from swarm_testing.node_probe import NodeProbe
 
@@ -25,17 +25,17 @@ from swarm_consensus.views.fleet_map.state import FleetMap, FleetMapOptions
 from swarm_consensus.views.live.map_topics import MapTopics
 from swarm_consensus.views.picture import Picture
 
-# Records the box of each label of the newest frame.
+# Runs in the map's worker, and records the box of each label of the newest frame.
 RECORD_LABELS = """() => {
-  const pen = document.querySelector('.map-canvas').getContext('2d');
-  const { clearRect, fillText } = pen;
-  pen.clearRect = (...given) => { window.labels = []; clearRect.apply(pen, given); };
-  pen.fillText = (text, x, y) => {
-    const box = [x, y - 6, x + pen.measureText(text).width, y + 6];
-    if (pen.textAlign === 'left') labels.push([text, ...box]);
-    fillText.call(pen, text, x, y);
+  const pens = OffscreenCanvasRenderingContext2D.prototype;
+  const { clearRect, fillText } = pens;
+  pens.clearRect = function (...given) { self.labels = []; clearRect.apply(this, given); };
+  pens.fillText = function (text, x, y) {
+    const box = [x, y - 6, x + this.measureText(text).width, y + 6];
+    if (this.textAlign === 'left') labels.push([text, ...box]);
+    fillText.call(this, text, x, y);
   };
-  window.labels = [];
+  self.labels = [];
 }"""
 
 
@@ -140,9 +140,10 @@ def test_the_map_shows_floor_plan_robots_and_objects_where_they_are(swarm, proce
         # Odometry of another frame is not received for long.
         probe.wait_for(lambda: repeated[3][0].get_subscription_count() == 0)
 
-        page.evaluate(RECORD_LABELS)
+        (worker,) = page.workers
+        worker.evaluate(RECORD_LABELS)
         page.click('.map-tools >> text=Fit')
-        labels = probe.wait_for(lambda: page.evaluate('labels'))
+        labels = probe.wait_for(lambda: worker.evaluate('labels'))
         assert {'robot_1', 'robot_2', 'cone 90 %'} <= {each[0] for each in labels}
         for one, other in combinations(labels, 2):
             apart = any(one[n + 2] <= other[n] or other[n + 2] <= one[n] for n in (1, 2))
@@ -176,6 +177,15 @@ def test_the_map_shows_floor_plan_robots_and_objects_where_they_are(swarm, proce
         keep_screenshot(page, 'map-phone')
         canvas.click(position=pixel(7.0, 3.0))
         page.wait_for_url('**/map/robot/robot_2')
+
+        # If the worker fails, the page says so and shows no old frame.
+        page.set_viewport_size(SIZE)
+        page.goto(f'{served.url}/#/map')
+        probe.wait_for(lambda: is_dark((3.3, 2.0)) == [True])
+        worker.evaluate("() => { onmessage = () => { throw new Error('broken'); }; }")
+        page.click('.map-tools >> text=Fit')
+        shows('.map-notes', 'The map cannot be drawn')
+        assert is_dark((3.3, 2.0)) == [False]
         page.goto('about:blank')
         probe.wait_for(lambda: repeated[1][0].get_subscription_count() == 0)
 

@@ -18,6 +18,7 @@ import msgspec
 
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.views.console.changes import EncodedState, change_messages, encoded
+from swarm_consensus.views.console.consensus import consensus_collections
 from swarm_consensus.views.console.panel import Panel, PanelContext
 from swarm_consensus.views.console.web_requests import refusal
 from swarm_consensus.views.values import SwarmView, WorkView
@@ -26,18 +27,20 @@ VIEWERS_MAX = 64
 # A viewer that is unresponsive for this many seconds is disconnected.
 HEARTBEAT_S = 10.0
 
+_StateOf = Callable[[SwarmView], EncodedState]
+
 
 @dataclass(slots=True, eq=False)
 class _Viewer:
     """
     An open WebSocket.
 
-    :param follows: whether it gets changes; otherwise it gets whole snapshots.
+    :param follows: returns the state whose changes it gets; None if it gets whole snapshots.
     :param brief: whether its snapshots omit tasks, missions and objects, which can be megabytes.
     """
 
     socket: web.WebSocketResponse
-    follows: bool
+    follows: _StateOf | None
     brief: bool
     state: EncodedState | None = None
     sending: asyncio.Task[None] | None = None
@@ -67,11 +70,15 @@ class ViewerFeed:
 
     async def snapshots(self, request: web.Request) -> web.StreamResponse:
         """Serve a WebSocket with whole snapshots."""
-        return await self._serve(request, follows=False)
+        return await self._serve(request, follows=None)
 
     async def changes(self, request: web.Request) -> web.StreamResponse:
         """Serve a WebSocket with the changes of the collections."""
-        return await self._serve(request, follows=True)
+        return await self._serve(request, follows=self._state)
+
+    async def consensus(self, request: web.Request) -> web.StreamResponse:
+        """Serve a WebSocket with the changes of the consensus page."""
+        return await self._serve(request, follows=_consensus_state)
 
     async def close(self) -> None:
         """Disconnect all viewers."""
@@ -82,7 +89,7 @@ class ViewerFeed:
     async def _disconnect(self, code: WSCloseCode) -> None:
         await asyncio.gather(*(viewer.socket.close(code=code) for viewer in self._viewers))
 
-    async def _serve(self, request: web.Request, follows: bool) -> web.StreamResponse:
+    async def _serve(self, request: web.Request, follows: _StateOf | None) -> web.StreamResponse:
         if len(self._viewers) >= VIEWERS_MAX:
             raise refusal(web.HTTPServiceUnavailable, f'{VIEWERS_MAX} others look already')
         socket = web.WebSocketResponse(heartbeat=HEARTBEAT_S, max_msg_size=1024)
@@ -129,8 +136,9 @@ class ViewerFeed:
             shown = replace(view, work=WorkView(), objects=()) if brief else view
             snapshot = [msgspec.json.encode(shown).decode()]
             result += [(x, snapshot) for x in viewers if not x.follows and x.brief == brief]
-        if following := [each for each in viewers if each.follows]:
-            state, now_s = self._state(view), time.time()
+        for follows in {each.follows for each in viewers if each.follows}:
+            following = [each for each in viewers if each.follows == follows]
+            state, now_s = follows(view), time.time()
             # Viewers that keep up have the same state, and share the messages.
             olds = {id(each.state): each.state for each in following}
             texts = {key: change_messages(old, state, now_s) for key, old in olds.items()}
@@ -156,6 +164,10 @@ class ViewerFeed:
             for name, items in part.items():
                 state.setdefault(name, {}).update(items)
         return state
+
+
+def _consensus_state(view: SwarmView) -> EncodedState:
+    return encoded(consensus_collections(view))
 
 
 async def _send(socket: web.WebSocketResponse, texts: list[str]) -> None:

@@ -113,6 +113,7 @@ class Dashboard:
         app.router.add_get('/api/picture', self._picture)
         app.router.add_get('/api/live', self._feed.snapshots)
         app.router.add_get('/api/changes', self._feed.changes)
+        app.router.add_get('/api/changes/consensus', self._feed.consensus)
         app.router.add_get('/api/access', self._may)
         app.router.add_post('/api/propose', self._propose)
         app.router.add_post('/api/transfer', self._transfer)

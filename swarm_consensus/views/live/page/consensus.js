@@ -1,4 +1,4 @@
-// The consensus page. It receives whole snapshots over `/api/live`, only while it is shown.
+// The consensus page. It follows its own collections, only while it is shown.
 
 import { ApiError, access, mayChange, post, watchAccess, whyReadOnly } from './api.js';
 import { chip, folding, make, options, row, table, update } from './elements.js';
@@ -6,11 +6,11 @@ import { clock, percent, rate } from './format.js';
 import { createGraph } from './graph.js';
 import { createPlots } from './plots.js';
 import { link, page } from './router.js';
-import { follow } from './socket.js';
+import { followChanges } from './socket.js';
 
 const ROBOTS_SHOWN = 20;
-const SLICE_MS = 10;
 const ROWS_SHOWN = 8;
+const LISTS = ['robots', 'links', 'link_rows', 'detectors', 'decisions', 'subjects'];
 const STATE_TONES = { alive: 'good', suspect: 'warn', dead: 'bad' };
 const DETECTOR_TONES = { working: 'good', warning: 'warn', waiting: 'unknown' };
 
@@ -112,20 +112,21 @@ function bar(name, share, text, className = '') {
 
 function beliefBar({ robot, choice, confidence, apart, fresh }) {
   const [remark, className] = apart ? [', not as most', 'warn'] : fresh ? ['', ''] : [', old', 'stale'];
-  return bar(robot, confidence, `${choice} ${percent(confidence)}${remark}`, className);
+  return [robot, confidence, `${choice} ${percent(confidence)}${remark}`, className];
 }
 
-function subjectBlock({ subject, labels, answer, answers, beliefs, together, at_one: agreed }) {
+function subjectBlock({ subject, labels, answer, answers, beliefs, together, at_one: agreed }, fold) {
   const best = together.indexOf(Math.max(...together));
   const bars = [...beliefs].sort((a, b) => b.apart - a.apart).map(beliefBar);
-  if (!agreed) bars.unshift(...answers.map((one) => bar(one.robot, one.confidence, `answers ${one.choice}`)));
+  if (!agreed) bars.unshift(...answers.map((one) => [one.robot, one.confidence, `answers ${one.choice}`]));
+  const [shown, more] = fold(bars);
   return make('div', [
     make('h3', [`${subject}: ${answer ? answer.choice : 'no answer'} `, !agreed && chip('not all the same', 'bad')]),
     answer && note(`${answer.status}, ${answer.level}, revision ${answer.revision}`),
     answer && bar('the swarm', answer.confidence, percent(answer.confidence)),
     best >= 0 && bar('together', together[best], `${labels[best]} ${percent(together[best])}`),
-    bars.slice(0, ROWS_SHOWN),
-    bars.length > ROWS_SHOWN && make('details', [make('summary', `${bars.length - ROWS_SHOWN} more`), bars.slice(ROWS_SHOWN)]),
+    shown.map((each) => bar(...each)),
+    more,
   ], 'subject', { 'data-key': subject });
 }
 
@@ -135,18 +136,27 @@ function listCard(id, title, limit, render) {
   const element = card(id, title, body);
   element.hidden = true;
   let last;
-  const fold = folding(limit, () => show(...last));
+  const redraw = () => show(...last);
+  const fold = folding(limit, redraw);
   function show(items, remark = '') {
     last = [items, remark];
     const [shown, more] = fold(items);
     element.hidden = !items.length;
-    update(body, remark && note(remark), render(shown), more);
+    update(body, remark && note(remark), render(shown, redraw), more);
   }
   return { element, show };
 }
 
 const tableCard = (id, title, limit, headings, toRow) =>
   listCard(id, title, limit, (items) => table(title, headings, items.map(toRow)));
+
+function subjectsCard() {
+  const folds = new Map();
+  return listCard('subjects', 'Subjects', ROWS_SHOWN, (items, redraw) => items.map((each) => {
+    if (!folds.has(each.subject)) folds.set(each.subject, folding(ROWS_SHOWN, redraw));
+    return subjectBlock(each, folds.get(each.subject));
+  }));
+}
 
 function createForms() {
   const known = make('datalist', '', '', { id: 'known-subjects' });
@@ -214,8 +224,7 @@ page('consensus', 'Consensus', (element) => {
     ['Robot', 'Peer', 'Loss out', 'Loss in', 'Round trip', 'Lag', 'Problem'], linkRow);
   const traffic = tableCard('traffic', 'Bytes sent', ROWS_SHOWN,
     ['Robot', 'Every copy', 'One copy', 'Payload'], trafficRow);
-  const subjects = listCard('subjects', 'Subjects', ROWS_SHOWN, (items) => items.map(subjectBlock));
-  const [graph, plots, forms] = [createGraph(), createPlots(), createForms()];
+  const [subjects, graph, plots, forms] = [subjectsCard(), createGraph(), createPlots(), createForms()];
   const column = (...parts) => make('div', parts.map((part) => part.element), 'stack');
   const columns = make('div', [column(members, detectors, links, traffic, log, plots),
     column(graph, forms, subjects)], 'consensus-columns', { hidden: true });
@@ -226,45 +235,47 @@ page('consensus', 'Consensus', (element) => {
     update(state, text);
   }
 
-  // Each `yield` is a point at which the drawing may continue in the next frame.
-  function* show(view) {
-    columns.hidden = !view.swarm;
-    if (!view.swarm) {
-      setState('unknown', 'No robot is heard yet.');
-      return;
-    }
-    const whole = view.leader && view.parts.length === 1 && !view.out_of_reach.length;
-    setState(!view.has_quorum ? 'bad' : whole ? 'good' : 'warn', summary(view));
-    yield members.show(view.robots);
-    yield detectors.show(view.detectors);
-    yield links.show(view.link_rows);
+  function showTraffic(view) {
     const legacy = view.legacy.length
       ? ` Every frame goes to all robots (older release or format_max: ${view.legacy.join(', ')}).` : '';
-    yield traffic.show(view.robots.filter((robot) => robot.heard && robot.sends), `With headers; ~ marks an estimate.${legacy}`);
-    yield log.show([...view.decisions].reverse());
-    yield subjects.show(view.subjects);
-    for (const part of [graph, plots, forms]) yield part.show(view);
+    traffic.show(view.robots.filter((robot) => robot.heard && robot.sends), `With headers; ~ marks an estimate.${legacy}`);
   }
 
-  // A browser that cannot keep up skips snapshots instead of falling behind.
-  let [frame, drawing, waiting] = [0, null, null];
-  function draw() {
-    if (!drawing) [drawing, waiting] = [show(waiting), null];
-    const end = performance.now() + SLICE_MS;
-    while (drawing && performance.now() < end) {
-      if (drawing.next().done) drawing = null;
-    }
-    if (drawing || waiting) frame = requestAnimationFrame(draw);
+  // How to draw each card, and the collections that it shows.
+  const cards = [
+    [graph.show, 'summary', 'robots', 'links'],
+    [forms.show, 'robots', 'subjects'],
+    [(view) => members.show(view.robots), 'robots'],
+    [(view) => detectors.show(view.detectors), 'detectors'],
+    [(view) => links.show(view.link_rows), 'link_rows'],
+    [showTraffic, 'summary', 'robots'],
+    [(view) => log.show([...view.decisions].reverse()), 'decisions'],
+    [(view) => subjects.show(view.subjects), 'subjects'],
+  ];
+  const collections = new Map(LISTS.map((name) => [name, new Map()]));
+  const due = new Set();
+  let [frame, view] = [0, null];
+
+  // Layout takes longer than the script, so each frame draws only one card.
+  function drawNext() {
+    const [show] = due;
+    due.delete(show);
+    frame = due.size ? requestAnimationFrame(drawNext) : 0;
+    show(view);
   }
-  const unfollow = follow('/api/live?brief', (view) => {
-    waiting = view;
-    cancelAnimationFrame(frame);
-    frame = requestAnimationFrame(draw);
-  }, () => {
-    cancelAnimationFrame(frame);
-    drawing = null;
-    setState('unknown', 'No snapshot arrives: what this page shows is old.');
-  });
+
+  const unfollow = followChanges('/api/changes/consensus', collections, (changed) => {
+    const lists = LISTS.map((name) => [name, [...collections.get(name).values()]]);
+    view = { ...collections.get('summary').get(''), ...Object.fromEntries(lists) };
+    for (const [show, ...names] of cards) if (names.some((name) => changed.has(name))) due.add(show);
+    // The plots also need samples while nothing changes.
+    due.add(plots.show);
+    frame ||= requestAnimationFrame(drawNext);
+    columns.hidden = !view.swarm;
+    const whole = view.leader && view.parts.length === 1 && !view.out_of_reach.length;
+    if (view.swarm) setState(!view.has_quorum ? 'bad' : whole ? 'good' : 'warn', summary(view));
+    else setState('unknown', 'No robot is heard yet.');
+  }, () => setState('unknown', 'No snapshot arrives: what this page shows is old.'));
   return () => {
     cancelAnimationFrame(frame);
     unfollow();

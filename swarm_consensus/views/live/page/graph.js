@@ -1,6 +1,6 @@
 // The robots as a graph: a circle for each part, and a dashed one for robots that are out of reach.
 
-import { make } from './elements.js';
+import { make, update } from './elements.js';
 
 const SVG = 'http://www.w3.org/2000/svg';
 const GAP = 60;
@@ -74,13 +74,13 @@ function draw(svg, picture) {
       `robot ${row.heard ? row.state : 'unheard'}${leads ? ' leader' : ''}`
         + (row.heard && row.blind ? ' blind' : row.heard && row.apart.length ? ' apart' : ''),
     );
-    group.querySelector('.remark').textContent = !row.heard ? 'not heard' : [
+    update(group.querySelector('.remark'), !row.heard ? 'not heard' : [
       leads && 'leader',
       row.state === 'suspect' && 'suspect',
       row.blind ? 'sees nothing' : row.apart.length > 0 && 'not as most',
-    ].filter(Boolean).join(', ');
+    ].filter(Boolean).join(', '));
     group.style.transform = `translate(${place.x}px, ${place.y}px)`;
-    group.querySelector('title').textContent = `${row.robot}: ${row.state}, term ${row.term}`;
+    update(group.querySelector('title'), `${row.robot}: ${row.state}, term ${row.term}`);
   }
   for (const gone of drawn.values()) gone.remove();
 }

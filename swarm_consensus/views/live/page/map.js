@@ -4,9 +4,9 @@ import { mayChange, whyReadOnly } from './api.js';
 import { button, make, update } from './elements.js';
 import { counted } from './format.js';
 import { coordinates, legendEntries, sceneTables, stylesOf, unplacedNote } from './map_legend.js';
-import { isSame, paint } from './map_paint.js';
-import { buildScene } from './map_scene.js';
-import { prepare, readTheme } from './map_symbols.js';
+import { paintFrame } from './map_painter.js';
+import { buildScene, isSame } from './map_scene.js';
+import { readTheme } from './map_symbols.js';
 import { Viewport, ZOOM_STEP, enclose, steer } from './map_viewport.js';
 import { open, page, selected } from './router.js';
 import { collection, connected, watch } from './store.js';
@@ -15,6 +15,7 @@ import { addTaskAt } from './work.js';
 const KEYS = 'Arrow keys move the map, + and - zoom, 0 fits it, and Enter selects what is at its centre.';
 const EMPTY = 'Nothing has a position yet. Robots appear here when they take tasks, or publish '
   + 'amcl_pose, pose, localization_pose or odom in the frame of the map.';
+const NOT_PAINTED = 'The map cannot be drawn. Reload the page, or use the button List.';
 const SCALE_PX = 110;
 const REACH_PX = 5;
 const WIDE = matchMedia('(min-width: 701px)');
@@ -49,7 +50,9 @@ class MapView {
   #offered = null;
   // Entries stay in the legend, so that the map does not change its height again and again.
   #styles = new Set();
-  #frame = 0;
+  #isDue = false;
+  #isPainting = false;
+  #paintProblem = '';
   #closed = new AbortController();
   #theme;
   #onAdd;
@@ -72,7 +75,6 @@ class MapView {
     signal.onabort = () => {
       resizes.disconnect();
       unwatch();
-      cancelAnimationFrame(this.#frame);
     };
     // `resize` also reports a new pixel ratio.
     for (const name of ['route', 'resize']) window.addEventListener(name, () => this.#redraw(), { signal });
@@ -167,11 +169,11 @@ class MapView {
   }
 
   // The plan is an image below the canvas, so that the browser scales it off the main thread.
-  #placeFloor() {
+  #placeFloor(view) {
     const { plan, image } = this.#parts;
     const { x, y, yaw, width } = this.#floor;
-    const [left, top] = this.#view.toScreen(x, y);
-    const scale = (width * this.#view.scale) / image.naturalWidth;
+    const [left, top] = view.toScreen(x, y);
+    const scale = (width * view.scale) / image.naturalWidth;
     plan.style.transform = `translate(${left}px, ${top}px) rotate(${-yaw}rad) scale(${scale}) translateY(-100%)`;
     image.classList.toggle('map-enlarged', scale * devicePixelRatio >= 1);
   }
@@ -252,7 +254,7 @@ class MapView {
     const counts = `${counted(robots.length, 'robot')}, ${counted(tasks.length, 'task')} and ${counted(objects.length, 'object')}`;
     canvas.ariaLabel = `Map with ${counts}. ${KEYS} The button List shows them as text.`;
     empty.hidden = this.#bounds !== null;
-    const sentences = [...this.#notes, this.#floorProblem].filter(Boolean);
+    const sentences = [...this.#notes, this.#floorProblem, this.#paintProblem].filter(Boolean);
     update(notes, unplacedNote(unplaced), sentences.map((text) => make('li', text)));
     update(list, list.hidden ? null : sceneTables(this.#scene));
     const known = this.#styles.size;
@@ -260,35 +262,54 @@ class MapView {
     if (this.#styles.size > known) this.#theme = null;
   }
 
-  #redraw() {
-    if (!this.#closed.signal.aborted) this.#frame ||= requestAnimationFrame(() => this.#paint());
+  // One frame is painted at a time, so a slow machine skips frames instead of falling behind.
+  async #redraw() {
+    this.#isDue = true;
+    if (this.#isPainting) return;
+    this.#isPainting = true;
+    try {
+      while (this.#isDue && !this.#closed.signal.aborted) {
+        await new Promise(requestAnimationFrame);
+        this.#isDue = false;
+        await this.#paint();
+      }
+    } finally {
+      this.#isPainting = false;
+    }
   }
 
-  #paint() {
-    cancelAnimationFrame(this.#frame);
-    this.#frame = 0;
+  async #paint() {
     const { canvas, stage, tools, scale, crowd, legend } = this.#parts;
-    const view = Object.assign(this.#view, { width: stage.clientWidth, height: stage.clientHeight });
-    if (!view.width || !view.height) return;
+    Object.assign(this.#view, { width: stage.clientWidth, height: stage.clientHeight });
+    if (!this.#view.width || !this.#view.height) return;
     if (!this.#theme) {
       this.#theme = readTheme(stage);
       legend.replaceChildren(...legendEntries(this.#theme, this.#styles));
     }
-    if (this.#follows && this.#bounds) view.fit(this.#bounds);
-    const metres = view.roundLength(SCALE_PX);
-    update(scale, metres >= 1000 ? `${metres / 1000} km` : `${Number(metres.toPrecision(1))} m`);
-    scale.style.width = `${metres * view.scale}px`;
-    scale.hidden = !this.#bounds;
-    if (!this.#parts.plan.hidden) this.#placeFloor();
-    const { items, hiddenTasks, hiddenLinks } = paint(prepare(canvas, view.width, view.height), this.#theme, view, this.#scene, {
+    if (this.#follows && this.#bounds) this.#view.fit(this.#bounds);
+    // The floor plan and the scale must match the frame, although the user may move on meanwhile.
+    const view = Object.assign(new Viewport(), this.#view);
+    const settings = {
       showsLinks: this.#showsLinks,
       emphasized: [selected(), this.#hovered].filter(Boolean),
       covered: [tools, scale, crowd].map((each) => (
         { left: each.offsetLeft, top: each.offsetTop, width: each.offsetWidth, height: each.offsetHeight })),
-    });
+    };
+    const frame = await paintFrame({ theme: this.#theme, view, pixelRatio: devicePixelRatio, scene: this.#scene, settings });
+    // After a failure, the canvas is emptied, because old positions would look current.
+    const { bitmap = null, items = [], hiddenLabels, hiddenTasks, hiddenLinks } = frame ?? {};
+    canvas.getContext('bitmaprenderer').transferFromImageBitmap(bitmap);
     this.#painted = items;
-    const unlabelled = items.filter(({ label, namedByRobot }) => !label && !namedByRobot).length;
-    const missing = [[unlabelled, 'label'], [hiddenTasks, 'open task'], [hiddenLinks, 'link']].filter(([count]) => count);
+    if (!frame) {
+      this.#paintProblem = NOT_PAINTED;
+      this.#describe();
+    }
+    const metres = view.roundLength(SCALE_PX);
+    update(scale, metres >= 1000 ? `${metres / 1000} km` : `${Number(metres.toPrecision(1))} m`);
+    scale.style.width = `${metres * view.scale}px`;
+    scale.hidden = !this.#bounds;
+    if (!this.#parts.plan.hidden) this.#placeFloor(view);
+    const missing = [[hiddenLabels, 'label'], [hiddenTasks, 'open task'], [hiddenLinks, 'link']].filter(([count]) => count);
     crowd.hidden = !missing.length;
     update(crowd, `${missing.map((each) => counted(...each)).join(', ')} hidden`);
     if (this.#offered) this.#placeOffer();

@@ -1,6 +1,7 @@
 // Paints one frame of the map.
 
 import { LabelSpace } from './map_labels.js';
+import { isSame } from './map_scene.js';
 import { SYMBOLS, TURN, drawEllipse, drawLine, drawSymbol } from './map_symbols.js';
 
 const GRID_PX = 110;
@@ -18,8 +19,6 @@ const OPEN_NAMES_MAX = 6;
 const LINE_PX = 15;
 const TEXT_MAX = 28;
 const LABEL_ORDER = ['troubled', 'stale', 'held', 'working', 'idle', 'decided', 'undecided', 'taken', 'open'];
-
-export const isSame = (one, other) => one?.kind === other?.kind && one?.id === other?.id;
 
 function paintGrid(pen, theme, view) {
   const step = view.roundLength(GRID_PX) * view.scale;

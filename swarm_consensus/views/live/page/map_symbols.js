@@ -10,8 +10,8 @@ export function readTheme(element) {
 }
 
 /** Give a canvas one pixel for each pixel of the screen; return its empty context in CSS pixels. */
-export function prepare(canvas, width, height) {
-  const [columns, rows] = [width, height].map((side) => Math.max(1, Math.round(side * devicePixelRatio)));
+export function prepare(canvas, width, height, pixelRatio = devicePixelRatio) {
+  const [columns, rows] = [width, height].map((side) => Math.max(1, Math.round(side * pixelRatio)));
   if (canvas.width !== columns || canvas.height !== rows) Object.assign(canvas, { width: columns, height: rows });
   const pen = canvas.getContext('2d');
   pen.setTransform(columns / width, 0, 0, rows / height, 0, 0);

@@ -1,4 +1,4 @@
-// A WebSocket that reconnects, also when the network drops it without closing it.
+// Follows collections over a WebSocket that reconnects, also if the network drops it silently.
 
 const RETRY_MS = 1000;
 // The dashboard sends at least one message per second.
@@ -7,7 +7,7 @@ const SILENCE_MS = 3000;
 const FIRST_MESSAGE_MS = 10_000;
 
 /** Pass each JSON message to `onMessage`; call `onLost` at each failure. Returns the clean-up. */
-export function follow(path, onMessage, onLost) {
+function follow(path, onMessage, onLost) {
   let socket;
   let timer;
 
@@ -40,4 +40,30 @@ export function follow(path, onMessage, onLost) {
 
   open();
   return close;
+}
+
+/**
+ * Keep `collections`, a Map by name of Maps by id, current; views/console/changes.py has the format.
+ * `onUpdate` gets the names of those that changed, and the dashboard's time. Returns the clean-up.
+ */
+export function followChanges(path, collections, onUpdate, onLost) {
+  // A large update comes in several messages; no panel may see a part of it.
+  const pieces = [];
+  return follow(path, (message) => {
+    pieces.push(message);
+    if (message.more) return;
+    const changed = new Set(pieces[0].reset ? collections.keys() : []);
+    for (const name of changed) collections.get(name).clear();
+    for (const [name, { set = {}, remove = [] }] of pieces.splice(0).flatMap(({ changes }) => Object.entries(changes))) {
+      if (!collections.has(name)) collections.set(name, new Map());
+      const items = collections.get(name);
+      for (const [id, item] of Object.entries(set)) items.set(id, item);
+      for (const id of remove) items.delete(id);
+      changed.add(name);
+    }
+    onUpdate(changed, message.time_s);
+  }, () => {
+    pieces.length = 0;
+    onLost();
+  });
 }

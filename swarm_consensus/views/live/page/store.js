@@ -1,6 +1,6 @@
 // The collections that the dashboard sends over `/api/changes`, and the state of that connection.
 
-import { follow } from './socket.js';
+import { followChanges } from './socket.js';
 
 // Longer work is interrupted, so that the stop button responds.
 const SLICE_MS = 15;
@@ -64,20 +64,6 @@ async function notify() {
   }
 }
 
-function apply({ reset, changes }) {
-  if (reset) {
-    for (const [name, items] of collections) {
-      items.clear();
-      mark(name);
-    }
-  }
-  for (const [name, { set = {}, remove = [] }] of Object.entries(changes)) {
-    for (const [id, item] of Object.entries(set)) collection(name).set(id, item);
-    for (const id of remove) collection(name).delete(id);
-    mark(name);
-  }
-}
-
 function setConnected(value) {
   if (connected !== value || (!value && !failed)) mark('connection');
   connected = value;
@@ -85,17 +71,10 @@ function setConnected(value) {
 }
 
 export function connect() {
-  // A large update comes in several messages; no panel may see a part of it.
-  const pieces = [];
-  follow('/api/changes', (message) => {
-    pieces.push(message);
-    if (message.more) return;
-    pieces.splice(0).forEach(apply);
-    updatedAt = message.time_s;
+  followChanges('/api/changes', collections, (names, time) => {
+    names.forEach(mark);
+    updatedAt = time;
     clockOffset = updatedAt - Date.now() / 1e3;
     setConnected(true);
-  }, () => {
-    pieces.length = 0;
-    setConnected(false);
-  });
+  }, () => setConnected(false));
 }

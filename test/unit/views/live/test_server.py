@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 import json
 from types import SimpleNamespace
 from typing import Any
@@ -30,7 +31,7 @@ from swarm_consensus.views.live import server
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.server import HEADERS, PAGE, Dashboard, Settings, plotly_file
 from swarm_consensus.views.picture import Picture
-from swarm_consensus.views.values import SwarmView
+from swarm_consensus.views.values import RobotDecision, SubjectView, SwarmView
 
 TOKEN = 'correct horse battery'
 WITH_TOKEN = {'Authorization': f'Bearer {TOKEN}'}
@@ -183,6 +184,27 @@ def test_pictures_keep_coming_to_all_that_look() -> None:
         # A viewer that connects after all others have left is served too.
         three = await client.ws_connect('/api/live')
         assert (await three.receive_json(timeout=WAIT_S))['swarm'] == 'zoo'
+
+    talk(question)
+
+
+def test_the_consensus_page_gets_its_own_lists_and_then_only_their_changes() -> None:
+    async def question(client: TestClient, made_up: MadeUp) -> None:
+        answer = RobotDecision('r1', 'dock', 1.0, 1, 'committed', 'DECIDED', ('r1', 'r2'))
+        subject = SubjectView('goal', (), (), (), (answer,), answer, True)
+        view = made_up.snapshot = replace(made_up.snapshot, subjects=(subject,))
+        other = await client.ws_connect('/api/changes')
+        viewer = await client.ws_connect('/api/changes/consensus')
+        assert 'summary' not in (await other.receive_json(timeout=WAIT_S))['changes']
+        first = (await viewer.receive_json(timeout=WAIT_S))['changes']
+        assert first['summary']['set']['']['leader'] == made_up.leader
+        assert [row['robot'] for row in first['robots']['set'].values()] == ['r1', 'r2', 'r3']
+        assert first['subjects']['set']['0']['answers'][0]['voters'] == []
+
+        made_up.snapshot = replace(view, robots=view.robots[:2])
+        while not (changes := (await viewer.receive_json(timeout=WAIT_S))['changes']):
+            pass
+        assert changes == {'robots': {'set': {}, 'remove': ['2']}}
 
     talk(question)
 

@@ -1,0 +1,27 @@
+"""The collections of the consensus page. They change often, so only that page receives them."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from swarm_consensus.views.console.panel import Collections
+from swarm_consensus.views.values import SwarmView
+
+SUMMARY_FIELDS = (
+    *('swarm', 'leader', 'term', 'has_quorum', 'quorum_size', 'parts', 'out_of_reach', 'legacy'),
+)
+LISTS = ('robots', 'links', 'link_rows', 'detectors', 'decisions', 'subjects')
+
+
+def consensus_collections(view: SwarmView) -> Collections:
+    """Return `summary` and the lists of a snapshot; the ID of an item is its position."""
+    # Each robot's answer names all voters, which grows with the square of the swarm's size.
+    subjects = tuple(
+        replace(subject, answers=tuple(replace(each, voters=()) for each in subject.answers))
+        for subject in view.subjects
+    )
+    view = replace(view, subjects=subjects)
+    return {
+        'summary': {'': {name: getattr(view, name) for name in SUMMARY_FIELDS}},
+        **{name: {str(at): item for at, item in enumerate(getattr(view, name))} for name in LISTS},
+    }
