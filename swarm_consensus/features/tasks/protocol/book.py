@@ -19,14 +19,13 @@ lease, a duty starts counting down at the first time advance after its renewal.
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Iterable, Mapping
-from dataclasses import replace
+from collections.abc import Iterable, Mapping, Set
 import heapq
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import SIGNED, Bounds
 from swarm_consensus.core.base.images import ImageError
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.features.tasks.protocol.allocation.values import TIME_MS_MAX, Task
 from swarm_consensus.features.tasks.protocol.operations import (
     TTL_MS_MAX,
@@ -148,6 +147,11 @@ class TaskBook:
         """Return the incarnations of the robots that are on duty, by name."""
         return {robot: duty.incarnation for robot, duty in sorted(self._duties.items())}
 
+    @property
+    def robots_on_duty(self) -> Set[str]:
+        """Return a live view of the names of the robots that are on duty."""
+        return self._duties.keys()
+
     def blocked(self, task: Task) -> bool:
         """Return whether the task's group has live tasks of a lower order."""
         group = self._groups.get(task.group, {}) if task.group else {}
@@ -213,12 +217,13 @@ class TaskBook:
         if len(self._live) >= TASKS_MAX:
             return self._result(TaskResultStatus.FULL)
         now_ms = self._now_ms
-        task = replace(
-            task,
-            opens_ms=_absolute(task.opens_ms, now_ms),
-            closes_ms=_absolute(task.closes_ms, now_ms),
-            deadline_ms=_absolute(task.deadline_ms, now_ms),
-        )
+        if task.opens_ms or task.closes_ms or task.deadline_ms:
+            task = replace(
+                task,
+                opens_ms=_absolute(task.opens_ms, now_ms),
+                closes_ms=_absolute(task.closes_ms, now_ms),
+                deadline_ms=_absolute(task.deadline_ms, now_ms),
+            )
         record = TaskRecord(
             task,
             1,

@@ -367,9 +367,8 @@ class TaskFeature(Feature):
     def _see_who_is_there(self, now_ns: int) -> None:
         """Count only the bids of robots that are alive and on duty."""
         alive = set(self._log_members.among(self._members.alive(now_ns)))
-        duties = self._state.tasks.duties
-        known = [statement.robot for statement in self.bidder.board.statements]
-        absent = frozenset([name for name in known if name not in alive or name not in duties])
+        known = frozenset([statement.robot for statement in self.bidder.board.statements])
+        absent = known - alive.intersection(self._state.tasks.robots_on_duty)
         if absent != self.bidder.absent:
             self.bidder.set_absent(absent)
 

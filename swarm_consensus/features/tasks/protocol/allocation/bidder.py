@@ -24,11 +24,17 @@ from random import Random
 import numpy as np
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.tasks.protocol.allocation.board import Board
+from swarm_consensus.features.tasks.protocol.allocation.board import EVERY_TASK, Board
 from swarm_consensus.features.tasks.protocol.allocation.bundle import Bend, Bundle, first_missing
 from swarm_consensus.features.tasks.protocol.allocation.config import BidderConfig, Method
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
-from swarm_consensus.features.tasks.protocol.allocation.field import Flags, Floats, OpenTasks
+from swarm_consensus.features.tasks.protocol.allocation.field import (
+    Flags,
+    Floats,
+    Indexes,
+    OpenTasks,
+    carried_over,
+)
 from swarm_consensus.features.tasks.protocol.allocation.greedy import (
     Assignment,
     best_assignment,
@@ -111,7 +117,8 @@ class Bidder:
         # Understaffed multi-robot tasks: when the wait started, and when their backoff ends.
         self._unfilled_since: dict[str, int] = {}
         self._resting_until: dict[str, int] = {}
-        self._tasks_changed = False
+        # Changes of `_tasks` that `_field` does not have yet; None for a removed task.
+        self._changes: dict[str, Task | None] = {}
         self._stale = True
         if worker is not None:
             self.set_worker(worker)
@@ -151,7 +158,13 @@ class Bidder:
         """Return the locally known winners of an open task; () if there are none."""
         if self._assignment is not None:
             return self._assignment.winners(task)
+        if self._only_relays:
+            self._update_field()
         return self.board.winners(task)
+
+    @property
+    def _only_relays(self) -> bool:
+        return self._worker is None and self._config.method is Method.CBBA
 
     def _own_bundle(self) -> Bundle:
         if self._assignment is not None:
@@ -170,8 +183,8 @@ class Bidder:
         added = False
         for task in tasks:
             if self._tasks.get(task.task) != task:
-                self._tasks[task.task] = task
-                added = self._tasks_changed = True
+                self._tasks[task.task] = self._changes[task.task] = task
+                added = True
         if added:
             self.rebid()
 
@@ -184,7 +197,11 @@ class Bidder:
         """
         for name in names:
             if self._tasks.pop(name, None) is not None:
-                self._tasks_changed = self._stale = True
+                self._stale = True
+                if name in self._field.places:
+                    self._changes[name] = None
+                else:
+                    del self._changes[name]
             self._unfilled_since.pop(name, None)
             self._resting_until.pop(name, None)
             if name in own and name in self.bundle:
@@ -265,7 +282,7 @@ class Bidder:
             self._hear_of_itself(statement)
             return
         before = self.board.statement(robot)
-        if before is None and len(self.board.known()) >= ROBOTS_MAX:
+        if before is None and len(self.board.statements) >= ROBOTS_MAX:
             self.refused += 1
             return
         if self.board.put(statement):
@@ -297,12 +314,8 @@ class Bidder:
         :param now_s: current time on the task clock.
         :raises ScoringError: a user's scoring did not return a number; the bids made so far remain.
         """
-        if self._tasks_changed:
-            self._tasks_changed = False
-            before, self._field = self._field, OpenTasks(self._tasks.values())
-            self.bundle.move_to(before, self._field)
-            self._suited = self._find_suited()
-            self.board.set_field(self._field)
+        if not self._only_relays:
+            self._update_field()
         if self._stale:
             try:
                 if self._config.method is Method.CBBA:
@@ -314,6 +327,19 @@ class Bidder:
                 self._state()
         self._watch_unfilled()
         self._pass_on()
+
+    def _update_field(self) -> None:
+        if not self._changes:
+            return
+        before = self._field
+        self._field, origins = before.changed(self._changes)
+        self._changes = {}
+        self.bundle.move_to(before, origins)
+        self.board.set_field(self._field, origins)
+        worker, tasks = self._worker, self._field.tasks
+        added = np.flatnonzero(origins < 0).tolist()
+        suited = [worker is not None and worker.suits(tasks[place]) for place in added]
+        self._suited = carried_over(self._suited, origins, suited)
 
     def take_sends(self) -> list[AllocationSend]:
         """Return the messages queued since the last call."""
@@ -330,12 +356,12 @@ class Bidder:
             if name in self._field.places:
                 available[self._field.places[name]] = False
 
-        def beats(bids: Floats) -> Flags:
-            return available & self.board.beats(bids)
+        def beats(bids: Floats, places: Indexes | slice = EVERY_TASK) -> Flags:
+            return available[places] & self.board.beats(bids, places)
 
         lost = first_missing(bundle.names, lambda name: self._keeps(name, bids[name]))
         bundle.release_from(lost)
-        bundle.release_from(bundle.first_surpassed(self._field, beats))
+        bundle.release_from(bundle.first_surpassed(beats))
         while len(bundle) < self._config.bundle_max and available.any():
             choice = bundle.choose(self._field, self._worker, now_s, self._scoring, beats)
             if choice is None:
@@ -402,7 +428,7 @@ class Bidder:
         waiting = {
             name
             for name in self.bundle.names
-            if self._field.tasks[self._field.places[name]].robots > len(self.board.winners(name))
+            if (robots := self._tasks[name].robots) > 1 and robots > len(self.board.winners(name))
         }
         for name in [name for name in self._unfilled_since if name not in waiting]:
             del self._unfilled_since[name]

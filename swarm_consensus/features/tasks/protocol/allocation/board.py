@@ -8,17 +8,26 @@ bids.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 import hashlib
 
 import numpy as np
 
-from swarm_consensus.features.tasks.protocol.allocation.field import Flags, Floats, OpenTasks
+from swarm_consensus.features.tasks.protocol.allocation.field import (
+    Flags,
+    Floats,
+    Indexes,
+    OpenTasks,
+    Origins,
+    carried_over,
+)
 from swarm_consensus.features.tasks.protocol.allocation.messages import (
     HASH_BYTES,
     BidStatement,
     KnownRow,
 )
+
+EVERY_TASK = slice(None)
 
 
 class Board:
@@ -39,11 +48,11 @@ class Board:
         # For each task in the field, the bid to beat and whether this robot wins a tie with it.
         self._to_beat: Floats = np.zeros(0)
         self._beaten_by_equal: Flags = np.zeros(0, bool)
-        # Task indexes whose bid to beat must be recomputed on next use.
-        self._unweighed: set[int] = set()
+        # Tasks whose bid to beat must be recomputed on next use.
+        self._unweighed: set[str] = set()
 
     @property
-    def statements(self) -> Iterable[BidStatement]:
+    def statements(self) -> Collection[BidStatement]:
         """Return the newest statement of each robot."""
         return self._statements.values()
 
@@ -98,23 +107,24 @@ class Board:
                 self._touch(robot, task)
 
     def _touch(self, robot: str, task: str) -> None:
-        if robot != self._robot:
-            place = self._field.places.get(task)
-            if place is not None:
-                self._unweighed.add(place)
+        if robot != self._robot and task in self._field.places:
+            self._unweighed.add(task)
 
     # -- winners -----------------------------------------------------------------------------------
 
-    def set_field(self, field: OpenTasks) -> None:
-        """Set the open tasks."""
+    def set_field(self, field: OpenTasks, origins: Origins) -> None:
+        """Set the open tasks to the result of `OpenTasks.changed` on the previous ones."""
         self._field = field
-        self._to_beat = np.zeros(len(field))
-        self._beaten_by_equal = np.ones(len(field), bool)
-        self._unweighed = {field.places[task] for task in self._bids if task in field.places}
+        self._to_beat = carried_over(self._to_beat, origins, 0.0)
+        self._beaten_by_equal = carried_over(self._beaten_by_equal, origins, True)
+        added = [field.names[place] for place in np.flatnonzero(origins < 0).tolist()]
+        self._unweighed.update(self._bids.keys() & added)
 
     def _weigh_all(self) -> None:
-        for place in self._unweighed:
-            self._weigh(place)
+        for name in self._unweighed:
+            place = self._field.places.get(name)
+            if place is not None:
+                self._weigh(place)
         self._unweighed.clear()
 
     def _weigh(self, place: int) -> None:
@@ -131,11 +141,12 @@ class Board:
         self._to_beat[place] = -height
         self._beaten_by_equal[place] = self._robot < robot
 
-    def beats(self, bids: Floats) -> Flags:
-        """Return, for each task in the field, whether this robot's bid would win."""
+    def beats(self, bids: Floats, places: Indexes | slice = EVERY_TASK) -> Flags:
+        """Return, for each task at `places`, whether this robot's bid would win."""
         if self._unweighed:
             self._weigh_all()
-        result: Flags = (bids > self._to_beat) | ((bids == self._to_beat) & self._beaten_by_equal)
+        to_beat = self._to_beat[places]
+        result: Flags = (bids > to_beat) | ((bids == to_beat) & self._beaten_by_equal[places])
         return result
 
     def holds(self, name: str, bid: float) -> bool:

@@ -21,7 +21,13 @@ from collections.abc import Callable, Sequence
 import numpy as np
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.tasks.protocol.allocation.field import Flags, Floats, OpenTasks
+from swarm_consensus.features.tasks.protocol.allocation.field import (
+    Flags,
+    Floats,
+    Indexes,
+    OpenTasks,
+    Origins,
+)
 from swarm_consensus.features.tasks.protocol.allocation.scoring import PlannedRoute, Scoring
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 
@@ -82,9 +88,10 @@ class Bundle:
         self.bids: list[float] = []
         self.path: list[str] = []
         self.bends: list[Bend] = []
-        # Bids and gains of all tasks in the field at the time each task was added; -inf for tasks
-        # already in the path.
-        self._then: list[tuple[Floats, Floats]] = []
+        # For each task, the indexes and bids of the tasks that were preferable when it was added,
+        # but that this robot could not win.
+        self._then: list[tuple[Indexes, Floats]] = []
+        # Bids and gains of all tasks at the last `choose`; -inf for tasks already in the path.
         self._now: tuple[Floats, Floats] | None = None
 
     def __len__(self) -> int:
@@ -126,14 +133,23 @@ class Bundle:
     def take(self, field: OpenTasks, choice: NextTask) -> None:
         """Add the task that was just chosen to the bundle and the path."""
         name = field.names[choice.place]
-        nothing = np.full(len(field), -np.inf)
-        self._then.append(self._now or (nothing, nothing))
+        self._then.append(self._preferable(choice))
         self._now = None
         self.names.append(name)
         self.bids.append(choice.bid)
         self.path.insert(choice.position, name)
         if choice.bent:
             self.bends.append(Bend(field.tasks[choice.place], choice.gain, choice.bid))
+
+    def _preferable(self, choice: NextTask) -> tuple[Indexes, Floats]:
+        if self._now is None:
+            return np.zeros(0, np.intp), np.zeros(0)
+        bid, gain = self._now
+        place = choice.place
+        equal = (bid == choice.bid) & (gain >= gain[place])
+        equal[place:] &= gain[place:] > gain[place]
+        places = np.flatnonzero((bid > choice.bid) | equal)
+        return places, bid[places]
 
     def release_from(self, number: int) -> list[str]:
         """
@@ -152,35 +168,28 @@ class Bundle:
         del self.names[number], self.bids[number], self._then[number]
         self.path.remove(name)
 
-    def first_surpassed(self, field: OpenTasks, beats: Callable[[Floats], Flags]) -> int:
+    def first_surpassed(self, beats: Callable[[Floats, Indexes], Flags]) -> int:
         """
         Return the index of the first task that another task would now displace.
 
-        :param beats: as in `choose`.
+        :param beats: returns which of the given bids would win the tasks at the given indexes.
         :returns: len(self) if there is none.
         """
-        for number, (bid, gain) in enumerate(self._then):
-            place, taken = field.places.get(self.names[number]), self.bids[number]
-            if place is None:
-                return number
-            better = bid > taken
-            equal = (bid == taken) & (gain >= gain[place])
-            equal[place:] &= gain[place:] > gain[place]
-            better |= equal
-            if (better & beats(bid)).any():
+        for number, (places, bids) in enumerate(self._then):
+            if len(places) and beats(bids, places).any():
                 return number
         return len(self.names)
 
-    def move_to(self, before: OpenTasks, after: OpenTasks) -> None:
-        """Remap the stored bids to a new field, marking its new tasks as unavailable."""
+    def move_to(self, before: OpenTasks, origins: Origins) -> None:
+        """Remap the stored bids to a changed field, in which new tasks displace nothing."""
         if not self._then:
             return
-        places = np.array([before.places.get(name, -1) for name in after.names], int)
-        known = places >= 0
-        self._then = [
-            (np.where(known, bid[places], -np.inf), np.where(known, gain[places], -np.inf))
-            for bid, gain in self._then
-        ]
+        # The last item takes the origin -1 of the new tasks.
+        moved = np.full(len(before) + 1, -1, np.intp)
+        moved[origins] = np.arange(len(origins))
+        for number, (places, bids) in enumerate(self._then):
+            kept = moved[places] >= 0
+            self._then[number] = moved[places[kept]], bids[kept]
 
     def rows(self) -> tuple[tuple[str, float], ...]:
         """Return (task, bid) pairs in the order in which they were added."""

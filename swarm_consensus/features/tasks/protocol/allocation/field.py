@@ -2,18 +2,45 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
+from numpy.typing import ArrayLike, NDArray
 
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 
 Floats = NDArray[np.float64]
 Flags = NDArray[np.bool_]
+Indexes = NDArray[np.intp]
+# For each task of a changed field, its index before the change; -1 if it is new or replaced.
+Origins = Indexes
 
 _NEVER_S = np.inf
+
+
+class _Places(Mapping[str, int]):
+    """Indexes of sorted names. Unlike a dict, it needs no rebuilding when the indexes shift."""
+
+    def __init__(self, names: Sequence[str]) -> None:
+        self._names = names
+
+    def __getitem__(self, name: str) -> int:
+        if name not in self:
+            raise KeyError(name)
+        return bisect_left(self._names, name)
+
+    def __contains__(self, name: Any) -> bool:
+        place = bisect_left(self._names, name)
+        return place < len(self._names) and self._names[place] == name
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._names)
+
+    def __len__(self) -> int:
+        return len(self._names)
 
 
 class OpenTasks:
@@ -28,19 +55,54 @@ class OpenTasks:
     """
 
     def __init__(self, tasks: Iterable[Task]) -> None:
-        self.tasks = tuple(sorted(tasks, key=lambda task: task.task))
-        self.names = tuple([task.task for task in self.tasks])
-        self.places = {name: place for place, name in enumerate(self.names)}
-        if len(self.places) != len(self.tasks):
+        ordered = sorted(tasks, key=lambda task: task.task)
+        names = [task.task for task in ordered]
+        if len(set(names)) != len(names):
             raise AllocationError('two tasks have the same name')
-        rows = [(task.x_m, task.y_m, task.z_m) for task in self.tasks]
-        self.position_m: Floats = np.array(rows, float).reshape(-1, 3)
-        self.work: Floats = np.array([task.work for task in self.tasks], float)
-        self.worth: Floats = np.array([task.worth for task in self.tasks], float)
-        self.opens_s: Floats = np.array([task.opens_ms * 1e-3 for task in self.tasks], float)
-        self.closes_s: Floats = np.array([_end_s(task.closes_ms) for task in self.tasks], float)
-        self.deadline_s: Floats = np.array([_end_s(task.deadline_ms) for task in self.tasks], float)
+        self._fill(ordered, names, _columns(ordered))
+
+    def _fill(self, tasks: Sequence[Task], names: Sequence[str], columns: Floats) -> None:
+        self.tasks, self.names, self._columns = tasks, names, columns
+        self.places: Mapping[str, int] = _Places(names)
+        self.position_m: Floats = columns[:3].T
+        self.work: Floats = columns[3]
+        self.worth: Floats = columns[4]
+        self.opens_s: Floats = columns[5]
+        self.closes_s: Floats = columns[6]
+        self.deadline_s: Floats = columns[7]
         self._distances: dict[int, Floats] = {}
+
+    def changed(self, changes: Mapping[str, Task | None]) -> tuple[OpenTasks, Origins]:
+        """
+        Return the field after some changes; unchanged tasks are copied in blocks.
+
+        :param changes: the new task for each name; None removes the name.
+        """
+        tasks: list[Task] = []
+        names: list[str] = []
+        added: list[Task] = []
+        origins = np.full(len(self) + len(changes), -1, np.intp)
+
+        def keep(start: int, end: int) -> None:
+            if start < end:
+                origins[len(names) : len(names) + end - start] = np.arange(start, end)
+                tasks.extend(self.tasks[start:end])
+                names.extend(self.names[start:end])
+
+        start = 0
+        for name in sorted(changes):
+            place = bisect_left(self.names, name, start)
+            keep(start, place)
+            start = place + (place < len(self) and self.names[place] == name)
+            if (task := changes[name]) is not None:
+                tasks.append(task)
+                names.append(name)
+                added.append(task)
+        keep(start, len(self))
+        origins = origins[: len(names)]
+        field = OpenTasks(())
+        field._fill(tasks, names, carried_over(self._columns, origins, _columns(added)))
+        return field, origins
 
     def __len__(self) -> int:
         return len(self.tasks)
@@ -61,6 +123,26 @@ class OpenTasks:
     def suited(self, worker: Worker) -> Flags:
         """Return which tasks a robot can do, regardless of its position."""
         return np.array([worker.suits(task) for task in self.tasks], bool)
+
+
+def carried_over(values: NDArray[Any], origins: Origins, new: ArrayLike) -> NDArray[Any]:
+    """Return per-task values (the last axis) for a changed field; `new` is for its new tasks."""
+    if values.shape[-1]:
+        result = values.take(origins, axis=-1)
+    else:
+        result = np.empty((*values.shape[:-1], len(origins)), values.dtype)
+    result[..., np.flatnonzero(origins < 0)] = new
+    return result
+
+
+def _columns(tasks: Sequence[Task]) -> Floats:
+    """Return one column of numbers per task."""
+    rows = [
+        (x.x_m, x.y_m, x.z_m, x.work, x.worth)
+        + (x.opens_ms * 1e-3, _end_s(x.closes_ms), _end_s(x.deadline_ms))
+        for x in tasks
+    ]
+    return np.array(rows, float).reshape(-1, 8).T.copy()
 
 
 def _end_s(time_ms: int) -> float:

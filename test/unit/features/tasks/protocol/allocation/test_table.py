@@ -53,7 +53,7 @@ def history(random: Random, robot: str) -> list[BidStatement]:
 
 def board_of(robot: str, statements: dict[str, BidStatement]) -> Board:
     board = Board(robot)
-    board.set_field(OpenTasks([TASK]))
+    board.set_field(*OpenTasks(()).changed({TASK.task: TASK}))
     for statement in statements.values():
         board.put(statement)
     return board
@@ -127,7 +127,7 @@ def test_what_a_board_believes_does_not_hang_on_the_order_of_news() -> None:
             # Deliver the statements in random order, with duplicates.
             random.shuffle(said)
             board = Board('z')
-            board.set_field(OpenTasks([TASK]))
+            board.set_field(*OpenTasks(()).changed({TASK.task: TASK}))
             for statement in said + said[: len(said) // 2]:
                 board.put(statement)
             beliefs.add((board.winners('t'), board.known(), board.hash()))
