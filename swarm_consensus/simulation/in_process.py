@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import Callable, Sequence
+from functools import lru_cache
 from random import Random
 from typing import Any, Protocol
 
@@ -17,6 +18,7 @@ from swarm_consensus.core.decisions.messages import DecisionMade
 from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.core.runtime.events import Input, Output, StatusReport
 from swarm_consensus.core.runtime.wire import MESSAGE_KINDS
+from swarm_consensus.core.state.commands import COMMAND_TABLE, AnyCommand
 from swarm_consensus.core.transport.codec import BatchItem, Buffer, Codec
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.missions.engine.registry import Registry
@@ -32,6 +34,8 @@ from swarm_consensus.simulation.world import World
 
 # Cache size; larger than the number of batches that can be in flight.
 BATCHES_MAX = 1_000
+# Cache size; larger than the number of log entries that a robot applies in one step.
+COMMANDS_MAX = 5_000
 
 # Typical queueing delay for the frames of 100 robots that share a radio.
 SLOT_NS = 10 * MILLISECOND
@@ -74,6 +78,18 @@ class CachingCodec(Codec[Any]):
                 if receiver is None or not item.to or receiver in item.to
             ]
         )
+
+
+class CachingCommandCodec(Codec[AnyCommand]):
+    """The codec of the log, with a cache for the same reason as `CachingCodec`."""
+
+    def __init__(self) -> None:
+        super().__init__(COMMAND_TABLE)
+        self._cached = lru_cache(COMMANDS_MAX)(super().decode)
+
+    def decode(self, data: Buffer) -> AnyCommand:
+        """Decode one command, as `Codec` does."""
+        return self._cached(bytes(data))
 
 
 class BootSettings(Protocol):
@@ -156,6 +172,7 @@ class InProcessSwarm:
             missions=registries.__getitem__,
             slot_ns=SLOT_NS,
             codec=CachingCodec(),
+            commands=CachingCommandCodec(),
         )
         self.world.network = self.radio
         self._activities = {

@@ -19,6 +19,7 @@ from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.events import BeginAgain, FrameArrived, Input, Output
 from swarm_consensus.core.runtime.robot import RobotRuntime
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.state.commands import COMMANDS, AnyCommand
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.storage.memory import DiskCopy, MemoryDisk, SimulatedCrash
 from swarm_consensus.core.storage.recovery import open_recovering
@@ -57,6 +58,7 @@ class World:
         as when a real robot wakes up to several; 0 delivers each separately.
     :param codec: codec that robots use to decode frames.
     :param stations: whether robots accept the calls of stations.
+    :param commands: codec that robots use for the commands in the log.
     """
 
     def __init__(
@@ -73,6 +75,7 @@ class World:
         slot_ns: int = 0,
         codec: Codec[Any] = MESSAGES,
         stations: bool = False,
+        commands: Codec[AnyCommand] = COMMANDS,
     ) -> None:
         self.now_ns = 0
         self.steps = 0
@@ -86,6 +89,7 @@ class World:
         self._missions = missions
         self._slot_ns = slot_ns
         self._codec = codec
+        self._commands = commands
         self._stations = stations
         self._agenda: list[tuple[int, int, Callable[[], None]]] = []
         self._count = 0
@@ -197,6 +201,7 @@ class World:
                 chunks=host.chunks,
                 missions=None if self._missions is None else self._missions(robot),
                 codec=self._codec,
+                commands=self._commands,
                 stations=self._stations,
             )
         except StorageFull:

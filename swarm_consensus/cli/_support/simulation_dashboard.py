@@ -15,7 +15,7 @@ from aiohttp import web
 from swarm_consensus.cli._support.dashboard_flag import HOST
 from swarm_consensus.cli._support.simulation_source import SimulationSource, object_lines
 from swarm_consensus.core.runtime.config import SECOND
-from swarm_consensus.simulation.in_process import InProcessSwarm
+from swarm_consensus.simulation.in_process import SLOT_NS, InProcessSwarm
 from swarm_consensus.views.console.panel import Panel
 from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.live.access import Access
@@ -48,18 +48,24 @@ def watched_simulation(
         # A hundred robots have many outputs, so skip the panels that ignore them.
         if type(panel).hear is not Panel.hear:
             swarm.listen(panel.hear)
-    due_s = time.monotonic()
+    due_s = late_s = time.monotonic()
+    due_ns = swarm.world.now_ns
 
     def step() -> None:
-        nonlocal due_s
-        scene = survey()
-        source.show(scene)
-        for panel in dashboard.panels:
-            panel.simulate(scene)
-        time.sleep(max(0.0, due_s - time.monotonic()))
-        # A run that has fallen behind does not hurry to catch up.
-        due_s = time.monotonic() + STEP_NS / SECOND / factor
-        swarm.world.at(swarm.world.now_ns + STEP_NS, step)
+        nonlocal due_s, due_ns, late_s
+        now_ns = swarm.world.now_ns
+        # A run that is slower than real time is still shown several times per second.
+        if now_ns >= due_ns or time.monotonic() >= late_s:
+            scene = survey()
+            source.show(scene)
+            for panel in dashboard.panels:
+                panel.simulate(scene)
+            late_s = time.monotonic() + STEP_NS / SECOND
+        if now_ns >= due_ns:
+            time.sleep(max(0.0, due_s - time.monotonic()))
+            # A run that has fallen behind does not hurry to catch up.
+            due_s, due_ns = time.monotonic() + STEP_NS / SECOND / factor, now_ns + STEP_NS
+        swarm.world.at(now_ns + SLOT_NS, step)
 
     swarm.world.at(swarm.world.now_ns, step)
     with _served(dashboard.app(), port) as address:

@@ -60,7 +60,7 @@ from swarm_consensus.core.runtime.request_ids import RequestIds
 from swarm_consensus.core.runtime.requests import Requests
 from swarm_consensus.core.runtime.sender import Sender, open_outbox
 from swarm_consensus.core.runtime.wire import KINDS, MESSAGES
-from swarm_consensus.core.state.commands import COMMANDS
+from swarm_consensus.core.state.commands import COMMANDS, AnyCommand
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import restore_state
 from swarm_consensus.core.storage.port import Storage
@@ -112,6 +112,7 @@ class RobotRuntime:
     :param keys: this robot's keys; None if the swarm has no keys, so nothing is signed.
     :param keyring: the keyring to keep up to date; by default a new one from `keys`.
     :param codec: codec for the message batches in frames.
+    :param commands: codec for the commands in the log.
     :param release_format: newest format whose frames are read; a replay passes that of the release
         that made the recording.
     :param arguments: arguments for features, as their manifests declare them.
@@ -136,6 +137,7 @@ class RobotRuntime:
         keys: Keys | None = None,
         keyring: Keyring | None = None,
         codec: Codec[Any] = MESSAGES,
+        commands: Codec[AnyCommand] = COMMANDS,
         release_format: int = NEWEST_FORMAT,
         **arguments: Any,
     ) -> None:
@@ -230,7 +232,7 @@ class RobotRuntime:
         self._requests = Requests()
         self._log_members = LogMembers(config, self._raft)
         self._proposals = Proposals(
-            config, self._raft, self._state, self._request_ids, self._refusal_reason, COMMANDS
+            config, self._raft, self._state, self._request_ids, self._refusal_reason, commands
         )
         self._lease_clock = LeaseClock(config.time_period_ns, self._state.keyvalue.leases.time_ms)
         core = Core(
@@ -256,7 +258,7 @@ class RobotRuntime:
             requests=self._requests,
             request_ids=self._request_ids,
             proposals=self._proposals,
-            commands=COMMANDS,
+            commands=commands,
             lease_clock=self._lease_clock,
             carried=CarriedItems(),
             touched=self._touched,

@@ -152,7 +152,9 @@ class TaskCommand:
     @property
     def operation(self) -> TaskOperation:
         """Return the operation that is set."""
-        return next(each for each in self._operations if each is not None)
+        operation = self.add or self.cancel or self.renew or self.award or self.report
+        assert operation is not None
+        return operation
 
 
 @value
@@ -222,9 +224,8 @@ def replicated_types(features: Iterable[Manifest]) -> dict[int, type[ReplicatedT
 
 
 REPLICATED_TYPES = replicated_types(manifests())
-COMMANDS: Codec[AnyCommand] = Codec(
-    COMMAND_KINDS | {number: each.command for number, each in REPLICATED_TYPES.items()}
-)
+COMMAND_TABLE = COMMAND_KINDS | {number: each.command for number, each in REPLICATED_TYPES.items()}
+COMMANDS: Codec[AnyCommand] = Codec(COMMAND_TABLE)
 _FORMATS: dict[type, int] = {
     TransactionCommand: 5,
     TaskWithDataCommand: TASK_DATA_FORMAT,
