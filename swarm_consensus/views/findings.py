@@ -8,10 +8,12 @@ from dataclasses import replace
 
 from swarm_consensus.core.decisions.belief_health import listed
 from swarm_consensus.core.health.finding import Finding, Severity, merged
+from swarm_consensus.core.health.nodes import failed_detector
 from swarm_consensus.core.health.robot import no_progress, robot_findings
+from swarm_consensus.core.health.symptoms import without_symptoms
 from swarm_consensus.core.runtime.events import RobotStatus
 from swarm_consensus.views.links import progress_problems
-from swarm_consensus.views.values import DetectorRow, DetectorState
+from swarm_consensus.views.values import DetectorRow, DetectorState, SwarmView
 
 ALARMS_PER_CODE = 5
 # The headline and the rows of the robots show these.
@@ -23,12 +25,14 @@ _COMMON = ('robot-lied', 'release-too-old', 'no-spare-voter')
 def swarm_findings(
     statuses: Mapping[str, RobotStatus],
     reported: Mapping[str, tuple[Finding, ...]],
+    of_nodes: Mapping[str, Iterable[Finding]],
     detectors: Iterable[DetectorRow],
 ) -> tuple[Finding, ...]:
     """
-    Return the findings of the robots with a fresh status, errors first.
+    Return the findings of the robots with a fresh status, errors first and without symptoms.
 
     :param reported: findings from the diagnostics. Those of other robots follow from their status.
+    :param of_nodes: the findings of each robot's other nodes.
     """
     found = list(_contradictions(statuses))
     for name, status in sorted(statuses.items()):
@@ -38,14 +42,15 @@ def swarm_findings(
             # Several robots report a lagging one, each in its own words; see below.
             if each.code != 'no-progress'
         ]
+        found += [replace(each, robots=(name,)) for each in of_nodes.get(name, ())]
     found += [
-        Finding('detector-failed', f'detector: {row.problem}', robots=(row.robot,))
+        replace(failed_detector(row.problem), robots=(row.robot,))
         for row in detectors
         if row.state is DetectorState.FAILED and row.robot in statuses
     ]
     problems = sorted(progress_problems(statuses).items())
     found += [replace(no_progress(problem), robots=(name,)) for name, problem in problems]
-    return merged(found)
+    return merged(without_symptoms(found))
 
 
 def _contradictions(statuses: Mapping[str, RobotStatus]) -> Iterator[Finding]:
@@ -70,12 +75,24 @@ def _contradictions(statuses: Mapping[str, RobotStatus]) -> Iterator[Finding]:
             yield Finding('logs-differ', text, fix, Severity.ERROR)
 
 
-def alarm_lines(findings: Iterable[Finding]) -> tuple[str, ...]:
-    """Return one line for each finding; a line with a count replaces too many of one code."""
+def alarm_lines(findings: Iterable[Finding], in_full: bool = False) -> tuple[str, ...]:
+    """
+    Return one line for each finding; a line with a count replaces too many of one code.
+
+    :param in_full: whether the lines end with the code and the fix.
+    """
     lines, counts = [], Counter[str]()
     for each in findings:
         counts[each.code] += each.code not in _NO_ALARMS
         if 0 < counts[each.code] <= ALARMS_PER_CODE:
-            lines.append(f'{listed(each.robots)}: {each.text}' if each.robots else each.text)
+            line = f'{listed(each.robots)}: {each.text}' if each.robots else each.text
+            fix = f' fix: {each.fix}' if each.fix else ''
+            lines.append(f'{line} [{each.code}]{fix}' if in_full else line)
     more = {code: count - ALARMS_PER_CODE for code, count in counts.items()}
     return (*lines, *(f'and {n} more of the kind {code}' for code, n in more.items() if n > 0))
+
+
+def missing_diagnostics(view: SwarmView) -> list[str]:
+    """Return a line that names the robots whose findings have not arrived, if there are any."""
+    robots = [row.robot for row in view.robots if row.heard and not row.diagnosed]
+    return [f'no diagnostics from {listed(robots)}: findings may be missing'] if robots else []

@@ -137,9 +137,17 @@ class Picture:
     # -- snapshots ---------------------------------------------------------------------------------
 
     def look(
-        self, now_ns: int, other_swarms: Sequence[str] = (), detectors: Sequence[DetectorRow] = ()
+        self,
+        now_ns: int,
+        other_swarms: Sequence[str] = (),
+        detectors: Sequence[DetectorRow] = (),
+        of_nodes: Mapping[str, Sequence[Finding]] | None = None,
     ) -> SwarmView:
-        """Return a snapshot of the swarm."""
+        """
+        Return a snapshot of the swarm.
+
+        :param of_nodes: the findings of each robot's nodes; see `RobotReports.findings`.
+        """
         heard = {
             name: robot.status
             for name, robot in self._robots.items()
@@ -180,7 +188,7 @@ class Picture:
         quiet = {name: quiet_peers(status) for name, status in heard.items()}
         together, out_of_reach = parts(there, hears, quiet)
         legacy = {name for each in heard.values() if each.radio for name in each.radio.legacy}
-        findings = swarm_findings(heard, reported, detectors)
+        findings = swarm_findings(heard, reported, of_nodes or {}, detectors)
         odd = [f'{self._odd_beliefs} beliefs were none'] if self._odd_beliefs else []
         newest = max(
             (heard or self._statuses()).values(),

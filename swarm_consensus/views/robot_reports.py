@@ -1,5 +1,5 @@
 """
-The reports of a robot's nodes beside its status: worker, holds, version, clock and warnings.
+The reports of a robot's nodes beside its status: worker, holds, clock, findings and warnings.
 
 Reports are kept by ROS namespace, because most of them do not name their robot. Times are seconds
 of one monotonic clock.
@@ -15,11 +15,13 @@ import re
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.views.detectors import OK, SILENT_S, WARN
+from swarm_consensus.core.health.nodes import silent_node, status_findings
+from swarm_consensus.views.detectors import DETECTION, OK, SILENT_S, WARN
 from swarm_consensus.views.values import DutyRow, WorkerDuty
 
 # Any node may publish diagnostics and logs, so all tables are bounded.
 NAMESPACES_MAX = 2_000
+STATUSES_PER_NAMESPACE = 500
 WARNINGS_MAX = 20
 CHARACTERS_MAX = 400
 # WorkerState.range has this default, which is no measurement.
@@ -89,6 +91,8 @@ class _Reports:
 
     :param diagnosed: the fields that come from the diagnostics of nav_worker, at `diagnosed_s`.
     :param stamps: the newest stamps of the robot, each with the time of its arrival.
+    :param findings: those of each node and subject whose status is not OK, and their arrival.
+    :param inference_s: when each inference_node last reported.
     """
 
     worker: WorkerDuty = WorkerDuty.NONE
@@ -103,6 +107,8 @@ class _Reports:
     stamps: deque[tuple[float, float]] = field(default_factory=lambda: deque(maxlen=STAMPS_KEPT))
     warnings: dict[tuple[str, str], _Warning] = field(default_factory=dict)
     dropped: int = 0
+    findings: dict[tuple[str, str], tuple[tuple[Finding, ...], float]] = field(default_factory=dict)
+    inference_s: dict[str, float] = field(default_factory=dict)
 
     @property
     def pace(self) -> float:
@@ -125,6 +131,20 @@ class _Reports:
             return None
         stamp_s, arrival_s = self.stamps[-1]
         return stamp_s + (now_s - arrival_s) * self.pace
+
+    def add_findings(
+        self, node: str, subject: str, found: tuple[Finding, ...], now_s: float
+    ) -> None:
+        """Replace the findings of a diagnostic status; `node` has no namespace."""
+        if len(self.findings) + len(self.inference_s) > STATUSES_PER_NAMESPACE:
+            # Nodes that run fill the tables again within a second.
+            self.findings.clear()
+            self.inference_s.clear()
+        self.findings.pop((node, subject), None)
+        if found:
+            self.findings[node, subject] = found, now_s
+        if subject == DETECTION or subject.startswith('inference of '):
+            self.inference_s[node] = now_s
 
     def end_warnings(self, status: str) -> None:
         """Mark the warnings of a diagnostic status as ended; those that last are added again."""
@@ -188,8 +208,13 @@ class RobotReports:
         """Add any other diagnostic status; its name is `<full name of the node>: <part>`."""
         node, _, part = name.partition(': ')
         node = '/' + node.lstrip('/')
-        reports = self._of(node.rpartition('/')[0])
+        namespace, _, short = node.rpartition('/')
+        reports = self._of(namespace)
         reports.end_warnings(name)
+        # The findings of an older consensus_node follow from its swarm status.
+        faulty = level != OK and not part.startswith('swarm ')
+        found = status_findings(short, part, message, values.get('findings', '')) if faulty else ()
+        reports.add_findings(short, part, found, now_s)
         if level != OK:
             severity = Severity.WARNING if level == WARN else Severity.ERROR
             self.add_warning(node, severity, message, now_s, status=name)
@@ -233,6 +258,17 @@ class RobotReports:
             worker = WorkerDuty.SILENT
         row = reports.diagnosed if diagnosed else DutyRow()
         return replace(row, worker=worker, stops=reports.stops, hold=reports.hold)
+
+    def findings(self, namespace: str, now_s: float) -> list[Finding]:
+        """Return the current findings of a robot, except those of its swarm status."""
+        reports = self._reports.get(namespace.rstrip('/')) or _Reports()
+        current = (
+            x for _, (x, at_s) in sorted(reports.findings.items()) if now_s - at_s <= SILENT_S
+        )
+        # If consensus_node is silent too, it is the diagnostics that do not arrive.
+        heard_s = reports.stamps[-1][1] if reports.stamps else -math.inf
+        silent = sorted(x for x, at_s in reports.inference_s.items() if heard_s - at_s > SILENT_S)
+        return [*map(silent_node, silent), *(each for found in current for each in found)]
 
     def details(self, namespace: str, namespaces: Collection[str], now_s: float) -> RobotDetails:
         """

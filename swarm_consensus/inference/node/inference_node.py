@@ -20,6 +20,7 @@ from rclpy.clock import Clock, ClockType
 from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.task import Future
 
+from swarm_consensus.core.health.nodes import failed_detector
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.host_addresses import AddressWatch
 from swarm_consensus.core.ros.inference_status import BLIND, inference_status
@@ -335,6 +336,8 @@ class InferenceNode(ManagedNode):
             status.values = numbers(report)
             if status.level == DiagnosticStatus.STALE:
                 status.values.append(findings_value([self._silent_topics.finding(report.topic)]))
+            elif status.level == DiagnosticStatus.ERROR and not self._subject:
+                status.values.append(findings_value([failed_detector(status.message)]))
             message = DiagnosticArray(status=[status])
             message.header.stamp = self.get_clock().now().to_msg()
             self._diagnostics_publisher.publish(message)

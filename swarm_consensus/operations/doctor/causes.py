@@ -6,30 +6,13 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 from swarm_consensus.core.health.finding import Finding, Severity, merged
+from swarm_consensus.core.health.symptoms import without_symptoms
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.views.values import SwarmView
 
 SYMPTOMS_OF_ABSENCE = frozenset({'no-quorum', 'no-leader', 'no-spare-voter'})
-_WITHOUT_EVIDENCE = ('detector-failed', 'beliefs-unused')
-# The symptoms that a cause has on the same robot.
-_SYMPTOMS = {
-    'disk-full': ('no-progress',),
-    'disk-slow': ('no-progress',),
-    'fleet-too-large': ('budget-exceeded',),
-    'node-silent': _WITHOUT_EVIDENCE,
-    'certificate-date': ('link-problem',),
-}
 # These explain why a robot is not heard, if the network does not. The first is preferred.
 _CAUSES_OF_ABSENCE = ('certificate-date', 'link-problem', 'too-many-nodes')
-# These are symptoms if their text names the topic of the cause.
-_SYMPTOMS_OF_TOPIC = {
-    'topic-no-publisher': _WITHOUT_EVIDENCE,
-    'topic-silent': _WITHOUT_EVIDENCE,
-    'topic-type': (*_WITHOUT_EVIDENCE, 'topic-silent'),
-    'topic-qos': (*_WITHOUT_EVIDENCE, 'topic-silent'),
-}
-# These quote the message of a node after so many prefixes. The first is preferred.
-_QUOTING = {'detector-failed': 1, 'beliefs-unused': 0, 'node-problem': 2}
 
 
 def causes(
@@ -58,7 +41,7 @@ def causes(
             severity=Severity.ERROR if worst.severity is Severity.ERROR else cause.severity,
         )
         findings = [each for each in findings if each.code not in codes]
-    return merged(_without_symptoms([*found, *findings]))
+    return merged(without_symptoms([*found, *findings]))
 
 
 def _with_known_causes(
@@ -125,28 +108,3 @@ def _unexplained(
             severity,
             robots,
         )
-
-
-def _without_symptoms(findings: Sequence[Finding]) -> Iterator[Finding]:
-    """Yield each finding with those of its robots on which no other finding explains it."""
-    for each in findings:
-        found = [cause for cause in findings if _explains(cause, each)]
-        robots = tuple(
-            robot
-            for robot in each.robots
-            if not any(robot in cause.robots or not cause.robots for cause in found)
-        )
-        if robots or not each.robots:
-            yield replace(each, robots=robots)
-
-
-def _explains(cause: Finding, other: Finding) -> bool:
-    if other.code in _SYMPTOMS_OF_TOPIC.get(cause.code, ()):
-        return cause.text.partition(': ')[0] in other.text.replace(':', ' ').split()
-    if (cause.code, other.code) == ('settings-differ', 'task-problem'):
-        return 'tasks_' in cause.text and 'by other settings' in other.text
-    if cause.code in _QUOTING and other.code in _QUOTING:
-        order = list(_QUOTING)
-        one, two = (x.identity[1].split(': ', _QUOTING[x.code])[-1] for x in (cause, other))
-        return order.index(cause.code) < order.index(other.code) and one == two
-    return other.code in _SYMPTOMS.get(cause.code, ())

@@ -1,13 +1,13 @@
-"""Turns the diagnostic statuses of a robot's other nodes into findings; it detects nothing."""
+"""Finds the nodes of the file that report nothing. The view has the findings of the others."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from swarm_consensus.core.decisions.belief_health import listed
-from swarm_consensus.core.health.finding import Finding, findings_from_text
-from swarm_consensus.core.node.consensus_diagnostics import FINDINGS
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.nodes import silent_node
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.statuses import NodeStatus
@@ -25,12 +25,7 @@ def silent_nodes(
 ) -> list[Finding]:
     """Return a finding for each inference_node of a robot that is heard, if it reports nothing."""
     return [
-        Finding(
-            'node-silent',
-            f'{node.name} reports nothing on /diagnostics',
-            'see in its log why it has ended or does not start',
-            robots=(robot.name,),
-        )
+        replace(silent_node(node.name), robots=(robot.name,))
         for robot in (swarm.robots if swarm else ())
         # Without any status, it is the diagnostics that do not arrive.
         if statuses.get(robot.name)
@@ -52,13 +47,10 @@ def examine_nodes(
     swarm: Swarm | None, view: SwarmView, statuses: Mapping[str, Sequence[NodeStatus]]
 ) -> Examination:
     """
-    Return the findings of the nodes.
+    Return the silent nodes, and the robots whose nodes cannot be examined.
 
     :param statuses: the diagnostic statuses of each robot that is heard.
     """
-    findings = silent_nodes(swarm, statuses)
-    for robot, found in statuses.items():
-        findings += [replace(x, robots=(robot,)) for each in found for x in _findings(each)]
     gaps = {
         'the findings of {}: its release is older, or its diagnostics do not arrive': [
             row.robot for row in view.robots if row.robot in statuses and not row.diagnosed
@@ -66,15 +58,4 @@ def examine_nodes(
         'the sensors of {}: a node still waits for its first input': waiting_robots(statuses),
     }
     unexamined = (text.format(listed(robots)) for text, robots in gaps.items() if robots)
-    return Examination(tuple(findings), tuple(unexamined))
-
-
-def _findings(status: NodeStatus) -> Iterator[Finding]:
-    if status.level == OK or is_of_swarm(status):
-        return
-    try:
-        found = findings_from_text(status.values.get(FINDINGS, '[]'))
-    except ValueError:
-        found = ()  # the message still says what is wrong
-    node = status.name.partition(': ')[0].rpartition('/')[2]
-    yield from found or [Finding('node-problem', f'{node}: {status.subject}: {status.message}')]
+    return Examination(tuple(silent_nodes(swarm, statuses)), tuple(unexamined))

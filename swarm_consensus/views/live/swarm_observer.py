@@ -187,11 +187,13 @@ class SwarmObserver:
         with self._lock:
             others = self._running().keys() - {self._swarm}
             namespaces = {each.robot: each.namespace for each in self._ours()}
-            detectors = self._detectors.rows(namespaces, self._clock.now_s())
-            picture = self._picture.look(self._clock.now_ns(), sorted(others), detectors)
-            since = self._clock.now_s() - ENDED_S
+            now_s = self._clock.now_s()
+            detectors = self._detectors.rows(namespaces, now_s)
+            of_nodes = {robot: self._reports.findings(x, now_s) for robot, x in namespaces.items()}
+            picture = self._picture.look(self._clock.now_ns(), sorted(others), detectors, of_nodes)
+            since = now_s - ENDED_S
             duties = {
-                each.robot: self._reports.duty(each.namespace, self._clock.now_s())
+                each.robot: self._reports.duty(each.namespace, now_s)
                 for each in self._ours()
                 if each.heard_s >= since
             }

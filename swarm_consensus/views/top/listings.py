@@ -13,7 +13,7 @@ from rich.text import Text
 from swarm_consensus.core.decisions.belief_health import listed
 from swarm_consensus.core.health.finding import Severity
 from swarm_consensus.views.activities import ActivityKind, RobotActivity, activities
-from swarm_consensus.views.findings import alarm_lines
+from swarm_consensus.views.findings import alarm_lines, missing_diagnostics
 from swarm_consensus.views.robot_reports import RobotDetails
 from swarm_consensus.views.text import budget, network, plain, sight, styled
 from swarm_consensus.views.values import (
@@ -333,8 +333,5 @@ def findings(view: SwarmView) -> Listing:
         style = 'red' if each.severity is Severity.ERROR else 'yellow'
         rows.append(ListingRow(' '.join(each.identity), cells, style, each.robots))
     rows += [_remark('warning', line, 'yellow') for line in network(view) + work_problem(view)]
-    if unchecked := [row.robot for row in view.robots if row.heard and not row.diagnosed]:
-        text = f'no diagnostics from {listed(unchecked)}: findings may be missing'
-        rows.append(_remark('note', text, 'dim'))
-    rows += [_remark('note', line, 'dim') for line in notes(view)]
+    rows += [_remark('note', line, 'dim') for line in missing_diagnostics(view) + notes(view)]
     return Listing('findings', ('level', 'finding', 'fix', 'code'), rows)

@@ -7,6 +7,7 @@ from dataclasses import replace
 from rich.console import Group, RenderableType
 from rich.table import Table
 
+from swarm_consensus.views.findings import alarm_lines, missing_diagnostics
 from swarm_consensus.views.text import headline, network, styled
 from swarm_consensus.views.top import listings
 from swarm_consensus.views.top.listings import Listing, cell_text
@@ -22,12 +23,15 @@ _LONG = ('sees', 'sends', 'status', 'reason', 'problem', 'detects')
 def render(view: SwarmView) -> RenderableType:
     """Render a snapshot, without empty tables."""
     good = view.has_quorum and not view.alarms
+    summarized = alarm_lines(view.findings)
+    others = (line for line in view.alarms if line not in summarized)
+    alarms = (*alarm_lines(view.findings, in_full=True), *others)
     subjects = listings.subjects(view.subjects[:SUBJECTS_SHOWN], repeat=False)
     return Group(
         styled(headline(view), 'bold green' if good else 'bold red'),
-        *(styled(line, 'bold red') for line in view.alarms),
+        *(styled(line, 'bold red') for line in alarms),
         *(styled(line, 'yellow') for line in network(view)),
-        *(styled(line, 'dim') for line in listings.notes(view)),
+        *(styled(line, 'dim') for line in missing_diagnostics(view) + listings.notes(view)),
         *_first(listings.decisions(view.decisions)),
         *_table(listings.robots(view)),
         *_worst(listings.detectors(view.detectors), ROWS_SHOWN),

@@ -3,18 +3,27 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+import json
 from pathlib import Path
+import subprocess
+import sys
 import time
+from urllib.request import urlopen
 
+from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus
 from geometry_msgs.msg import TransformStamped
+import numpy as np
 import pytest
 from rclpy.qos import qos_profile_sensor_data
 from rosgraph_msgs.msg import Clock
 from sensor_msgs.msg import CompressedImage, Image
 from swarm_testing.commands import swarm
+from swarm_testing.dashboard import Served
 from swarm_testing.doctor_fleet import SUBJECTS, Fleet, healthy, meanwhile, until
+from swarm_testing.monitoring import eventually
 from swarm_testing.node_probe import NodeProbe
+from swarm_testing.onnx_models import answering_model
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.released import SECOND_RELEASE, sources_of
@@ -22,11 +31,12 @@ from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithPose
 
 from swarm_consensus.client import SwarmClient
-from swarm_consensus.core.health.finding import Severity
+from swarm_consensus.core.health.finding import Finding, Severity, findings_from_text
 from swarm_consensus.core.processes.domains import reserve_domain_id
 from swarm_consensus.core.ros.qos import latched_qos
 
 CAMERA = 'inference: [{subject: sign, model: m.onnx, topic: camera/image, input_timeout: 1 s}]\n'
+DETECTOR = 'inference: [{task: detection, model: m.onnx, topic: camera/image}]\n'
 CLOCK_AHEAD = 'import time; now = time.time_ns; time.time_ns = lambda: now() + 30 * 10**9'
 OTHER_VERSION = """
 from swarm_consensus.core.settings import version
@@ -254,6 +264,57 @@ def image(probe: NodeProbe) -> Image:
     return message
 
 
+def write_detector(fleet: Fleet) -> None:
+    answers = {'output0': np.array([[(8, 16, 24, 24, 0.9, 0)]], np.float32)}
+    metadata = {'names': "{0: 'ball'}", 'end2end': 'True'}
+    answering_model(fleet.directory / 'm.onnx', [1, 3, 32, 32], answers, metadata)
+    fleet.write(1, SUBJECTS + DETECTOR)
+
+
+def comparable(findings: Iterable[Finding]) -> list[tuple[tuple[str, str], str]]:
+    return [(each.identity, each.fix) for each in findings]
+
+
+def wait_for_top(fleet: Fleet, found: Finding) -> None:
+    """Wait until `swarm top` shows this finding and no other."""
+    command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'top', str(fleet.file), '--json']
+
+    def shown() -> bool:
+        result = subprocess.run(command, capture_output=True, text=True, timeout=WAIT_S)
+        findings = [] if result.returncode else json.loads(result.stdout)['findings']
+        print(findings, result.stderr)
+        return comparable(findings_from_text(json.dumps(findings))) == comparable([found])
+
+    eventually(shown)
+
+
+def wait_for_diagnostics(probe: NodeProbe, found: Finding, publish: Callable[[], object]) -> None:
+    """Wait until a status on /diagnostics has this finding."""
+    arrays = probe.collect(DiagnosticArray, '/diagnostics')
+
+    def reported() -> bool:
+        publish()
+        values = (x for array in arrays for status in array.status for x in status.values)
+        findings = (y for x in values if x.key == 'findings' for y in findings_from_text(x.value))
+        return (found.identity, found.fix) in comparable(findings)
+
+    probe.wait_for(reported)
+
+
+def only_everywhere(
+    fleet: Fleet,
+    probe: NodeProbe,
+    code: str,
+    publish: Callable[[], object] = lambda: None,
+    holds: Callable[[Finding], object] = bool,
+) -> Finding:
+    """Return the one finding of the doctor; `swarm top` and /diagnostics must have it too."""
+    found = meanwhile(probe, publish, lambda: fleet.only(code, holds))
+    meanwhile(probe, publish, lambda: wait_for_top(fleet, found))
+    wait_for_diagnostics(probe, found, publish)
+    return found
+
+
 @pytest.mark.parametrize(
     ('code', 'kind', 'topic', 'words'),
     [
@@ -273,18 +334,82 @@ def test_a_camera_topic(
     probe.publisher(kind, topic, qos_profile_sensor_data)
     fleet.start(1)
     fleet.wait()
-    found = fleet.only(code, lambda x: all(each in x.text for each in words))
+    found = only_everywhere(
+        fleet, probe, code, holds=lambda x: all(each in x.text for each in words)
+    )
     assert found.robots == ('robot_1',) and found.text.startswith('/robot_1/camera/image: ')
 
 
-def test_a_working_camera_and_then_a_node_that_has_ended(fleet: Fleet, probe: NodeProbe) -> None:
-    fleet.model()
-    fleet.write(1, SUBJECTS + CAMERA)
+def test_a_camera_topic_through_a_station(fleet: Fleet) -> None:
+    with reserve_domain_id() as link, reserve_domain_id() as graph:
+        fleet.model()
+        fleet.write(1, SUBJECTS + CAMERA, f'link: private, link_domain_id: {link}')
+        fleet.start(1, environment={'ROS_DOMAIN_ID': str(graph)})
+        fleet.wait()
+        wait_for_top(fleet, fleet.only('topic-no-publisher'))
+
+
+@pytest.mark.parametrize('task', ['classification', 'detection'])
+def test_a_working_camera_and_then_a_node_that_has_ended(
+    fleet: Fleet, probe: NodeProbe, processes: ProcessGroup, task: str
+) -> None:
+    if task == 'detection':
+        write_detector(fleet)
+    else:
+        fleet.model()
+        fleet.write(1, SUBJECTS + CAMERA)
     fleet.start(1)
+    dashboard = Served(processes, None)
+
+    def shown() -> tuple[Finding, ...]:
+        with urlopen(f'{dashboard.url}/api/picture', timeout=WAIT_S) as response:
+            return findings_from_text(json.dumps(json.load(response)['findings']))
+
     camera = probe.publisher(Image, 'camera/image')
     meanwhile(probe, lambda: camera.publish(image(probe)), lambda: until(healthy(1), fleet.file))
     fleet.nodes['robot_1/inference_node'].kill()
-    assert 'inference_node' in fleet.only('node-silent').text
+    found = fleet.only('node-silent')
+    assert 'inference_node' in found.text
+    eventually(lambda: shown() == (found,))
+
+
+def test_a_detector_that_cannot_read_its_images(fleet: Fleet, probe: NodeProbe) -> None:
+    write_detector(fleet)
+    fleet.start(1)
+    camera, broken = probe.publisher(Image, 'camera/image'), image(probe)
+    broken.encoding = 'unheard_of'
+    found = only_everywhere(fleet, probe, 'detector-failed', lambda: camera.publish(broken))
+    assert found.robots == ('robot_1',) and 'unheard_of' in found.text
+
+
+def test_a_camera_whose_clock_is_behind(fleet: Fleet, probe: NodeProbe) -> None:
+    fleet.model()
+    fleet.write(1, SUBJECTS.replace(']}', '], evidence_age_max: 2 s}') + CAMERA)
+    fleet.start(1)
+    camera = probe.publisher(Image, 'camera/image')
+
+    def publish() -> None:
+        late = image(probe)
+        late.header.stamp.sec -= 60
+        camera.publish(late)
+
+    found = only_everywhere(fleet, probe, 'beliefs-unused', publish, lambda x: 'stamps' in x.text)
+    assert found.robots == ('robot_1',)
+
+
+def test_another_node_reports_a_problem(fleet: Fleet, probe: NodeProbe) -> None:
+    fleet.write(1)
+    fleet.start(1)
+    status = DiagnosticStatus(name='/robot_1/lidar: motor', message='too hot')
+    status.level = DiagnosticStatus.WARN
+    diagnostics = probe.publisher(DiagnosticArray, '/diagnostics')
+
+    def examine() -> None:
+        found = fleet.only('node-problem')
+        assert (found.robots, found.text) == (('robot_1',), 'lidar: motor: too hot')
+        wait_for_top(fleet, found)
+
+    meanwhile(probe, lambda: diagnostics.publish(DiagnosticArray(status=[status])), examine)
 
 
 def test_a_missing_transform(fleet: Fleet, probe: NodeProbe) -> None:
@@ -303,5 +428,5 @@ def test_a_missing_transform(fleet: Fleet, probe: NodeProbe) -> None:
         message.header.stamp = probe.node.get_clock().now().to_msg()
         detections.publish(message)
 
-    found = meanwhile(probe, detect, lambda: fleet.only('transform-missing'))
+    found = only_everywhere(fleet, probe, 'transform-missing', detect)
     assert 'camera_lnk' in found.text and 'the nearest frames are camera_link' in found.text

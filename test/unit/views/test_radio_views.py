@@ -131,7 +131,7 @@ def test_of_100_robots_the_worst_links_and_the_stuck_robot_are_shown(status):
         'r1->r99 30 % 10 % 45.0 ms 0',
         'r1->r98 0 % 0 % 2.0 ms 7',
     ]
-    assert 'r100: stuck (reported by r1)' in lines
+    assert lines[1].startswith('r100: stuck (reported by r1) [no-progress] fix: ')
     assert [line.split()[0] for line in lines if 'no progress' in line] == ['r100']
     assert 'every frame goes to all robots (older release or format_max: r7)' in lines
     members = describe(status, problems={'r100': 'stuck'})

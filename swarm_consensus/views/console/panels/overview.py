@@ -8,7 +8,7 @@ from aiohttp import web
 
 from swarm_consensus.views.console.panel import Collections, Panel
 from swarm_consensus.views.evidence.ids import decision_id
-from swarm_consensus.views.findings import alarm_lines
+from swarm_consensus.views.findings import alarm_lines, missing_diagnostics
 from swarm_consensus.views.text import network
 from swarm_consensus.views.values import DecisionLine, RobotRow, SwarmView
 
@@ -44,6 +44,10 @@ class OverviewPanel(Panel):
 
     def _swarm(self, view: SwarmView) -> Mapping[str, object]:
         findings = alarm_lines(view.findings)
+        # The other alarms, such as why a robot must not move; the page shows stops itself.
+        notices = [x for x in view.alarms if x not in findings and _STOPPED not in x]
+        # Robots that are simulated in this process have no nodes, and so no diagnostics.
+        notices += [] if self.context.in_process else missing_diagnostics(view)
         return {
             'swarm': view.swarm,
             'leader': view.leader,
@@ -51,8 +55,7 @@ class OverviewPanel(Panel):
             'has_quorum': view.has_quorum,
             'quorum_size': view.quorum_size,
             'stops': view.stops,
-            # The other alarms, such as why a robot must not move; the page shows stops itself.
-            'notices': [x for x in view.alarms if x not in findings and _STOPPED not in x],
+            'notices': notices,
             'network': network(view),
             'other_swarms': view.other_swarms,
             'in_process': self.context.in_process,

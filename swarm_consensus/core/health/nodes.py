@@ -1,0 +1,33 @@
+"""The findings of a robot's nodes, apart from the main status of consensus_node."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.health.finding import Finding, findings_from_text
+
+
+def status_findings(node: str, subject: str, message: str, reported: str) -> tuple[Finding, ...]:
+    """
+    Return the findings of a diagnostic status that is not OK.
+
+    :param node: name of the node, without its namespace.
+    :param reported: the value `findings` of the status; '' if it has none.
+    """
+    try:
+        found = findings_from_text(reported)
+    except ValueError:
+        found = ()  # the message still says what is wrong
+    return found or (Finding('node-problem', f'{node}: {subject}: {message}'),)
+
+
+def silent_node(node: str) -> Finding:
+    """Return the finding for an inference_node that publishes no diagnostics."""
+    return Finding(
+        'node-silent',
+        f'{node} reports nothing on /diagnostics',
+        'see in its log why it has ended or does not start',
+    )
+
+
+def failed_detector(problem: str) -> Finding:
+    """Return the finding for a detector without results."""
+    return Finding('detector-failed', f'detector: {problem}')

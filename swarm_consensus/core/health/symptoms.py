@@ -1,0 +1,57 @@
+"""Removes the findings that another one of the same robot explains, for views and doctor."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from swarm_consensus.core.health.finding import Finding
+
+_WITHOUT_EVIDENCE = ('detector-failed', 'beliefs-unused')
+# The symptoms that a cause has on the same robot.
+_SYMPTOMS = {
+    'disk-full': ('no-progress',),
+    'disk-slow': ('no-progress',),
+    'fleet-too-large': ('budget-exceeded',),
+    'node-silent': _WITHOUT_EVIDENCE,
+    'certificate-date': ('link-problem',),
+}
+# These are symptoms if their text names the topic of the cause.
+_SYMPTOMS_OF_TOPIC = {
+    'topic-no-publisher': _WITHOUT_EVIDENCE,
+    'topic-silent': _WITHOUT_EVIDENCE,
+    'topic-type': (*_WITHOUT_EVIDENCE, 'topic-silent'),
+    'topic-qos': (*_WITHOUT_EVIDENCE, 'topic-silent'),
+}
+# These quote the message of a node after so many prefixes. The first is preferred.
+_QUOTING = {'detector-failed': 1, 'beliefs-unused': 0, 'node-problem': 2}
+
+
+def without_symptoms(findings: Sequence[Finding]) -> Iterator[Finding]:
+    """Yield each finding with those of its robots on which no other finding explains it."""
+    # Findings of the whole swarm have the key ''.
+    by_robot: dict[str, list[Finding]] = defaultdict(list)
+    for each in findings:
+        for robot in each.robots or ('',):
+            by_robot[robot].append(each)
+    for each in findings:
+        robots = tuple(
+            robot
+            for robot in each.robots
+            if not any(_explains(cause, each) for cause in (*by_robot[robot], *by_robot['']))
+        )
+        if robots or not each.robots:
+            yield replace(each, robots=robots)
+
+
+def _explains(cause: Finding, other: Finding) -> bool:
+    if other.code in _SYMPTOMS_OF_TOPIC.get(cause.code, ()):
+        return cause.text.partition(': ')[0] in other.text.replace(':', ' ').split()
+    if (cause.code, other.code) == ('settings-differ', 'task-problem'):
+        return 'tasks_' in cause.text and 'by other settings' in other.text
+    if cause.code in _QUOTING and other.code in _QUOTING:
+        order = list(_QUOTING)
+        one, two = (x.identity[1].split(': ', _QUOTING[x.code])[-1] for x in (cause, other))
+        return order.index(cause.code) < order.index(other.code) and one == two
+    return other.code in _SYMPTOMS.get(cause.code, ())
