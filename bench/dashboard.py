@@ -26,7 +26,7 @@ from bench.dashboard_fleet import OBJECTS, ROBOTS, TASKS
 from bench.radio_hosts import swarm_up
 from bench.rows import row
 
-FLEET_S = 300.0
+FLEET_S = 600.0
 ROUTES = ('map', 'map/robot/robot_7', 'tasks', 'decisions', 'consensus')
 ROUTE_S = 5.0
 QUIET_ROBOTS = 5
@@ -64,8 +64,8 @@ def rows() -> list[dict[str, Any]]:
 
 def speed(address: str) -> list[dict[str, Any]]:
     """Measure the first paint and the longest main-thread tasks on the page of the large fleet."""
-    with urlopen(f'{address}api/picture') as response:
-        tasks = sum(json.load(response)['work']['task_counts'].values())
+    counts, began_s = _task_counts(address), time.monotonic()
+    tasks = sum(counts.values())
     found = []
     with browser_page() as page:
         page.add_init_script(WATCH_TASKS)
@@ -85,7 +85,15 @@ def speed(address: str) -> list[dict[str, Any]]:
             longest_ms = page.evaluate('Math.max(0, ...longTasks.splice(0))')
             name = f'100 robots: longest task (0: under 50 ms), {route}'
             found.append(row(name, longest_ms, 'ms', goal=100.0))
-    return found
+    # A slow simulation leaves the page less to do, so its pace belongs to the result.
+    done = _task_counts(address).get('DONE', 0) - counts.get('DONE', 0)
+    rate = done / (time.monotonic() - began_s)
+    return [*found, row('100 robots: tasks done meanwhile', rate, 'per s', 'higher')]
+
+
+def _task_counts(address: str) -> dict[str, int]:
+    with urlopen(f'{address}api/picture') as response:
+        return dict(json.load(response)['work']['task_counts'])
 
 
 def _pan_and_zoom(page: Any) -> None:
