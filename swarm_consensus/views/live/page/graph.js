@@ -4,8 +4,8 @@ import { make, update } from './elements.js';
 
 const SVG = 'http://www.w3.org/2000/svg';
 const GAP = 60;
-// With more robots, only the links that have a problem are drawn.
-const LINKS_DRAWN_ROBOTS_MAX = 40;
+// With more robots, names are too small to read, and only the links that have a problem are drawn.
+const DETAILED_ROBOTS_MAX = 40;
 
 function element(name, attributes, parent) {
   const made = document.createElementNS(SVG, name);
@@ -48,7 +48,8 @@ function draw(svg, picture) {
   for (const { x, radius, heard } of circles) {
     element('circle', { cx: x, cy: 0, r: radius, class: heard ? 'part' : 'part unheard' }, below);
   }
-  const few = places.size <= LINKS_DRAWN_ROBOTS_MAX;
+  const few = places.size <= DETAILED_ROBOTS_MAX;
+  svg.classList.toggle('crowded', !few);
   for (const { first, second, hearing } of picture.links) {
     const [a, b] = [places.get(first), places.get(second)];
     if (!a || !b || hearing === 'none' || (hearing === 'both' && !few)) continue;
@@ -74,13 +75,14 @@ function draw(svg, picture) {
       `robot ${row.heard ? row.state : 'unheard'}${leads ? ' leader' : ''}`
         + (row.heard && row.blind ? ' blind' : row.heard && row.apart.length ? ' apart' : ''),
     );
-    update(group.querySelector('.remark'), !row.heard ? 'not heard' : [
+    const remark = !row.heard ? 'not heard' : [
       leads && 'leader',
       row.state === 'suspect' && 'suspect',
       row.blind ? 'sees nothing' : row.apart.length > 0 && 'not as most',
-    ].filter(Boolean).join(', '));
+    ].filter(Boolean).join(', ');
+    update(group.querySelector('.remark'), remark);
     group.style.transform = `translate(${place.x}px, ${place.y}px)`;
-    update(group.querySelector('title'), `${row.robot}: ${row.state}, term ${row.term}`);
+    update(group.querySelector('title'), `${row.robot}: ${row.state}, term ${row.term}${remark && `; ${remark}`}`);
   }
   for (const gone of drawn.values()) gone.remove();
 }
@@ -92,8 +94,8 @@ export function createGraph() {
   card.append(legend);
   function show(picture) {
     draw(svg, picture);
-    legend.textContent = picture.robots.length > LINKS_DRAWN_ROBOTS_MAX
-      ? 'Only links that work one way are drawn.' : 'Solid: the robots hear each other. Dashed: one way only.';
+    update(legend, svg.classList.contains('crowded') ? 'Only links that work one way are drawn. Point at a robot for its name.'
+      : 'Solid: the robots hear each other. Dashed: one way only.');
   }
   return { element: card, show };
 }

@@ -1,8 +1,7 @@
 // Paints one frame of the map.
 
 import { LabelSpace } from './map_labels.js';
-import { isSame } from './map_scene.js';
-import { SYMBOLS, TURN, drawEllipse, drawLine, drawSymbol } from './map_symbols.js';
+import { SYMBOLS, TURN, drawEllipse, drawLine, drawSymbol, isSame } from './map_symbols.js';
 
 const GRID_PX = 110;
 // Limits for the time that a frame takes. Zooming in shows the rest.

@@ -5,8 +5,6 @@ import { percent } from './format.js';
 const asMap = (items) => (items instanceof Map ? items : new Map(Object.entries(items ?? {})));
 const placed = (items) => [...asMap(items)].filter(([, { x, y }]) => Number.isFinite(x) && Number.isFinite(y));
 
-export const isSame = (one, other) => one?.kind === other?.kind && one?.id === other?.id;
-
 function robotState(pose, row, task, activity) {
   if (row && !row.heard) return ['stale', row.state === 'dead' ? 'dead' : 'not heard'];
   if (pose.stale) return ['stale', 'last known position'];

@@ -3,6 +3,8 @@
 export const TURN = 2 * Math.PI;
 const COLORS = ['card', 'line', 'edge', 'ink', 'faint', 'blue', 'good', 'warn', 'bad', 'map-object'];
 
+export const isSame = (one, other) => one?.kind === other?.kind && one?.id === other?.id;
+
 export function readTheme(element) {
   const style = getComputedStyle(element);
   const colors = COLORS.map((name) => [name, style.getPropertyValue(`--${name}`).trim()]);
