@@ -37,10 +37,14 @@ WATCH_TASKS = """
   new PerformanceObserver((list) => longTasks.push(...list.getEntries().map((x) => x.duration)))
     .observe({ type: 'longtask' });
 """
-# Resolves in the frame after the one in which the page has drawn the whole first state.
-PAINTED = """async () => {
+# Resolves in the frame after the one in which the page has drawn the whole first state. A worker
+# paints the map later; the count of hidden labels appears together with its first crowded frame.
+PAINTED = """async (crowded) => {
   const store = await import('/page/store.js');
   await new Promise((done) => store.watch('connection', () => store.connected && done()));
+  while (crowded && !document.querySelector('.map-crowd:not([hidden])')) {
+    await new Promise(requestAnimationFrame);
+  }
   await new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)));
   return [performance.now(), store.collection('poses').size, store.collection('objects').size];
 }"""
@@ -72,7 +76,7 @@ def speed(address: str) -> list[dict[str, Any]]:
         for route in ROUTES:
             page.goto(f'{address}#/{route}')
             if route == ROUTES[0]:
-                painted_ms, *shown = page.evaluate(PAINTED)
+                painted_ms, *shown = page.evaluate(PAINTED, True)
                 if [*shown, tasks] != [ROBOTS, OBJECTS, TASKS]:
                     raise RuntimeError(f'the page has {shown} robots and objects, {tasks} tasks')
                 first_ms = page.evaluate(
