@@ -49,6 +49,8 @@ SIDE_M, SPEED_MPS, WORK_MAX_S = 100.0, 2.0, 5.0
 STEP_S, STEPS_PER_LOOK = 0.02, 50
 BATCH, SETUP_MAX_S = 2_500, 60.0
 DEVIATION_M = 0.1
+# The page gets as many updates per second as from a simulation that keeps up with real time.
+REFRESH_S = 0.25
 # This process handles each renewal and bid 100 times, so there are fewer than by default.
 SETTINGS = """
 consensus:
@@ -218,7 +220,7 @@ def main() -> None:
     """Run the simulation, and print the address once the robots are at work."""
     fleet = Fleet()
     with (
-        watched_simulation(fleet, 0, survey=fleet.scene) as address,
+        watched_simulation(fleet, 0, survey=fleet.scene, refresh_s=REFRESH_S) as address,
         tamed_garbage_collector(),
         suppress(KeyboardInterrupt),
     ):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
+import math
 import sys
 import threading
 import time
@@ -35,12 +36,15 @@ def watched_simulation(
     port: int,
     factor: float = 1.0,
     survey: Callable[[], SimulationScene] = SimulationScene,
+    refresh_s: float = math.inf,
 ) -> Iterator[str]:
     """
     Serve a dashboard for a swarm that has not run yet, and yield its address.
 
     :param factor: the swarm runs at most this many times as fast as real time.
     :param survey: returns the state of the world; called between the steps of the robots.
+    :param refresh_s: a slow run is also shown after this much wall time. The seed then no longer
+        determines the run if `survey` has side effects, as reading an object map does.
     """
     source = SimulationSource(swarm)
     dashboard = Dashboard(source, Access(), Settings(), in_process=True)
@@ -54,13 +58,12 @@ def watched_simulation(
     def step() -> None:
         nonlocal due_s, due_ns, late_s
         now_ns = swarm.world.now_ns
-        # A run that is slower than real time is still shown several times per second.
         if now_ns >= due_ns or time.monotonic() >= late_s:
             scene = survey()
             source.show(scene)
             for panel in dashboard.panels:
                 panel.simulate(scene)
-            late_s = time.monotonic() + STEP_NS / SECOND
+            late_s = time.monotonic() + refresh_s
         if now_ns >= due_ns:
             time.sleep(max(0.0, due_s - time.monotonic()))
             # A run that has fallen behind does not hurry to catch up.

@@ -112,3 +112,12 @@ def test_the_address_has_the_token_of_the_child_and_its_arguments_do_not(taken_p
     assert token not in ' '.join(command.arguments)
     port = command.arguments[command.arguments.index('--port') + 1]
     assert f':{port}/' in address and int(port) != taken_port
+
+
+@pytest.mark.parametrize(('options', 'surveys'), [({}, 1), ({'refresh_s': 0.0}, 21)])
+def test_wall_time_triggers_a_survey_only_on_request(options: Any, surveys: int) -> None:
+    swarm = InProcessSwarm(SETTINGS)
+    calls = []
+    with watched_simulation(swarm, 0, 1e6, lambda: calls.append(1) or SimulationScene(), **options):
+        swarm.run(0.2)
+    assert len(calls) == surveys
