@@ -17,7 +17,7 @@ from swarm_consensus.views.values import DetectorRow, DetectorState, SwarmView
 
 ALARMS_PER_CODE = 5
 # The headline and the rows of the robots show these.
-_NO_ALARMS = ('no-quorum', 'no-leader')
+_NO_ALARMS = ('no-quorum',)
 # These are about the swarm, whichever robots report them.
 _COMMON = ('robot-lied', 'release-too-old', 'no-spare-voter')
 

@@ -38,19 +38,18 @@ def robot_findings(
 
 def quorum_finding(status: RobotStatus) -> Finding | None:
     """Return why the robot cannot commit, or None if it can, is a guest or awaits a handover."""
-    if status.guest or status.handover:
+    if status.guest or status.handover or status.has_quorum:
         return None
-    if not status.has_quorum:
-        return Finding(
-            'no-quorum',
-            f'no quorum: {len(status.alive)} of {len(status.peers) + 1} robots heard, '
-            f'{status.quorum_size} voters needed',
-            'start or reconnect the voters; if most are gone for good, see `swarm recover`',
-            Severity.ERROR,
-        )
-    if not status.leader:
-        return Finding('no-leader', 'no leader known', 'if this lasts, raise `election_ticks`')
-    return None
+    fix = 'start or reconnect the voters; if most are gone for good, see `swarm recover`'
+    if len(set(status.voters) & set(status.alive)) >= status.quorum_size:
+        fix = 'enough voters are in reach, but none leads; if this lasts, check `election_ticks`'
+    return Finding(
+        'no-quorum',
+        f'no quorum: {len(status.alive)} of {len(status.peers) + 1} robots heard, '
+        f'{status.quorum_size} voters needed',
+        fix,
+        Severity.ERROR,
+    )
 
 
 def _of_log(status: RobotStatus) -> Iterator[Finding]:
@@ -58,7 +57,7 @@ def _of_log(status: RobotStatus) -> Iterator[Finding]:
         yield Finding(
             'log-lost',
             'the log of this robot was lost; it does not count until it is let in again',
-            'keep it in reach of a quorum',
+            'keep it in reach of a quorum; if the others have none, see `swarm recover`',
         )
     if status.accused:
         yield Finding(

@@ -16,6 +16,7 @@ _SYMPTOMS = {
     'fleet-too-large': ('budget-exceeded',),
     'node-silent': _WITHOUT_EVIDENCE,
     'certificate-date': ('link-problem',),
+    'recovery-unconfirmed': ('other-generation',),
 }
 # These are symptoms if their text names the topic of the cause.
 _SYMPTOMS_OF_TOPIC = {
@@ -50,6 +51,8 @@ def _explains(cause: Finding, other: Finding) -> bool:
         return cause.text.partition(': ')[0] in other.text.replace(':', ' ').split()
     if (cause.code, other.code) == ('settings-differ', 'task-problem'):
         return 'tasks_' in cause.text and 'by other settings' in other.text
+    if (cause.code, other.code) == ('release-too-old', 'settings-not-compared'):
+        return set(other.robots) <= set(cause.text.replace(',', ' ').split())
     if cause.code in _QUOTING and other.code in _QUOTING:
         order = list(_QUOTING)
         one, two = (x.identity[1].split(': ', _QUOTING[x.code])[-1] for x in (cause, other))

@@ -151,7 +151,9 @@ class Admission:
         """Return the current membership problem, and emit a notice if it is new."""
         guest = self._log_members.guest
         problem = '' if guest else difference(self._config, status)
-        deaf = [robot for robot in self._not_heard_by() if robot in alive]
+        # A peer that ignores all robots in reach does not count as alive.
+        sending = self._members.deaf.union(alive)
+        deaf = [robot for robot in self._not_heard_by() if robot in sending]
         if deaf:
             problem = self._not_heard(deaf)
         cut_off = status.outside or self._cut_off()
@@ -188,11 +190,14 @@ class Admission:
     def _unanswered(self, status: RaftStatus, alive: Sequence[str], now_ns: int) -> bool:
         voters = status.membership.voters
         heard = sum(voter in alive for voter in voters)
-        if status.last_index or status.leader or status.outside or heard < majority(len(voters)):
+        explained = status.outside or status.lost or heard < majority(len(voters))
+        if status.last_index or status.leader or explained:
             self._unanswered_ns = -1
         elif self._unanswered_ns < 0:
             self._unanswered_ns = now_ns
-        return 0 <= self._unanswered_ns <= now_ns - UNANSWERED_NS
+        # The first campaign starts within two election timeouts.
+        wait_ns = max(UNANSWERED_NS, 3 * self._config.election_ticks * self._config.tick_ns)
+        return 0 <= self._unanswered_ns <= now_ns - wait_ns
 
     def _names(self) -> str:
         return _named(self._config.robots).rpartition(' ')[0]

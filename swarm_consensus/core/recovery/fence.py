@@ -222,6 +222,7 @@ class Fence(Feature):
                 f'{robot} runs in generation {other.mark} of this swarm and is ignored by '
                 f'generation {own}: it has an older release, or one side was restored',
                 f'stop it; to keep it, update it and run {join_command(robot, own)} on it',
+                robots=(robot,),
             )
             for robot, other in sorted(self._others.items())
             if other.mark != FENCED_MARK and other.first_ns <= since_ns <= other.heard_ns

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.coordinator import SUBJECT_CHARACTERS_MAX
-from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.membership.handover import HandoverWatch
 from swarm_consensus.core.membership.link_health import LinkHealth
+from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.membership.protocol.swim import MemberView
 from swarm_consensus.core.membership.service import MembershipService
 from swarm_consensus.core.raft.entry import Membership
@@ -43,6 +46,8 @@ class ForkNotices:
 
     def __init__(self) -> None:
         self._told: set[str] = set()
+        # The newest conflict with each peer, and the boot of the peer at that time.
+        self._seen: dict[str, tuple[LogConflict, int]] = {}
 
     def news(self, contradictions: tuple[LogConflict, ...]) -> bool:
         """Return whether there is an unreported contradiction."""
@@ -53,7 +58,18 @@ class ForkNotices:
         for each in status.contradictions:
             if each.robot not in self._told:
                 self._told.add(each.robot)
-                outputs.append(Notice(_fork_text(each), error=True))
+                outputs.append(Notice(f'{_fork_text(each)}. {FORK_ADVICE}', error=True))
+
+    def findings(self, status: RaftStatus, peers: PeerTracker, now_ns: int) -> Iterator[Finding]:
+        """Yield the contradictions with peers that have not restarted since, as a repair does."""
+        for each in status.contradictions:
+            boot = peers.silence(each.robot, now_ns)[1]
+            # Raft creates a new object whenever it meets the conflict again.
+            if each.robot not in self._seen or self._seen[each.robot][0] is not each:
+                self._seen[each.robot] = each, boot
+            # Both sides know of the conflict, and the side that cannot commit reports it.
+            if self._seen[each.robot][1] == boot and not status.has_quorum:
+                yield Finding('logs-differ', _fork_text(each), FORK_ADVICE, Severity.ERROR)
 
 
 def _fork_text(found: LogConflict) -> str:
@@ -64,7 +80,7 @@ def _fork_text(found: LogConflict) -> str:
         what = f'its snapshot of the state at entry {found.index} differs'
     return (
         f'the log of {found.robot} contradicts what this robot has committed: {what}. Neither '
-        f'follows the other. {FORK_ADVICE}'
+        'follows the other'
     )
 
 
@@ -186,7 +202,7 @@ class Reporter:
         )
         of_features: dict[str, int] = {}
         fields = dict(self._features.idle_status)
-        findings: list[Finding] = []
+        findings = list(self._forks.findings(status, members, now_ns))
         for feature in self._features.all:
             of_features.update(feature.dropped())
             fields.update(feature.status())

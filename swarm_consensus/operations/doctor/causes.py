@@ -4,15 +4,28 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
+import re
 
 from swarm_consensus.core.health.finding import Finding, Severity, merged
 from swarm_consensus.core.health.symptoms import without_symptoms
 from swarm_consensus.operations.doctor.examination import Examination
+from swarm_consensus.operations.doctor.separation import separating
 from swarm_consensus.views.values import SwarmView
 
-SYMPTOMS_OF_ABSENCE = frozenset({'no-quorum', 'no-leader', 'no-spare-voter'})
+SYMPTOMS_OF_ABSENCE = frozenset({'no-quorum', 'no-spare-voter'})
 # These explain why a robot is not heard, if the network does not. The first is preferred.
 _CAUSES_OF_ABSENCE = ('certificate-date', 'link-problem', 'too-many-nodes')
+# The symptoms that a cause has anywhere in the swarm.
+_TWO_LOGS = ('several-leaders', 'logs-differ')
+_SYMPTOMS_IN_SWARM = {
+    'fenced': _TWO_LOGS,
+    'recovery-unconfirmed': _TWO_LOGS,
+    'other-generation': _TWO_LOGS,
+    'several-leaders': ('logs-differ',),
+    'logs-differ': ('no-progress',),
+}
+# The text of `settings-differ` if `robots` is the only key.
+_ONLY_ROBOTS = re.compile(r'\(robots [^;]*\)$')
 
 
 def causes(
@@ -32,15 +45,10 @@ def causes(
         # An absent robot does not make another one lag.
         codes -= {'no-progress'}
     if found and (symptoms := merged(each for each in findings if each.code in codes)):
-        # The worst symptom says enough.
-        worst = symptoms[0]
         cause = next((each for each in found if set(each.robots) & set(absent)), found[0])
-        found[found.index(cause)] = replace(
-            cause,
-            text=f'{cause.text}; as a result, {worst.text}',
-            severity=Severity.ERROR if worst.severity is Severity.ERROR else cause.severity,
-        )
+        found[found.index(cause)] = _with_result(cause, symptoms)
         findings = [each for each in findings if each.code not in codes]
+    findings = _with_results_of_separation(_with_one_of_members(findings), view)
     return merged(without_symptoms([*found, *findings]))
 
 
@@ -76,6 +84,47 @@ def _still_absent(findings: Sequence[Finding], explained: Collection[str]) -> It
             yield each
         elif robots := tuple(x for x in each.robots if x not in explained):
             yield replace(each, robots=robots)
+
+
+def _with_result(cause: Finding, symptoms: Sequence[Finding]) -> Finding:
+    """Add the first symptom to a cause; `merged` puts the worst first, and that says enough."""
+    worst = symptoms[0]
+    return replace(
+        cause,
+        text=f'{cause.text}; as a result, {worst.text}',
+        severity=Severity.ERROR if worst.severity is Severity.ERROR else cause.severity,
+    )
+
+
+def _with_one_of_members(findings: Sequence[Finding]) -> Sequence[Finding]:
+    """Join the reports of different lists of robots, which each side words differently."""
+    members = [each for each in findings if each.code == 'members-differ']
+    if not members:
+        return findings
+    files = [x for x in findings if x.code == 'settings-differ' and _ONLY_ROBOTS.search(x.text)]
+    # Equal files come first, since they may make a change of the log unnecessary.
+    parts = [*files, *members]
+    robots = tuple(sorted({robot for each in parts for robot in each.robots}))
+    joined = replace(members[0], text='; '.join(map(str, parts)), robots=robots)
+    return [joined, *(each for each in findings if each not in parts)]
+
+
+def _with_results_of_separation(findings: Sequence[Finding], view: SwarmView) -> Sequence[Finding]:
+    """Move the symptoms of robots that are kept out of the log into the finding that says why."""
+    found = separating(findings, view)
+    if not found:
+        return findings
+    cause, robots = found[0], {robot for each in found for robot in each.robots}
+    codes = SYMPTOMS_OF_ABSENCE.union(_SYMPTOMS_IN_SWARM.get(cause.code, ()))
+    symptoms = [
+        each
+        for each in findings
+        if each.code in codes or (each.code == 'no-progress' and set(each.robots) <= robots)
+    ]
+    if not symptoms:
+        return findings
+    rest = (each for each in findings if each is not cause and each not in symptoms)
+    return [_with_result(cause, merged(symptoms)), *rest]
 
 
 def _restates_absence(finding: Finding, absent: Collection[str]) -> bool:

@@ -38,8 +38,6 @@ _POLL_S = 0.2
 _STATION, _GATEWAY = 'station', 'stations'
 # Within this many reports of consensus_node, the slowest status of a robot has arrived too.
 _REPORTS_MIN = 4
-# An election may end these within the time of the doctor.
-_PASSING = ('no-quorum', 'no-leader')
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,7 +139,8 @@ def _is_complete(
     pending = (
         absent_robots(swarm, view) or silent_nodes(swarm, statuses) or waiting_robots(statuses)
     )
-    passing = any(each.code in _PASSING for each in view.findings)
+    # An election may end this within the time of the doctor.
+    passing = any(each.code == 'no-quorum' for each in view.findings)
     return bool(statuses) and reported and not pending and not passing
 
 

@@ -36,7 +36,9 @@ class Fleet:
         self.storage = directory / 'storage'
         self.nodes: dict[str, Process] = {}
 
-    def write(self, robots: int, more: str = SUBJECTS, network: str = 'transport: udp') -> None:
+    def write(
+        self, robots: int | str, more: str = SUBJECTS, network: str = 'transport: udp'
+    ) -> None:
         self.storage.mkdir(exist_ok=True)
         self.file.write_text(
             f'swarm: ward\nrobots: {robots}\nstorage: {{folder: storage}}\n'

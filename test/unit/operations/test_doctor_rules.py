@@ -133,3 +133,18 @@ def test_a_cause_hides_only_the_symptoms_of_its_own_robot_and_topic() -> None:
         ('topic-silent', '/a/image_2: nothing', ('a',)),
         ('detector-failed', 'detector: 3 frames: bad', ('b',)),
     ]
+
+
+def test_only_a_finding_that_separates_robots_explains_a_lost_quorum() -> None:
+    quorum = Finding('no-quorum', 'no quorum', severity=Severity.ERROR, robots=('a',))
+    others = [
+        Finding('members-differ', 'c is in swarm.yaml and not in the log', robots=('b',)),
+        Finding('key-problem', 'a change of keys is not stored yet', robots=('b',)),
+        Finding('settings-differ', 'b differs (robots lacks c; voters_max is 3, not 5)'),
+        Finding('no-progress', 'lags', robots=('b',)),
+    ]
+    network = Examination((Finding('blocked', 'blocked', severity=Severity.ERROR),))
+    assert causes([quorum, *others], network, (), EMPTY)[1:] == (quorum, *others)
+    lost = Finding('log-lost', 'lost', robots=('a',))
+    first, *rest = causes([quorum, lost, *others], network, (), EMPTY)[1:]
+    assert (first.text, rest) == ('lost; as a result, no quorum', others)

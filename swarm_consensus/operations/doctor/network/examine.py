@@ -21,13 +21,14 @@ from swarm_consensus.operations.doctor.network.ports import (
     uses_multicast,
 )
 from swarm_consensus.operations.doctor.network.survey import NetworkSurvey, survey_network
+from swarm_consensus.operations.doctor.separation import separated_robots
 
 # Robots announce themselves within this time, and the kernel gives up on a neighbour.
 SURVEY_S_MIN = 4.0
 _CLUES_MAX = 3
 _RUN_THERE = 'start it with `swarm up`; if it runs, run `swarm doctor FILE` on its machine too'
 # A robot reports these about a peer that it hears badly or not at all.
-_SYMPTOMS = frozenset({'link-problem', 'no-progress', 'no-quorum', 'no-leader', 'no-spare-voter'})
+_SYMPTOMS = frozenset({'link-problem', 'no-progress', 'no-quorum', 'no-spare-voter'})
 
 
 def examine_network(scope: Scope) -> Examination:
@@ -58,7 +59,8 @@ def examine_network(scope: Scope) -> Examination:
             # The names of these swarms are the better clue, which `causes` gives.
             found = [each for each in found if each.code != 'robot-absent']
         found = [replace(each, severity=Severity.ERROR) for each in found]
-    found += link_findings(view, {robot for each in found for robot in each.robots})
+    explained = {robot for each in found for robot in each.robots} | separated_robots(view)
+    found += link_findings(view, explained)
     return Examination(tuple(found), tuple(unexamined), _SYMPTOMS if found else frozenset())
 
 

@@ -1,0 +1,47 @@
+"""The findings for which robots do not work together although the network is sound."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.views.values import SwarmView
+
+# A cause comes before those that can follow from it.
+_SEPARATING = (
+    'fenced',
+    'recovery-unconfirmed',
+    'other-generation',
+    'several-leaders',
+    'logs-differ',
+    'key-problem',
+    'log-lost',
+    'members-differ',
+)
+
+
+def separating(findings: Iterable[Finding], view: SwarmView) -> list[Finding]:
+    """Return the findings that keep robots out of the log of the others, the likely cause first."""
+    found = [each for each in findings if _separates(each, view)]
+    return sorted(found, key=lambda each: _SEPARATING.index(each.code))
+
+
+def separated_robots(view: SwarmView) -> set[str]:
+    """Return the robots whose silent links do not show a fault of the network."""
+    everyone = [row.robot for row in view.robots]
+    return {
+        robot
+        for each in separating(view.findings, view)
+        # A robot without a log still exchanges frames.
+        if each.code != 'log-lost'
+        for robot in each.robots or everyone
+    }
+
+
+def _separates(finding: Finding, view: SwarmView) -> bool:
+    if finding.code == 'key-problem':
+        return finding.text.endswith('the other robots ignore it')
+    if finding.code == 'members-differ':
+        # A working leader reports a file that differs from the log too.
+        return any(row.robot in finding.robots and not row.has_quorum for row in view.robots)
+    return finding.code in _SEPARATING

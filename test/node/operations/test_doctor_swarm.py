@@ -1,0 +1,240 @@
+"""Each test breaks the log or the membership of a real swarm; the doctor reports only that."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from itertools import count
+from pathlib import Path
+import shutil
+
+import pytest
+from swarm_testing.commands import swarm
+from swarm_testing.doctor_fleet import SUBJECTS, Fleet, until
+from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
+from swarm_testing.patience import WAIT_S
+from swarm_testing.processes import Process, ProcessGroup
+from swarm_testing.released import SECOND_RELEASE, sources_of
+from swarm_testing.robot_processes import LABELS, names
+from swarm_testing.swarm_probe import SwarmProbe
+
+from swarm_consensus.core.health.finding import Finding, Severity
+
+FORMAT_IN_USE = 'it is used from now on'
+NO_ELECTION = 'consensus: {election_ticks: 10000, replace_after: 3600 s}\n'
+AGREED = f'subjects: {{animal: {{labels: [{", ".join(LABELS)}], level: agreed}}}}\n'
+LIAR = "import runpy; runpy.run_module('swarm_testing.byzantine_robot', run_name='__main__')"
+# Robots otherwise wait 90 s for a peer to announce its format.
+IMPATIENT = 'from swarm_consensus.core.runtime import formats; formats.SILENT_NS = 2 * 10**9'
+
+
+@pytest.fixture
+def fleet(processes: ProcessGroup, tmp_path: Path) -> Fleet:
+    return Fleet(processes, tmp_path)
+
+
+def node(fleet: Fleet, number: int) -> Process:
+    return fleet.nodes[f'robot_{number}/consensus_node']
+
+
+def kill(fleet: Fleet, *numbers: int) -> None:
+    for number in numbers:
+        fleet.nodes.pop(f'robot_{number}/consensus_node').kill()
+
+
+def only(code: str, holds: Callable[[Finding], object] = bool) -> Finding:
+    """Return the one finding. Without the file, the doctor also examines links on one machine."""
+    return until(lambda x: x.codes == [code] and holds(x.findings[0])).findings[0]
+
+
+def deal_keys(fleet: Fleet) -> None:
+    """Write the file and the keys of the smallest swarm that tolerates a liar."""
+    fleet.write(4, AGREED + 'keys: {folder: keys}\n')
+    assert swarm('keys', str(fleet.file))[0] == 0
+
+
+# -- the log ---------------------------------------------------------------------------------------
+
+
+def test_voters_that_elect_no_leader(fleet: Fleet) -> None:
+    fleet.write(2, SUBJECTS + NO_ELECTION)
+    fleet.start(1, 2)
+    found = only('no-quorum', lambda x: len(x.robots) == 2 and '2 of 2 robots heard' in x.text)
+    assert found.severity is Severity.ERROR and 'election_ticks' in found.fix
+
+
+def test_a_lost_log(fleet: Fleet) -> None:
+    fleet.write(1)
+    fleet.start(1)
+    fleet.wait()
+    assert node(fleet, 1).interrupt() == 0
+    next(fleet.storage.rglob('log.sqlite')).write_bytes(b'damaged' * 1000)
+    fleet.start(1)
+    node(fleet, 1).wait_for_output('this robot lost its log')
+    found = only('log-lost')
+    assert (found.robots, found.severity) == (('robot_1',), Severity.ERROR)
+    assert 'as a result, no quorum' in found.text and 'swarm recover' in found.fix
+
+
+def test_two_swarms_of_one_name(fleet: Fleet) -> None:
+    for number in (1, 2):
+        fleet.write(f'[robot_{number}]')
+        fleet.start(number)
+        node(fleet, number).wait_for_output(FORMAT_IN_USE)
+    assert 'robot_1, robot_2' in only('several-leaders').text
+
+    # A restart begins another term, and writes give both logs the same length.
+    kill(fleet, 2)
+    fleet.start(2)
+    with SwarmProbe(names(2)) as probe:
+
+        def index(robot: str) -> int:
+            return probe.statuses[robot].applied_index
+
+        probe.wait_for(lambda: len({x.term for x in probe.statuses.values() if x.has_quorum}) == 2)
+        while index('robot_1') < index('robot_2'):
+            before = index('robot_1')
+            fleet.put()
+            probe.wait_for(lambda before=before: index('robot_1') > before)
+    assert 'robot_1 against robot_2' in only('logs-differ').text
+
+
+def test_a_disk_is_restored_from_an_older_copy(fleet: Fleet) -> None:
+    fleet.write(3)
+    fleet.start(1, 2, 3)
+    for number in (1, 2, 3):
+        node(fleet, number).wait_for_output(FORMAT_IN_USE)
+    kill(fleet, 1, 2, 3)
+    disk = next(fleet.storage.glob('**/ward/robot_2'))
+    copy = shutil.copytree(disk, fleet.directory / 'copy')
+    fleet.start(1, 2)
+    fleet.put()
+    # A suspended robot remembers what is committed, and cannot tell robot_2 of its past.
+    node(fleet, 1).suspend()
+    kill(fleet, 2)
+    shutil.rmtree(disk)
+    copy.rename(disk)
+    fleet.start(2, 3)
+    fleet.wait()
+    node(fleet, 1).resume()
+    only('logs-differ', lambda x: 'rejoin: true' in x.fix)
+
+
+def test_a_robot_that_does_not_know_the_format(fleet: Fleet) -> None:
+    fleet.write(2)
+    fleet.start(1, 2, patch=IMPATIENT)
+    node(fleet, 2).wait_for_output(FORMAT_IN_USE)
+    kill(fleet, 2)
+    fleet.write(2, SUBJECTS + 'consensus: {format_max: 1}\n')
+    fleet.start(2)
+    node(fleet, 1).wait_for_output('robot_2 runs an older release')
+    assert only('release-too-old').text.startswith('robot_2 ')
+
+
+# -- members and keys ------------------------------------------------------------------------------
+
+
+def test_a_new_robot_is_missing_in_a_file_and_then_in_the_log(fleet: Fleet) -> None:
+    fleet.write(1)
+    fleet.start(1)
+    fleet.wait()
+    fleet.write(2)
+    fleet.start(2)
+    only('members-differ', lambda x: 'robot_2 is not in the swarm.yaml of robot_1' in x.text)
+    kill(fleet, 1)
+    fleet.start(1)
+    node(fleet, 1).wait_for_output('in swarm.yaml and not in the log')
+    only('members-differ', lambda x: '--add robot_2' in x.text)
+
+
+def test_the_file_of_one_robot_names_more_robots(fleet: Fleet) -> None:
+    fleet.write(2)
+    fleet.start(1, 2)
+    node(fleet, 1).wait_for_output(FORMAT_IN_USE)
+    fleet.put()
+    kill(fleet, 1, 2)
+    # robot_2 does not campaign, so the robot with the other file leads.
+    fleet.write(2, SUBJECTS + NO_ELECTION)
+    fleet.start(2)
+    fleet.write(3)
+    fleet.start(1)
+    node(fleet, 1).wait_for_output('in swarm.yaml and not in the log')
+    only('members-differ', lambda x: 'the settings of robot_2 differ' in x.text)
+
+
+def test_a_revoked_key(fleet: Fleet) -> None:
+    fleet.write(2, SUBJECTS + write_keys_section(fleet.directory, 'ward', names(2)))
+    fleet.start(1, 2)
+    node(fleet, 1).wait_for_output(FORMAT_IN_USE)
+    revoke = ('--revoke', 'robot_2', '--force', '--as', OPERATOR, '--timeout', str(WAIT_S))
+    code, *output = swarm('keys', str(fleet.file), *revoke)
+    assert code == 0, output
+    found = only('key-problem', lambda x: 'as a result, no quorum' in x.text)
+    assert found.robots == ('robot_2',) and 'revoked' in found.text
+
+
+def test_a_robot_that_lies(fleet: Fleet, repository: Path) -> None:
+    deal_keys(fleet)
+    fleet.start(1, 2, 3)
+    support = str(repository / 'test/support')
+    fleet.start(4, patch=f'import sys; sys.path.append({support!r})\n{LIAR}')
+    fleet.wait()
+    with SwarmProbe(names(4)) as probe:
+        probe.wait_until_ready()
+        for number in count():
+            for robot in names(4):
+                probe.believe(robot, LABELS[0], f'animal/{number}')
+            probe.wait_for_decision(f'animal/{number}', names(3))
+            if any(status.accused for status in probe.statuses.values()):
+                break
+            assert number < 1000, 'no lie was proved'
+    assert only('robot-lied').text.endswith('robot_4')
+
+
+# -- recovery --------------------------------------------------------------------------------------
+
+
+def recover_robot_1(fleet: Fleet) -> None:
+    """Stop all robots, and recover the swarm from robot_1 while the other disks are away."""
+    for process in fleet.nodes.values():
+        process.kill()
+    disks = [each for each in fleet.storage.glob('**/ward/robot_*') if each.name != 'robot_1']
+    for disk in disks:
+        disk.rename(fleet.directory / disk.name)
+    code, *output = swarm('recover', str(fleet.file), '--yes', '--offline')
+    assert code == 0, output
+    for disk in disks:
+        (fleet.directory / disk.name).rename(disk)
+    fleet.start(1)
+
+
+def test_an_old_voter_returns_after_a_recovery(fleet: Fleet) -> None:
+    fleet.write(2)
+    fleet.start(1, 2)
+    node(fleet, 1).wait_for_output(FORMAT_IN_USE)
+    recover_robot_1(fleet)
+    fleet.start(2)
+    node(fleet, 2).wait_for_output('the swarm was recovered without')
+    found = only('fenced')
+    assert found.robots == ('robot_2',) and '--join' in found.fix
+
+
+def test_an_old_voter_of_an_earlier_release_returns(fleet: Fleet, repository: Path) -> None:
+    release = sources_of(SECOND_RELEASE, repository, fleet.directory / 'old')
+    fleet.write(2)
+    fleet.start(1)
+    fleet.start(2, environment=release)
+    node(fleet, 1).wait_for_output(FORMAT_IN_USE)
+    recover_robot_1(fleet)
+    fleet.start(2, environment=release)
+    node(fleet, 1).wait_for_output('robot_2 runs in generation 0')
+    assert only('other-generation').robots == ('robot_2',)
+
+
+def test_the_word_of_one_robot_does_not_confirm_a_recovery(fleet: Fleet) -> None:
+    deal_keys(fleet)
+    fleet.start(1, 2, 3, 4)
+    node(fleet, 1).wait_for_output(FORMAT_IN_USE)
+    recover_robot_1(fleet)
+    fleet.start(2, 3, 4)
+    node(fleet, 1).wait_for_output('robot_4 runs in generation 0')
+    assert only('recovery-unconfirmed').robots == ('robot_2', 'robot_3', 'robot_4')
