@@ -1,0 +1,20 @@
+"""Each finding in the doctor's manual has a test with a real swarm."""
+
+from __future__ import annotations
+
+from pathlib import Path
+import re
+
+# The manual lists this code, but only the dashboard reports it.
+NOT_OF_THE_DOCTOR = {'dashboard-failed'}
+
+
+def test_a_test_of_the_doctor_names_each_code(repository: Path) -> None:
+    manual = (repository / 'docs' / 'doctor.md').read_text()
+    section = manual.partition('\n## Findings\n')[2].partition('\n## ')[0]
+    cells = re.findall(r'^\| ([^|]+) \|', section, re.MULTILINE)
+    codes = set(re.findall(r'`([a-z-]+)`', ' '.join(cells)))
+    assert {'robot-absent', 'node-problem', *NOT_OF_THE_DOCTOR} <= codes
+    files = (repository / 'test' / 'node' / 'operations').glob('test_doctor*.py')
+    tests = ''.join(each.read_text() for each in files)
+    assert sorted(x for x in codes - NOT_OF_THE_DOCTOR if f"'{x}'" not in tests) == []
