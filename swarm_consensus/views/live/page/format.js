@@ -36,6 +36,9 @@ export function clock(seconds) {
   return seconds < SIMULATED_BELOW_S ? `sim ${duration(seconds)}` : timeOfDay(new Date(1e3 * seconds));
 }
 
+/** Return a whole number with commas between its thousands. */
+export const grouped = (count) => String(count).replace(/\B(?=(\d{3})+$)/g, ',');
+
 export const counted = (count, noun) => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
 /** Return the first names, and how many are left out. */

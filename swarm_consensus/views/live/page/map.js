@@ -9,7 +9,7 @@ import { buildScene } from './map_scene.js';
 import { isSame, readTheme } from './map_symbols.js';
 import { Viewport, ZOOM_STEP, enclose, steer } from './map_viewport.js';
 import { open, page, selected } from './router.js';
-import { collection, connected, watch } from './store.js';
+import { collection, connected, pause, watch } from './store.js';
 import { addTaskAt } from './work.js';
 
 const KEYS = 'Arrow keys move the map, + and - zoom, 0 fits it, and Enter selects what is at its centre.';
@@ -270,6 +270,8 @@ class MapView {
     try {
       while (this.#isDue && !this.#closed.signal.aborted) {
         await new Promise(requestAnimationFrame);
+        // After the browser's frame, the layout is current and need not be forced.
+        await pause();
         this.#isDue = false;
         await this.#paint();
       }

@@ -2,7 +2,7 @@
 
 import { ApiError, get } from './api.js';
 import { button, make, row, table, update } from './elements.js';
-import { clock, duration } from './format.js';
+import { clock, duration, grouped } from './format.js';
 import { collection, connected, now, updatedAt } from './store.js';
 
 const TICK_MS = 1000;
@@ -75,9 +75,9 @@ export function follow(name, path, draw) {
 }
 
 export function pager({ page, pages, first, items, matching }, noun, turn, [back, on] = ['Previous', 'Next']) {
-  const range = `${(first + 1).toLocaleString()}–${(first + items.length).toLocaleString()}`;
+  const range = `${grouped(first + 1)}–${grouped(first + items.length)}`;
   return make('div', [
-    make('span', `${range} of ${matching.toLocaleString()} ${noun}`, 'muted'),
+    make('span', `${range} of ${grouped(matching)} ${noun}`, 'muted'),
     pages > 1 && [
       button(back, () => turn(page - 1), '', { disabled: page === 1 }),
       button(on, () => turn(page + 1), '', { disabled: page === pages }),
@@ -110,7 +110,7 @@ export function listPage(element, { name, title, action, none, filters, headings
       const count = counts && Object.entries(counts)
         .reduce((sum, [status, n]) => sum + (!statuses.length || statuses.includes(status) ? n : 0), 0);
       const status = statuses.join(',');
-      return button(counts ? `${text} ${count.toLocaleString()}` : text, () => change({ status }), '',
+      return button(counts ? `${text} ${grouped(count)}` : text, () => change({ status }), '',
         { 'aria-pressed': String(query.status === status) });
     }));
   }
@@ -122,13 +122,13 @@ export function listPage(element, { name, title, action, none, filters, headings
       // The last column has the details, which are often empty.
       const columns = rows.some((each) => each.at(-1).length) ? headings.length : -1;
       return [
-        pager(result, result.matching < result.total ? `matches among ${result.total.toLocaleString()}` : name, (page) => change({ page })),
+        pager(result, result.matching < result.total ? `matches among ${grouped(result.total)}` : name, (page) => change({ page })),
         table(title, headings.slice(0, columns),
           result.items.map((item, at) => row(key(item), rows[at].slice(0, columns), stale))),
         make('p', TIMES_NOTE, 'muted'),
       ];
     }
-    if (result.total) return make('p', `None of the ${result.total.toLocaleString()} ${name} match.`, 'empty');
+    if (result.total) return make('p', `None of the ${grouped(result.total)} ${name} match.`, 'empty');
     if (result.problem) return null;
     return make('p', result.robot ? none : `No robot has reported its ${name} yet.`, 'empty');
   }
