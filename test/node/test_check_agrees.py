@@ -155,6 +155,15 @@ def test_check_and_the_nodes_agree_on_random_settings(seed: int, tmp_path: Path)
     assert main(['check', str(file)]) == (2 if refusals else 0), (refusals, file.read_text())
 
 
+def test_check_refuses_what_only_raft_validates(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    file = tmp_path / 'swarm.yaml'
+    file.write_text('swarm: team\nrobots: 3\nconsensus: {voters_max: 2}\n')
+    assert main(['check', str(file)]) == 2
+    assert 'voters_max (2) must be odd' in capsys.readouterr().err
+
+
 def test_topic_names_are_validated_and_resolved_as_ros_does() -> None:
     node = NodeSpec('a', 'swarm_consensus', 'consensus_node', 'node', '/fleet/a', {})
     pieces = ('a', 'B_', '_', '2', '/', '/', '~', '~/', ' ', '-', 'é', '{node}', '{ns}', '{x}')

@@ -15,6 +15,7 @@ from swarm_consensus.core.manifest import Manifest, Part, manifests
 from swarm_consensus.core.node.consensus_settings import robot_from
 from swarm_consensus.core.node.recording import record_folder_from
 from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime.raft_settings import raft_config
 from swarm_consensus.core.transport.errors import KeysError
 
 if TYPE_CHECKING:
@@ -44,6 +45,7 @@ def validate_consensus(
         config, keys = robot_from(values)
     except KeysError as error:
         raise ValueError(str(error)) from None
+    raft_config(config)
     validate_topic('radio', values['radio'])
     if values['network.link'] == 'zenoh':
         from swarm_consensus.core.link.port import link_settings
