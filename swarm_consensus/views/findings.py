@@ -16,8 +16,8 @@ from swarm_consensus.views.links import progress_problems
 from swarm_consensus.views.values import DetectorRow, DetectorState, SwarmView
 
 ALARMS_PER_CODE = 5
-# The headline and the rows of the robots show these.
-_NO_ALARMS = ('no-quorum',)
+# The headline and the rows of the robots already show this code.
+_NO_ALARM = 'no-quorum'
 # These are about the swarm, whichever robots report them.
 _COMMON = ('robot-lied', 'release-too-old', 'no-spare-voter')
 
@@ -83,7 +83,7 @@ def alarm_lines(findings: Iterable[Finding], in_full: bool = False) -> tuple[str
     """
     lines, counts = [], Counter[str]()
     for each in findings:
-        counts[each.code] += each.code not in _NO_ALARMS
+        counts[each.code] += each.code != _NO_ALARM
         if 0 < counts[each.code] <= ALARMS_PER_CODE:
             line = f'{listed(each.robots)}: {each.text}' if each.robots else each.text
             fix = f' fix: {each.fix}' if each.fix else ''

@@ -25,7 +25,7 @@ _SYMPTOMS_OF_TOPIC = {
     'topic-type': (*_WITHOUT_EVIDENCE, 'topic-silent'),
     'topic-qos': (*_WITHOUT_EVIDENCE, 'topic-silent'),
 }
-# These quote the message of a node after so many prefixes. The first is preferred.
+# Codes that quote a node's message, with the number of prefixes before it. The first is preferred.
 _QUOTING = {'detector-failed': 1, 'beliefs-unused': 0, 'node-problem': 2}
 
 
