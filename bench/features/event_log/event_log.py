@@ -2,7 +2,7 @@
 Event log streams on one disk, compared with plain SQLite appends and MCAP writes.
 
 All three write the same records with the same syncs, in turn, in this process. Replica catch-up is
-simulated with a byte budget. event_log_robots.py measures real robots.
+simulated with a byte budget. appends.py and capture.py measure real robots.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from typing import Any
 from mcap.writer import CompressionType, Writer
 from swarm_testing.simulations.event_log.catching_up import CatchingUp
 
-from bench.features.event_log.event_log_robots import append_rows, capture_row
+from bench.features.event_log.capture import capture_row
 from bench.rows import percentile, row
 from swarm_consensus.core.storage.files import Folder
 from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend
@@ -135,6 +135,5 @@ def rows() -> list[dict[str, Any]]:
             goal=2 * copying.idle_ms[1],
         ),
         row('election meanwhile, simulated, p50', busy_ms, 'ms', goal=2 * idle_ms),
-        *append_rows(),
         capture_row(),
     ]  # fmt: skip
