@@ -200,6 +200,14 @@ class Sender:
             # Protocols derive their numbers from those of peers, which may be the largest allowed.
             return EnqueueResult.INVALID
 
+    def skip_linger(self, of_class: TrafficClass) -> None:
+        """Let the next frame of a class leave without the batching delay."""
+        self._outbox.skip_linger(of_class)
+
+    def queued_bytes(self, of_class: TrafficClass) -> int:
+        """Return the size of the messages that are queued in a class."""
+        return self._outbox.waiting_bytes(of_class)
+
     def holds_calls(self, of_class: TrafficClass) -> bool:
         """Return whether a message for a station is still queued in a class."""
         return self._outbox.has_single(of_class)

@@ -240,6 +240,10 @@ class Outbox(Generic[MessageT]):
         count.coalesced += 1
         return _REPLACED
 
+    def skip_linger(self, traffic_class: TrafficClass) -> None:
+        """Let the next frame of a class leave without the batching delay."""
+        self._left_ns.pop(traffic_class, None)
+
     def waiting(self, traffic_class: TrafficClass) -> int:
         """Return the number of queued messages of a class."""
         return len(self._queues[traffic_class])

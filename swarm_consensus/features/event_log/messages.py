@@ -12,9 +12,14 @@ from swarm_consensus.features.missions.protocol.events import Recorded
 
 @value
 class StreamLetters(FeatureInput):
-    """Messages from this robot's event log to its peers."""
+    """
+    Messages from this robot's event log to its peers.
+
+    :param at_once: whether to skip the batching delay, because an append may be waiting for them.
+    """
 
     letters: tuple[Letter, ...]
+    at_once: bool = False
 
 
 @value

@@ -38,6 +38,7 @@ from swarm_consensus.features.event_log.node.robot_records import (
 )
 from swarm_consensus.features.event_log.node.trail import evidence_append, steps_append
 from swarm_consensus.features.event_log.protocol.evidence import PROBABILITY_STEP
+from swarm_consensus.features.event_log.protocol.messages import Letter, StreamHoldings
 from swarm_consensus.features.event_log.protocol.records import (
     PRODUCER_CHARACTERS_MAX,
     Appended,
@@ -191,7 +192,7 @@ class StreamStore:
             warn,
             failed,
             self._copying(config, incarnation) if config.of(EventLogSettings).copies else None,
-            lambda letters: send(StreamLetters(letters)),
+            lambda letters: send(StreamLetters(letters, any(map(self._is_awaited, letters)))),
         )
 
     def _copying(self, config: RuntimeConfig, incarnation: int) -> MakeCopies:
@@ -205,6 +206,11 @@ class StreamStore:
             return Copies(book, self._copies, floor, outgoing, time.time_ns, complain, now_ns)
 
         return make
+
+    def _is_awaited(self, letter: Letter) -> bool:
+        """Return whether a message copies a stream whose appends wait for other robots."""
+        message = letter.message
+        return not isinstance(message, StreamHoldings) and self._acks.get(message.stream, 1) > 1
 
     def hear(self, news: deque[StreamMessageReceived | SwarmSeen]) -> None:
         """Drain a queue of peer messages and membership updates into the worker."""

@@ -75,6 +75,8 @@ class EventLogFeature(Feature):
 
     def handle(self, request: StreamLetters, now_ns: int, outputs: list[Output]) -> None:
         """Queue messages from this robot's event log."""
+        if request.at_once:
+            self._sender.skip_linger(TrafficClass.BULK)
         for letter in request.letters:
             message = letter.message
             if isinstance(message, StreamPiece):
@@ -107,7 +109,7 @@ class EventLogFeature(Feature):
             self._send()
 
     def _send(self) -> None:
-        room = self._waiting_max - self._sender.traffic()[TrafficClass.BULK].waiting_bytes
+        room = self._waiting_max - self._sender.queued_bytes(TrafficClass.BULK)
         for key, letter in tuple(self._waiting.items()):
             if room <= 0:
                 return
