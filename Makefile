@@ -36,7 +36,7 @@ unexport PYTHONDONTWRITEBYTECODE
 SET_UP = python=$$(sh build_support/find_python.sh) && \
 	"$$python" build_support/set_up.py $(VENV)
 
-.PHONY: help demo demo-search demo-gazebo gazebo test check bench soak fuzz lint docs set-up clean
+.PHONY: help demo demo-search demo-gazebo gazebo test check bench evaluation soak fuzz lint docs set-up clean
 
 help:  ## this list
 	@echo 'make <target> [ROS=jazzy] [PYTHON=/path/to/python3]'
@@ -143,6 +143,11 @@ docs:  ## build the manual as a site in build/docs; a warning is an error
 bench:  ## figures as a table and in build/bench.json (ONLY=name for one of them)
 	@$(SET_UP) demo sim view bench $(if $(DATA),scores)
 	@$(BIN)/python -m bench
+
+evaluation:  ## measure, and write docs/performance.md (ONLY=name, SHORT=1, MEASURE=0)
+	@$(SET_UP) demo sim view bench
+	@$(BIN)/python -m bench.evaluation $(if $(filter-out 0,$(SHORT)),--short) \
+		$(if $(filter 0,$(MEASURE)),--page-only)
 
 set-up:  ## only set up the environment
 	@$(SET_UP) demo sim view test bench docs

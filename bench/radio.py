@@ -1,7 +1,7 @@
 """
 Traffic by fleet size, and progress on bad links. `format_max: 13` is the baseline.
 
-    python -m bench.radio [PART ...] [--small] [--plot docs/traffic.png] [--link LINK]
+    python -m bench.radio [PART ...] [--small] [--plot FILE] [--link LINK]
 
 The parts `fleet`, `beliefs` and `links` count real processes in network namespaces, and need root,
 iproute2 and nftables. `channel` and `curve` are simulated. `plot` draws the points that `fleet` and
