@@ -155,6 +155,8 @@ topics:
   # Topic. Transforms, for places, tracks and nav_worker. With `map_from_objects`, consensus_node
   # publishes `map` -> `odom`. Unless it is renamed, `tf` of the robot takes precedence.
   #tf: /tf
+  # Topic. Address and secrets of the socket for clients on the same host.
+  #local_channel: local_channel
   # Topic. Transforms that do not change, for places, tracks and nav_worker.
   #tf_static: /tf_static
   # Topic. Frames between robots: election, membership, log and agreement.
@@ -394,6 +396,9 @@ consensus:
   #radio: ""
   # How many past decisions a late subscriber of `decision` gets. Between 1 and 10000 messages.
   #decision_depth: 100
+  # Let Python clients on this host send their requests over a Unix socket, which is faster than the
+  # services. It is always off under DDS Security.
+  #local_channel: true
   # How many past changes a late subscriber of `key_events` gets, and how far a slow one may fall
   # behind. 0: disables the topic. Between 0 and 10000 messages.
   #key_events_depth: 1000

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Sequence
+import threading
 import uuid
 
 from swarm_consensus.client.robot_client import RobotClient
@@ -11,6 +13,7 @@ from swarm_consensus.core.client.asyncio_bridge import Bridge
 from swarm_consensus.core.client.attributes import with_feature_attributes
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.decisions import AsyncioDecisionMethods
+from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.features.access.client import AsyncioKeyMethods
 from swarm_consensus.features.event_log.client.methods import AsyncioEventLog
 from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods
@@ -81,8 +84,14 @@ class AsyncioSwarmClient(
 
     async def __aenter__(self) -> AsyncioSwarmClient:
         await self._bridge.open()
+        loop, thread = asyncio.get_running_loop(), threading.get_ident()
+
+        def find(client: RobotClient) -> PollingFuture[RobotClient]:
+            client._connection.channels.use_loop(loop, thread)
+            return client.wait_until_found()
+
         try:
-            await self._bridge.ask(lambda client: client.wait_until_found())
+            await self._bridge.ask(find)
         except BaseException:
             await self.close()
             raise

@@ -34,6 +34,8 @@ VALUES = {
     *('activity_policy', 'bounds', 'convert', 'entry', 'errors', 'events', 'feature_values'),
     *('frame', 'kinds', 'messages', 'operations', 'policy', 'record', 'records', 'settings'),
     *('status', 'types', 'values'),
+    # The local channel encodes these values.
+    *('codec', 'schema'),
 }
 
 

@@ -217,11 +217,15 @@ class _Returns:
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
+        self._thread = threading.get_ident()
         self._ended: deque[tuple[asyncio.Future[Any], PollingFuture[Any]]] = deque()
         # Cleared before the queue is drained, so an item added while it is set is never missed.
         self._woken = False
 
     def put(self, waiter: asyncio.Future[T], call: PollingFuture[T]) -> None:
+        if threading.get_ident() == self._thread:
+            _settle(waiter, call)
+            return
         self._ended.append((waiter, call))
         if not self._woken:
             self._woken = True

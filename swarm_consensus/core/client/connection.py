@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 import itertools
-from typing import Any, ParamSpec, TypeVar
+from typing import Any, TypeVar
 import uuid
 
 from rclpy.callback_groups import CallbackGroup, MutuallyExclusiveCallbackGroup
@@ -19,8 +19,13 @@ from rclpy.node import Node
 from rclpy.publisher import Publisher
 from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.subscription import Subscription
+from std_msgs.msg import String
 
+from swarm_consensus.core.channel.endpoint import ChannelEndpoint
+from swarm_consensus.core.channel.wire import OFFER_TOPIC
 from swarm_consensus.core.client.calls import FirstMessageCall, FoundCall, GoalCall, ServiceCall
+from swarm_consensus.core.client.channel_calls import ChannelCall, ServiceRoutes
+from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.discovery import foreign, robots_there
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import Robots, watch_robots
@@ -38,7 +43,11 @@ from swarm_consensus.msg import SwarmStatus
 from swarm_consensus.srv import Read
 
 T = TypeVar('T')
-P = ParamSpec('P')
+RequestT = TypeVar('RequestT')
+ResponseT = TypeVar('ResponseT')
+
+# A smaller request that is valid on the channel is within every size limit of the client.
+_MEASURED_BYTES = 16_384
 
 
 class RobotConnection:
@@ -49,6 +58,7 @@ class RobotConnection:
     :ivar node: the node that owns the entities.
     :ivar robots: the robots that can be queried.
     :ivar topics: topics of the current robot.
+    :ivar channels: the local channels to the robots.
     :ivar group: callback group for the client's internal callbacks. User callbacks run in the
         node's default group.
     :ivar loop: runs coroutines.
@@ -70,7 +80,9 @@ class RobotConnection:
         self._prefixes = [f'{each.rstrip("/")}/' for each in found] or ['']
         self.topics = RobotTopics(node, self.robots, self._prefixes, self.group)
         self._discovery_timeout = discovery_timeout
-        self._calls = OpenCalls(node, self.group)
+        self.channels = Channels(node, len(self._prefixes), self._subscribe_to_offers)
+        self._routes: dict[str, ServiceRoutes] = {}
+        self._calls = OpenCalls(node, self.group, self.channels.tick)
         self.loop = NodeLoop(node, self._calls)
         # Service clients by name, one per robot.
         self._clients: dict[str, list[Client]] = {}
@@ -142,6 +154,59 @@ class RobotConnection:
                 discovery_timeout=self._discovery_timeout,
                 missing=self._missing,
             )
+        )
+
+    def request(
+        self,
+        endpoint: ChannelEndpoint[RequestT, ResponseT],
+        kind: Any,
+        *,
+        value: Callable[[int], RequestT],
+        result: Callable[[ResponseT], T],
+        message: Callable[[], Any],
+        convert: Callable[[Any], T],
+        otherwise: Callable[[str], T],
+        timeout: float,
+        measure: Callable[[Any], Iterable[Measure]] | None = None,
+        anywhere: bool = True,
+    ) -> PollingFuture[T]:
+        """
+        Like `ask`, but use the local channel if there is one. The request may be sent on both.
+
+        :param value: builds the request for the channel from the remaining time in ns. If it raises
+            ValueError or TypeError, the service is used.
+        :param result: converts the response of the channel to the result.
+        :param message: builds the request for the service.
+        """
+        self.check_open()
+        if not isinstance(timeout, (int, float)) or isinstance(timeout, bool):
+            # This raises the usual error, unless the type is another kind of number.
+            maker(message(), timeout)
+        routes = self._routes.get(endpoint.service) or self._add_routes(endpoint, kind)
+        call = ChannelCall(
+            *(routes, value, result, message, convert, otherwise, anywhere),
+            *(timeout, self._discovery_timeout, self._missing),
+        )
+        payload = call.prepare_payload()
+        if payload is None or len(payload) > _MEASURED_BYTES:
+            request = message()
+            call.use_message(maker(request, timeout))
+            if measure is not None and (refused := refusal(kind, request, measure(request))):
+                return self._completed(convert(refused))
+        return self._calls.start(call)
+
+    def _add_routes(self, endpoint: ChannelEndpoint[Any, Any], kind: Any) -> ServiceRoutes:
+        name = endpoint.service
+        names = [self.node.resolve_service_name(prefix + name) for prefix in self._prefixes]
+        self.channels.look_for_offers()
+        routes = self._routes[name] = ServiceRoutes(
+            endpoint, self.clients(kind, name), names, self.channels, self.robots, self._unanswered
+        )
+        return routes
+
+    def _subscribe_to_offers(self, place: int, callback: Callable[[String], None]) -> Subscription:
+        return self.topics.subscribe_at(
+            place, String, OFFER_TOPIC, callback, self.group, depth=1, past=True
         )
 
     def run(
@@ -418,6 +483,7 @@ class RobotConnection:
         for watch in tuple(self._watches):
             watch.close()
         self._calls.close()
+        self.channels.close()
         self.topics.refusals.close()
         while self._clients:
             for client in self._clients.popitem()[1]:

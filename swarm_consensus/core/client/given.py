@@ -54,6 +54,11 @@ def octets(value: bytes | str) -> array[int]:
     return array('B', utf8(value) if isinstance(value, str) else value)
 
 
+def as_bytes(value: bytes | str) -> bytes:
+    """Convert an opaque value to bytes; strings are encoded as UTF-8."""
+    return value if type(value) is bytes else octets(value).tobytes()
+
+
 def maker(given: Any, timeout: float) -> Callable[[float], Any]:
     """
     Return a function that builds a valid message from the remaining time in seconds.

@@ -7,6 +7,7 @@ callback group, so awaiting a call in a user callback cannot block the callback 
 
 from __future__ import annotations
 
+from collections.abc import Callable
 import threading
 import time
 from typing import Any, TypeVar
@@ -59,9 +60,13 @@ class OpenCalls:
     The pending calls of a client.
 
     :param group: callback group of the timer and all calls.
+    :param before_tick: receives waiting responses, before a tick times out their calls.
     """
 
-    def __init__(self, node: Node, group: CallbackGroup) -> None:
+    def __init__(
+        self, node: Node, group: CallbackGroup, before_tick: Callable[[], object] = lambda: None
+    ) -> None:
+        self._before_tick = before_tick
         self._node = node
         self._lock = threading.RLock()
         self._open: dict[Call[Any], None] = {}
@@ -114,6 +119,7 @@ class OpenCalls:
                 # the call, the callback group is blocked forever.
                 self._timer.cancel()
                 self._ticking = False
+        self._before_tick()
         now = time.monotonic()
         for call in calls:
             call.attempt(call.advance, now)

@@ -77,6 +77,15 @@ _CORE = (
         stations=offer(READ_STATUS, latched=True),
     ),
     topic(
+        'local_channel',
+        'std_msgs/msg/String',
+        'Address and secrets of the socket for clients on the same host.',
+        OUT,
+        overridable=False,
+        rank=33,
+        stations=LOCAL,
+    ),
+    topic(
         'frames_control',
         'Frame',
         'Frames between robots: election, membership, log and agreement.',

@@ -28,6 +28,7 @@ from swarm_consensus.core.node.consensus_settings import folder_from, on_damage_
 from swarm_consensus.core.node.consensus_validation import enabled_parts, validate_consensus
 from swarm_consensus.core.node.frame_topics import FrameTopics
 from swarm_consensus.core.node.inbox_topics import expected_receivers
+from swarm_consensus.core.node.local_channel import LocalChannel
 from swarm_consensus.core.node.membership_services import MembershipServices
 from swarm_consensus.core.node.name_conflicts import NameConflicts, is_own
 from swarm_consensus.core.node.node_part import NodePart, PartContext
@@ -103,6 +104,7 @@ class ConsensusNode(ManagedNode):
         self._frames: FrameLink | None = None
         self._search: LinkSearch | None = None
         self._parts: list[NodePart] = []
+        self._channel: LocalChannel | None = None
         # Cache of the part that handles each type of runtime output.
         self._part_of: dict[type, NodePart | None] = {}
         values = self._settings.declare(p for p in CONSENSUS_PARAMETERS if p.name == 'autostart')
@@ -155,6 +157,7 @@ class ConsensusNode(ManagedNode):
         ):
             if (created := make(context)) is not None:
                 self._parts.append(created)
+        self._channel = LocalChannel(context)
 
     def _open_link(self, config: RuntimeConfig, reaches: Callable[[str], bool] | None) -> FrameLink:
         values = self._settings.values
@@ -253,6 +256,8 @@ class ConsensusNode(ManagedNode):
             raise
         self._driver = driver
         self._requests.begin(driver)
+        assert self._channel is not None
+        self._channel.begin(driver)
 
     def _open_runtime(
         self,
@@ -342,6 +347,8 @@ class ConsensusNode(ManagedNode):
         self._runtime = None
 
     def _end_parts(self) -> None:
+        if self._channel is not None:
+            self._channel.end()
         if self._simulation is not None:
             self._simulation.end()
         for part in self._parts:
@@ -353,6 +360,9 @@ class ConsensusNode(ManagedNode):
         while self._parts:
             self._parts.pop().destroy()
         self._part_of.clear()
+        if self._channel is not None:
+            self._channel.destroy()
+            self._channel = None
         self._taps.clear()
         if self._name_conflicts is not None:
             self._name_conflicts.destroy()
@@ -385,7 +395,8 @@ class ConsensusNode(ManagedNode):
     # -- runtime callbacks, in the runtime thread --------------------------------------------------
 
     def _deliver(self, outputs: list[Output]) -> None:
-        notices = []
+        notices, channel = [], self._channel
+        assert channel is not None
         for output in outputs:
             kind = type(output)
             if kind not in self._part_of:
@@ -402,8 +413,9 @@ class ConsensusNode(ManagedNode):
                 self._runtime_ended = True
                 if self.executor is not None:
                     self.executor.create_task(self._begin_again)
-            else:
+            elif not channel.take(output):
                 self._requests.respond(output)
+        channel.flush()
         # Logging can block, so it must not delay a stop or a decision.
         for notice in notices:
             self._log(notice)

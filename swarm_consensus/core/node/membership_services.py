@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.messages import (
@@ -17,7 +18,6 @@ from swarm_consensus.core.membership.messages import (
     VoterChangeResponse,
 )
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.ros.same_fields import from_message, to_message
 from swarm_consensus.msg import MemberEvent

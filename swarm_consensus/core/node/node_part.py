@@ -31,6 +31,10 @@ from swarm_consensus.core.runtime.events import RobotStatus
 if TYPE_CHECKING:
     from swarm_consensus.core.transport.keyring import Keyring
 
+# Takes a valid request from the local channel, and a function to call once with its response, from
+# any thread. It runs in the channel's thread, and must not block.
+ChannelHandler = Callable[[Any, Callable[[Any], None]], None]
+
 
 @dataclass(frozen=True, slots=True)
 class PartContext:
@@ -55,6 +59,7 @@ class PartContext:
     :param findings: callbacks that return the findings of parts; called in the runtime thread.
     :param status_observers: called in that thread with each status and all findings of the robot.
     :param disk_writes: the timing of the writes of the runtime.
+    :param channel_services: the arguments of each `NodePart._serve_on_channel`, by service.
     """
 
     node: ManagedNode
@@ -77,6 +82,7 @@ class PartContext:
         default_factory=list
     )
     disk_writes: DiskWrites = field(default_factory=DiskWrites)
+    channel_services: dict[str, tuple[str, ChannelHandler | None]] = field(default_factory=dict)
 
 
 class NodePart:
@@ -93,6 +99,7 @@ class NodePart:
         self._node = context.node
         self._group = context.group
         self._requests = context.requests
+        self._channel_services = context.channel_services
         self._ask = context.requests.ask
         # Set only while the node is active.
         self._driver: Driver | None = None
@@ -151,6 +158,18 @@ class NodePart:
         """Create a service."""
         service = self._node.create_service(kind, name, callback, callback_group=self._group)
         self._destroyers.append(lambda: self._node.destroy_service(service))
+
+    def _serve_on_channel(
+        self, service: str, endpoint: str, handler: ChannelHandler | None = None
+    ) -> None:
+        """
+        Also take the requests of a service from the local channel; call it in the constructor.
+
+        :param endpoint: 'module:NAME' of its `ChannelEndpoint`, imported at the first call.
+        :param handler: None passes each request to the runtime. It must then have the fields `key`
+            and `timeout_ns`, and no part may take its response in `deliver`.
+        """
+        self._channel_services[service] = endpoint, handler
 
     def _advertise(self, kind: Any, topic: str, qos: QoSProfile, **options: Any) -> Any:
         """Create a publisher that is disabled while the node is inactive."""

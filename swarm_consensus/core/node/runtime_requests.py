@@ -18,23 +18,14 @@ from swarm_consensus.core.ros.parking import ImmediateFuture, YieldingFuture
 from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.core.runtime.events import Input
 
-TIMEOUT_S_MAX = 86_400.0
-
-
-def duration_ns(seconds: float) -> int:
-    """Convert a request timeout to ns, clamped to the valid range; NaN becomes 0."""
-    if not seconds > 0.0:
-        return 0
-    return int(min(seconds, TIMEOUT_S_MAX) * 1e9)
-
 
 class RuntimeRequests:
-    """Pending requests. Only `respond` and `in_turn` may be used outside the executor."""
+    """Pending requests. Only `keys`, `respond` and `in_turn` may be used outside the executor."""
 
     def __init__(self, node: ManagedNode) -> None:
         self._node = node
         self._driver: Driver | None = None
-        self._keys = itertools.count(1)
+        self.keys = itertools.count(1)
         self._waiting: dict[int, YieldingFuture[Any]] = {}
         self._turns: deque[tuple[Callable[[Any], object], Any]] = deque()
         self._scheduled = False
@@ -60,7 +51,7 @@ class RuntimeRequests:
         driver = self._driver
         if driver is None:
             return None
-        key = next(self._keys)
+        key = next(self.keys)
         future = self._waiting[key] = ImmediateFuture() if at_once else YieldingFuture()
         driver.put(request(key))
         return await future

@@ -165,6 +165,9 @@ class ConsensusSettings(SettingsGroup):
     Frames on other links are dropped. Empty: no simulated radio."""
     decision_depth: Annotated[int, Option(1, 10_000, 'messages')] = 100
     """How many past decisions a late subscriber of `decision` gets."""
+    local_channel: bool = True
+    """Let Python clients on this host send their requests over a Unix socket, which is faster than
+    the services. It is always off under DDS Security."""
     record: str = ''
     """Directory for recordings of all inputs of this robot, one file per boot, for `swarm replay`.
     Empty: no recording. Not possible with shared models."""

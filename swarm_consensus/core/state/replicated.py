@@ -54,9 +54,9 @@ from swarm_consensus.core.state.replicated_type import (
     ReplicatedType,
 )
 from swarm_consensus.core.state.sessions import SessionAdmission, Sessions, parse_request_id
+from swarm_consensus.features.keyvalue.protocol.operations import Event as Event
 from swarm_consensus.features.keyvalue.protocol.operations import Put, Result, ResultStatus
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
-from swarm_consensus.features.keyvalue.protocol.watch import Event as Event
 from swarm_consensus.features.missions.protocol.operations import MissionResult, MissionResultStatus
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.data import forget_data

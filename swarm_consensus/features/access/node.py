@@ -6,10 +6,10 @@ They carry encoded values in the types of the key-value store; docs/wire.md desc
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.access.history.changes import CHANGES
 from swarm_consensus.features.access.messages import (

@@ -2,16 +2,29 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
+from swarm_consensus.core.base.bounds import Bounds, Kinds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.keyvalue.protocol.operations import (
+    KEY_CHARACTERS_MAX,
+    Delete,
+    Event,
+    Grant,
     Item,
+    KeepAlive,
     Operation,
+    Put,
     Result,
+    Revoke,
     Transaction,
 )
-from swarm_consensus.features.keyvalue.protocol.watch import Event
+
+_OPERATIONS = Kinds(((1, Put), (2, Delete), (3, Grant), (4, KeepAlive), (5, Revoke)))
+# The bound after the longest key has one more character.
+_Bound = Annotated[str, Bounds(length_max=KEY_CHARACTERS_MAX + 1)]
 
 
 @value
@@ -19,7 +32,7 @@ class KeyValueRequest(FeatureInput):
     """Local request for an operation on the key-value store."""
 
     key: int
-    operation: Operation
+    operation: Annotated[Operation, _OPERATIONS]
     request_id: str
     timeout_ns: int
 
@@ -43,9 +56,9 @@ class RangeRequest(FeatureInput):
     """
 
     key: int
-    first: str
-    last: str
-    count_max: int
+    first: _Bound
+    last: _Bound
+    count_max: Annotated[int, Bounds(maximum=2**32 - 1)]
     linearizable: bool
     timeout_ns: int
 

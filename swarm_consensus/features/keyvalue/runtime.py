@@ -34,6 +34,7 @@ from swarm_consensus.features.keyvalue.messages import (
 from swarm_consensus.features.keyvalue.protocol.operations import (
     RESERVED_PREFIX,
     Delete,
+    Event,
     Expected,
     KeyOperation,
     Operation,
@@ -42,7 +43,7 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     ResultStatus,
     Transaction,
 )
-from swarm_consensus.features.keyvalue.protocol.watch import Event, Watches
+from swarm_consensus.features.keyvalue.protocol.watch import Watches
 
 # Limits of one range response; the reader continues after the last key.
 RANGE_COUNT_MAX = 10_000

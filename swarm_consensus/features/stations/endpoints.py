@@ -11,11 +11,11 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from enum import Enum
 from functools import cached_property
-import hashlib
 from importlib import import_module
 import re
 from typing import TYPE_CHECKING, Any
 
+from swarm_consensus.core.base.calls import endpoint_number
 from swarm_consensus.core.graph.access import LOOK, READ_TOPICS, Offer, newest
 from swarm_consensus.core.graph.name import InterfaceKind, Name
 from swarm_consensus.core.graph.topic_names import validate_topic
@@ -71,7 +71,7 @@ class Endpoint:
     @cached_property
     def number(self) -> int:
         """The 32-bit number by which a call names the endpoint."""
-        return int.from_bytes(hashlib.blake2b(self.key.encode(), digest_size=4).digest(), 'big')
+        return endpoint_number(self.key)
 
     def load_type(self) -> Any:
         """

@@ -7,9 +7,9 @@ newer item has replaced (`CallItem.slot`). An input for a call that has ended is
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.calls import CallStatus as CallStatus
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
-from swarm_consensus.features.stations.protocol.calls import CallStatus as CallStatus
 
 # -- in a robot -----------------------------------------------------------------------------------
 

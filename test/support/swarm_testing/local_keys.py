@@ -16,6 +16,7 @@ from swarm_consensus.features.keyvalue.client.values import (
 )
 from swarm_consensus.features.keyvalue.protocol.operations import (
     ANY,
+    Event,
     Expected,
     Grant,
     KeepAlive,
@@ -26,7 +27,6 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Transaction,
 )
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
-from swarm_consensus.features.keyvalue.protocol.watch import Event
 
 # Time that a disconnected client waits for a response.
 TIMEOUT_S = 0.1

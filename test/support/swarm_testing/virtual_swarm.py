@@ -40,8 +40,7 @@ from swarm_consensus.features.keyvalue.messages import (
     WatchNotification,
     WatchRequest,
 )
-from swarm_consensus.features.keyvalue.protocol.operations import Operation
-from swarm_consensus.features.keyvalue.protocol.watch import Event
+from swarm_consensus.features.keyvalue.protocol.operations import Event, Operation
 from swarm_consensus.features.models.runtime.setup import ModelSetup
 from swarm_consensus.missions import Registry
 from swarm_consensus.simulation.in_process import SLOT_NS, CachingCodec

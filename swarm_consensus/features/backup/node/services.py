@@ -12,10 +12,10 @@ import msgspec
 from rclpy.clock import Clock, ClockType
 from rclpy.timer import Timer
 
+from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.features.backup.capture import CaptureFailure, PartCapture
 from swarm_consensus.features.backup.messages import BackupRequest, BackupResponse

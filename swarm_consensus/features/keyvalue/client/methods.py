@@ -10,7 +10,8 @@ from rclpy.callback_groups import CallbackGroup
 from swarm_consensus.core.base.bounds import COMMAND_OVERHEAD_BYTES
 from swarm_consensus.core.base.reasons import TOO_LARGE
 from swarm_consensus.core.base.size_limits import VALUE, SizeLimit
-from swarm_consensus.core.client.given import carried, octets
+from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.client.given import as_bytes, carried, octets
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
 from swarm_consensus.core.client.loops import Job
 from swarm_consensus.core.client.methods import ClientMethods
@@ -18,6 +19,13 @@ from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, asked, iterated, unchanged
 from swarm_consensus.core.client.watches import Watch, WatchIterator, as_subscription
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.features.keyvalue.channel import (
+    KEY_VALUE,
+    RANGE,
+    TRANSACTION,
+    key_bounds,
+    ttl_ms,
+)
 from swarm_consensus.features.keyvalue.client.locks import HANG_TIMEOUT_S, Election, Lock, Renewal
 from swarm_consensus.features.keyvalue.client.values import (
     KeyChange,
@@ -25,9 +33,28 @@ from swarm_consensus.features.keyvalue.client.values import (
     KeyEventFilter,
     KeyRange,
     key_change_from,
+    key_change_of,
     key_range_from,
+    key_range_of,
 )
-from swarm_consensus.features.keyvalue.protocol.operations import ANY, KEY_CHARACTERS_MAX
+from swarm_consensus.features.keyvalue.messages import (
+    KeyValueRequest,
+    RangeRequest,
+    TransactionRequest,
+)
+from swarm_consensus.features.keyvalue.protocol.operations import (
+    ANY,
+    KEY_CHARACTERS_MAX,
+    Check,
+    Delete,
+    Expected,
+    Grant,
+    KeepAlive,
+    Operation,
+    Put,
+    Revoke,
+)
+from swarm_consensus.features.keyvalue.protocol.operations import Transaction as KeyTransaction
 from swarm_consensus.msg import KeyEvent as KeyEventMessage
 from swarm_consensus.msg import KeyOperation
 from swarm_consensus.srv import KeyValue, Range, Transaction
@@ -79,11 +106,9 @@ class KeyValueMethods(ClientMethods):
         :returns: the `KeyChange`.
         :raises ValueError: the key contains a NUL character.
         """
-        request = _expecting(key, expected_version, expected_index, expected_value)
-        request.operation = KeyValue.Request.PUT
-        request.value = octets(value)
-        request.lease = lease
-        return self._change_keys(request, timeout, request_id)
+        key, expected = carried(key), _expected(expected_version, expected_index, expected_value)
+        put = Put(key, as_bytes(value), lease, expected)
+        return self._change_keys(lambda: put, lambda: _key_request(put), timeout, request_id)
 
     def delete(
         self,
@@ -96,9 +121,8 @@ class KeyValueMethods(ClientMethods):
         request_id: str = '',
     ) -> PollingFuture[KeyChange]:
         """Delete a key, if it is as expected; the parameters are those of `put`."""
-        request = _expecting(key, expected_version, expected_index, expected_value)
-        request.operation = KeyValue.Request.DELETE
-        return self._change_keys(request, timeout, request_id)
+        delete = Delete(carried(key), _expected(expected_version, expected_index, expected_value))
+        return self._change_keys(lambda: delete, lambda: _key_request(delete), timeout, request_id)
 
     def grant(
         self, ttl: float, *, lease: int = 0, timeout: float = 2.0, request_id: str = ''
@@ -110,22 +134,34 @@ class KeyValueMethods(ClientMethods):
         :param lease: lease id; 0 allocates a new one.
         :returns: the `KeyChange`.
         """
-        request = KeyValue.Request(operation=KeyValue.Request.GRANT, ttl=ttl, lease=lease)
-        return self._change_keys(request, timeout, request_id)
+        return self._change_keys(
+            lambda: Grant(ttl_ms(ttl), lease),
+            lambda: KeyValue.Request(operation=KeyValue.Request.GRANT, ttl=ttl, lease=lease),
+            timeout,
+            request_id,
+        )
 
     def keep_alive(
         self, lease: int, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[KeyChange]:
         """Renew a lease for its full `ttl`; see `grant`."""
-        request = KeyValue.Request(operation=KeyValue.Request.KEEP_ALIVE, lease=lease)
-        return self._change_keys(request, timeout, request_id)
+        return self._change_keys(
+            lambda: KeepAlive(lease),
+            lambda: KeyValue.Request(operation=KeyValue.Request.KEEP_ALIVE, lease=lease),
+            timeout,
+            request_id,
+        )
 
     def revoke(
         self, lease: int, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[KeyChange]:
         """Revoke a lease and delete its keys; see `grant`."""
-        request = KeyValue.Request(operation=KeyValue.Request.REVOKE, lease=lease)
-        return self._change_keys(request, timeout, request_id)
+        return self._change_keys(
+            lambda: Revoke(lease),
+            lambda: KeyValue.Request(operation=KeyValue.Request.REVOKE, lease=lease),
+            timeout,
+            request_id,
+        )
 
     def transaction(
         self,
@@ -148,42 +184,64 @@ class KeyValueMethods(ClientMethods):
         :returns: the `KeyChange`; its `result` is CONFLICT if a version does not match.
         :raises ValueError: a key contains a NUL character, or is both put and deleted.
         """
-        changes = {key: KeyOperation(operation=KeyOperation.DELETE) for key in delete}
+        versions = expected_versions or {}
+
+        def expected(key: str) -> Expected:
+            return Expected(versions.get(key, ANY))
+
+        changes: dict[str, Put | Delete | Check] = {
+            key: Delete(key, expected(key)) for key in delete
+        }
         for key, value in (put or {}).items():
             if key in changes:
                 raise ValueError(f"the key '{key}' is both put and deleted")
-            changes[key] = KeyOperation(
-                operation=KeyOperation.PUT, value=octets(value), lease=lease
-            )
-        for key, version in (expected_versions or {}).items():
-            change = changes.setdefault(key, KeyOperation(operation=KeyOperation.CHECK))
-            change.expected_version = version
-        for key, change in changes.items():
-            change.key = carried(key)
-        request = Transaction.Request(
-            operations=list(changes.values()), request_id=self._connection.request_id(request_id)
-        )
-        return self._connection.ask(
+            changes[key] = Put(key, as_bytes(value), lease, expected(key))
+        for key in versions:
+            changes.setdefault(key, Check(key, expected(key)))
+        for key in changes:
+            carried(key)
+        operations = KeyTransaction(tuple(changes.values()))
+        request_id = self._connection.request_id(request_id)
+
+        def message() -> Transaction.Request:
+            filled = [_filled(KeyOperation(), each) for each in operations.operations]
+            return Transaction.Request(operations=filled, request_id=request_id)
+
+        return self._connection.request(
+            TRANSACTION,
             Transaction,
-            'transaction',
-            request,
+            value=lambda timeout_ns: TransactionRequest(0, operations, request_id, timeout_ns),
+            result=lambda response: _with_size(key_change_of(response), message),
+            message=message,
+            convert=lambda response: _with_size(key_change_from(response), message),
             measure=_measure_operations,
-            convert=lambda response: key_change_from(_with_size(request, response)),
-            otherwise=lambda why: KeyChange(Status.UNKNOWN, f'{why}; it may yet be done'),
+            otherwise=_unknown_change,
             timeout=timeout,
         )
 
     def _change_keys(
-        self, request: KeyValue.Request, timeout: float, request_id: str
+        self,
+        operation: Callable[[], Operation],
+        request: Callable[[], KeyValue.Request],
+        timeout: float,
+        request_id: str,
     ) -> PollingFuture[KeyChange]:
-        request.request_id = self._connection.request_id(request_id)
-        return self._connection.ask(
+        request_id = self._connection.request_id(request_id)
+
+        def message() -> KeyValue.Request:
+            made = request()
+            made.request_id = request_id
+            return made
+
+        return self._connection.request(
+            KEY_VALUE,
             KeyValue,
-            'key_value',
-            request,
+            value=lambda timeout_ns: KeyValueRequest(0, operation(), request_id, timeout_ns),
+            result=lambda response: _with_size(key_change_of(response), message),
+            message=message,
+            convert=lambda response: _with_size(key_change_from(response), message),
             measure=_measure_operations,
-            convert=lambda response: key_change_from(_with_size(request, response)),
-            otherwise=lambda why: KeyChange(Status.UNKNOWN, f'{why}; it may yet be done'),
+            otherwise=_unknown_change,
             timeout=timeout,
         )
 
@@ -203,9 +261,7 @@ class KeyValueMethods(ClientMethods):
         """
         if not key:
             raise ValueError('the key is empty; range() reads all keys')
-        return self._read_keys(
-            Range.Request(key=carried(key), count_max=1, linearizable=linearizable), timeout
-        )
+        return self._read_keys((carried(key), '', '', '', ''), 1, linearizable, timeout)
 
     def range(
         self,
@@ -229,21 +285,34 @@ class KeyValueMethods(ClientMethods):
         :returns: the `KeyRange`; `more` says whether there is another page.
         :raises ValueError: the key contains a NUL character.
         """
-        request = Range.Request(
-            prefix=carried(prefix),
-            first=carried(first),
-            last=carried(last),
-            after=carried(after),
-            count_max=count_max,
-            linearizable=linearizable,
-        )
-        return self._read_keys(request, timeout)
+        keys = '', carried(prefix), carried(first), carried(last), carried(after)
+        return self._read_keys(keys, count_max, linearizable, timeout)
 
-    def _read_keys(self, request: Range.Request, timeout: float) -> PollingFuture[KeyRange]:
-        return self._connection.ask(
+    def _read_keys(
+        self,
+        keys: tuple[str, str, str, str, str],
+        count_max: int,
+        linearizable: bool,
+        timeout: float,
+    ) -> PollingFuture[KeyRange]:
+        """Read the keys that the arguments of `key_bounds` describe."""
+
+        def message() -> Range.Request:
+            request = Range.Request(count_max=count_max, linearizable=linearizable)
+            request.key, request.prefix, request.first, request.last, request.after = keys
+            return request
+
+        def value(timeout_ns: int) -> RangeRequest:
+            if set(map(type, keys)) != {str}:
+                raise TypeError('a key is not a text')
+            return RangeRequest(0, *key_bounds(*keys), count_max, linearizable, timeout_ns)
+
+        return self._connection.request(
+            RANGE,
             Range,
-            'range',
-            request,
+            value=value,
+            result=key_range_of,
+            message=message,
             convert=key_range_from,
             otherwise=lambda why: KeyRange(Status.UNKNOWN, why),
             timeout=timeout,
@@ -364,20 +433,37 @@ class AsyncioKeyValueMethods(Twin):
         return self._bridge.spawn(lambda client: self._origin(client)._spawn_on_node(renewal))
 
 
-def _expecting(key: str, version: int, index: int, value: bytes | str | None) -> KeyValue.Request:
-    request = KeyValue.Request(key=carried(key), expected_version=version, expected_index=index)
-    if value is not None:
-        request.expect_value = True
-        request.expected_value = octets(value)
-    return request
+def _expected(version: int, index: int, value: bytes | str | None) -> Expected:
+    return Expected(version, index, None if value is None else as_bytes(value))
 
 
-def _with_size(request: Any, response: Any) -> Any:
+def _key_request(operation: Put | Delete) -> KeyValue.Request:
+    return _filled(KeyValue.Request(), operation)
+
+
+def _filled(message: Any, operation: Put | Delete | Check) -> Any:
+    """Write an operation into a `KeyValue` request or a `KeyOperation`, which share fields."""
+    expected = operation.expected
+    message.operation = getattr(message, type(operation).__name__.upper())
+    message.key = operation.key
+    message.expected_version, message.expected_index = expected.version, expected.modified_index
+    if expected.value is not None:
+        message.expect_value, message.expected_value = True, octets(expected.value)
+    if isinstance(operation, Put):
+        message.value, message.lease = octets(operation.value), operation.lease
+    return message
+
+
+def _unknown_change(why: str) -> KeyChange:
+    return KeyChange(Status.UNKNOWN, f'{why}; it may yet be done')
+
+
+def _with_size(change: KeyChange, message: Callable[[], Any]) -> KeyChange:
     """Add the size and the limit if a robot reports only that a change of keys is too large."""
-    if response.reason == TOO_LARGE:
-        what, size, limit = _measure_total(_operations(request))
-        response.reason = limit.exceeded(what, size)
-    return response
+    if change.reason != TOO_LARGE:
+        return change
+    what, size, limit = _measure_total(_operations(message()))
+    return replace(change, reason=limit.exceeded(what, size))
 
 
 def _operations(request: Any) -> Sequence[Any]:

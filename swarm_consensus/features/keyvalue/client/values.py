@@ -8,6 +8,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.same_fields import from_message
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Item, ResultStatus
 from swarm_consensus.msg import KeyEvent as KeyEventMessage
 from swarm_consensus.srv import KeyValue, Range, Transaction
@@ -50,6 +51,17 @@ def key_change_from(response: KeyValue.Response | Transaction.Response) -> KeyCh
     return from_message(KeyChange, response, result=result)
 
 
+def key_change_of(response: KeyValueResponse) -> KeyChange:
+    """Convert a response of the local channel to a `KeyChange`."""
+    result = response.result
+    if result is None:
+        return KeyChange(response.status, response.reason)
+    return KeyChange(
+        *(response.status, response.reason, result.status, result.index, result.version),
+        *(result.modified_index, result.lease, result.ttl_ms * 1e-3),
+    )
+
+
 @value
 class KeyRange(Answer):
     """
@@ -87,6 +99,13 @@ def key_range_from(response: Range.Response) -> KeyRange:
     :raises ValueError: a status that this version does not know.
     """
     return from_message(KeyRange, response)
+
+
+def key_range_of(response: RangeResponse) -> KeyRange:
+    """Convert a response of the local channel to a `KeyRange`."""
+    return KeyRange(
+        response.status, response.reason, response.items, response.more, response.applied_index
+    )
 
 
 class KeyEventKind(IntEnum):

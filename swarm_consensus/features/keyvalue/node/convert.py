@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 from array import array
-import math
 
 from builtin_interfaces.msg import Time
 
 from swarm_consensus.core.ros.same_fields import to_message
+from swarm_consensus.features.keyvalue.channel import (
+    check_operation,
+    check_transaction,
+    key_bounds,
+    ttl_ms,
+)
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import (
-    KEY_CHARACTERS_MAX,
-    TRANSACTION_MAX,
-    TTL_MS_MAX,
     Check,
     Delete,
+    Event,
     Expected,
     Grant,
     KeepAlive,
@@ -23,10 +26,7 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Put,
     Revoke,
     Transaction,
-    key_after,
-    prefix_end,
 )
-from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.msg import KeyEvent as KeyEventMessage
 from swarm_consensus.msg import KeyOperation as KeyOperationMessage
 from swarm_consensus.msg import KeyValueItem as KeyValueItemMessage
@@ -41,26 +41,21 @@ def operation_from_request(request: KeyValueService.Request) -> Operation:
 
     :raises ValueError: the request is invalid.
     """
-    kind = request.operation
-    lease = request.lease
-    kinds = KeyValueService.Request
-    if kind in (kinds.PUT, kinds.DELETE):
-        key = request.key
-        if not 0 < len(key) <= KEY_CHARACTERS_MAX:
-            raise ValueError(
-                f'the key has {len(key)} characters, it must have 1 to {KEY_CHARACTERS_MAX}'
-            )
+    kind, kinds = request.operation, KeyValueService.Request
+    operation: Operation
+    if kind == kinds.PUT:
         expected = _expected_from_request(request)
-        if kind == kinds.DELETE:
-            return Delete(key, expected)
-        return Put(key, request.value.tobytes(), lease, expected)
-    if kind == kinds.GRANT:
-        return Grant(_ttl_ms(request.ttl), lease)
-    if kind not in (kinds.KEEP_ALIVE, kinds.REVOKE):
+        operation = Put(request.key, request.value.tobytes(), request.lease, expected)
+    elif kind == kinds.DELETE:
+        operation = Delete(request.key, _expected_from_request(request))
+    elif kind == kinds.GRANT:
+        operation = Grant(ttl_ms(request.ttl), request.lease)
+    elif kind in (kinds.KEEP_ALIVE, kinds.REVOKE):
+        operation = (KeepAlive if kind == kinds.KEEP_ALIVE else Revoke)(request.lease)
+    else:
         raise ValueError(f'{kind} is no operation of the key-value store')
-    if not lease:
-        raise ValueError('the lease is 0, which is none')
-    return KeepAlive(lease) if kind == kinds.KEEP_ALIVE else Revoke(lease)
+    check_operation(operation)
+    return operation
 
 
 def transaction_from_request(request: TransactionService.Request) -> Transaction:
@@ -71,10 +66,6 @@ def transaction_from_request(request: TransactionService.Request) -> Transaction
     """
     operations: list[KeyOperation] = []
     for each in request.operations:
-        if not 0 < len(each.key) <= KEY_CHARACTERS_MAX:
-            raise ValueError(
-                f'a key has {len(each.key)} characters, it must have 1 to {KEY_CHARACTERS_MAX}'
-            )
         expected = _expected_from_request(each)
         if each.operation == KeyOperationMessage.PUT:
             operations.append(Put(each.key, each.value.tobytes(), each.lease, expected))
@@ -84,11 +75,9 @@ def transaction_from_request(request: TransactionService.Request) -> Transaction
             operations.append(Check(each.key, expected))
         else:
             raise ValueError(f'{each.operation} is no operation: PUT, DELETE or CHECK')
-    if not 0 < len(operations) <= TRANSACTION_MAX:
-        raise ValueError(f'{len(operations)} operations, give 1 to {TRANSACTION_MAX}')
-    if len({operation.key for operation in operations}) < len(operations):
-        raise ValueError('a key stands twice in the transaction')
-    return Transaction(tuple(operations))
+    transaction = Transaction(tuple(operations))
+    check_transaction(transaction)
+    return transaction
 
 
 def fill_outcome(
@@ -108,24 +97,9 @@ def fill_outcome(
 def _expected_from_request(request: KeyValueService.Request | KeyOperationMessage) -> Expected:
     version = request.expected_version
     index = request.expected_index
-    if min(version, index) < KeyValueService.Request.ANY:
-        raise ValueError(f'expected version {version} and index {index} must not be below -1')
     if not request.expect_value:
         return Expected(version, index)
     return Expected(version, index, request.expected_value.tobytes())
-
-
-def _ttl_ms(ttl_s: float) -> int:
-    """
-    Return a lease TTL in ms, rounded up so that the lease never expires early.
-
-    :raises ValueError: the TTL is out of range.
-    """
-    if not 0.0 < ttl_s <= TTL_MS_MAX / 1000:
-        raise ValueError(
-            f'the ttl is {ttl_s} s, it must be above 0 s and at most {TTL_MS_MAX // 1000} s'
-        )
-    return min(math.ceil(ttl_s * 1000), TTL_MS_MAX)
 
 
 def fill_key_value_response(response: KeyValueService.Response, answer: KeyValueResponse) -> None:
@@ -136,18 +110,8 @@ def fill_key_value_response(response: KeyValueService.Response, answer: KeyValue
 
 
 def bounds_from_request(request: RangeService.Request) -> tuple[str, str]:
-    """
-    Return the key bounds of a `Range` request: `first` <= key < `last`.
-
-    :returns: (first, last); an empty last means no upper bound.
-    """
-    key = request.key
-    if key:
-        return key, key_after(key)
-    prefix, after = request.prefix, request.after
-    firsts = (request.first, prefix, key_after(after) if after else '')
-    lasts = (request.last, prefix_end(prefix))
-    return max(firsts), min(filter(None, lasts), default='')
+    """Return the key bounds of a `Range` request; see `key_bounds`."""
+    return key_bounds(request.key, request.prefix, request.first, request.last, request.after)
 
 
 def fill_range_response(response: RangeService.Response, answer: RangeResponse) -> None:

@@ -19,7 +19,7 @@ from rclpy.time import Time
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.features.keyvalue.node import convert
-from swarm_consensus.features.keyvalue.protocol.watch import Event
+from swarm_consensus.features.keyvalue.protocol.operations import Event
 from swarm_consensus.msg import KeyEvent
 
 

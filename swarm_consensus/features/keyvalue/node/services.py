@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, ClassVar
 
+from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
@@ -51,6 +51,9 @@ class KeyValueServices(NodePart):
         self._serve(KeyValue, 'key_value', self._on_change)
         self._serve(Transaction, 'transaction', self._on_transaction)
         self._serve(Range, 'range', self._on_range)
+        for service in ('key_value', 'transaction', 'range'):
+            endpoint = f'swarm_consensus.features.keyvalue.channel:{service.upper()}'
+            self._serve_on_channel(service, endpoint)
         depth = context.values['key_events_depth']
         self._events = KeyEvents(self._node, depth) if depth else None
         # Number of changes not yet acknowledged to the runtime.

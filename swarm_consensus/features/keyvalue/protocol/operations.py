@@ -1,5 +1,5 @@
 """
-Operations on the key-value store and their results.
+Operations on the key-value store, their results and the events that they cause.
 
 Keys are ordered by their Unicode code points, which is the order of their UTF-8 bytes too.
 """
@@ -186,6 +186,31 @@ class Result:
     modified_index: int = 0
     lease: int = 0
     ttl_ms: int = 0
+
+
+class EventKind(IntEnum):
+    """Type of a key change."""
+
+    PUT = 1
+    DELETE = 2
+    EXPIRED = 3  # the key's lease expired
+
+
+@value
+class Event:
+    """
+    One change of a key. All keys of an ending lease are deleted at the same index.
+
+    :param value: the new value for a PUT; otherwise empty.
+    :param version: version of the key afterward; 0 if it was deleted.
+    :param index: log index of the change.
+    """
+
+    kind: EventKind
+    key: str
+    value: bytes
+    version: int
+    index: int
 
 
 def key_after(key: str) -> str:

@@ -18,6 +18,8 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     VALUE_BYTES_MAX,
     Check,
     Delete,
+    Event,
+    EventKind,
     Expected,
     Grant,
     Item,
@@ -30,7 +32,6 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Revoke,
     prefix_end,
 )
-from swarm_consensus.features.keyvalue.protocol.watch import Event, EventKind
 
 # Limits of the whole store; part of the state machine, so equal on every robot. With the sessions
 # and decision history, it stays well below the maximum snapshot size (64 MiB).

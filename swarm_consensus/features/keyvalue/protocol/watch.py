@@ -10,11 +10,12 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Collection
-from enum import Enum, IntEnum
+from enum import Enum
 import itertools
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.runtime.feature_values import FeatureOutput
+from swarm_consensus.features.keyvalue.protocol.operations import Event
 
 EVENTS_MAX = 10_000
 EVENT_BYTES_MAX = 16 << 20
@@ -22,31 +23,6 @@ EVENT_OVERHEAD_BYTES = 200
 WATCHES_MAX = 256
 # Maximum number of delivered but unconsumed events per watch.
 UNTAKEN_MAX = 1_000
-
-
-class EventKind(IntEnum):
-    """Type of a key change."""
-
-    PUT = 1
-    DELETE = 2
-    EXPIRED = 3  # the key's lease expired
-
-
-@value
-class Event:
-    """
-    One change of a key. All keys of an ending lease are deleted at the same index.
-
-    :param value: the new value for a PUT; otherwise empty.
-    :param version: version of the key afterward; 0 if it was deleted.
-    :param index: log index of the change.
-    """
-
-    kind: EventKind
-    key: str
-    value: bytes
-    version: int
-    index: int
 
 
 class WatchEnd(Enum):

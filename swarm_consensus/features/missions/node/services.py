@@ -16,10 +16,10 @@ from rclpy.action.server import ServerGoalHandle
 from rclpy.task import Future
 
 from swarm_consensus.action import RunMission
+from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.core.runtime.driver import Driver

@@ -16,11 +16,11 @@ from typing import Any, ClassVar, get_args
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 from rclpy.task import Future
 
+from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.messages import ProposeRequest
 from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.ros import convert
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parking import YieldingFuture

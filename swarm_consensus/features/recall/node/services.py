@@ -11,10 +11,10 @@ from pathlib import Path
 import time
 from typing import Any, ClassVar
 
+from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.features.recall.messages import (
     MemoryCheck,

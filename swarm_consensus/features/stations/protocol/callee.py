@@ -13,10 +13,11 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field
 from itertools import count
 
+from swarm_consensus.core.base.calls import CallStatus
 from swarm_consensus.core.transport.budget import TokenBucket
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.stations.messages import CallClosed, CallItem, CallOpened, EndCall
-from swarm_consensus.features.stations.protocol.calls import CALL_BOUNDS, CallStatus, oversize
+from swarm_consensus.features.stations.protocol.calls import CALL_BOUNDS, oversize
 from swarm_consensus.features.stations.protocol.chunks import (
     OPENING,
     UnitFragment,

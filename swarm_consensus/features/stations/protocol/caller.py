@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from itertools import count
 from random import Random
 
+from swarm_consensus.core.base.calls import CallStatus
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.stations.messages import (
     CallEnded,
@@ -20,7 +21,7 @@ from swarm_consensus.features.stations.messages import (
     RobotHeard,
     RobotLost,
 )
-from swarm_consensus.features.stations.protocol.calls import CALL_BOUNDS, CallStatus, oversize
+from swarm_consensus.features.stations.protocol.calls import CALL_BOUNDS, oversize
 from swarm_consensus.features.stations.protocol.chunks import (
     OPENING,
     UnitFragment,

@@ -1,22 +1,9 @@
-"""The outcome of a call, and the bounds that both sides know."""
+"""The bounds of calls, which both sides know."""
 
 from __future__ import annotations
 
-from enum import IntEnum
-
+from swarm_consensus.core.base.calls import HELD_BYTES_MAX, ITEM_BYTES_MAX
 from swarm_consensus.core.base.values import value
-
-
-class CallStatus(IntEnum):
-    """How a call has ended."""
-
-    OK = 0
-    # Not executed: the station lacks a right, exceeds a bound, or has sent an invalid call.
-    REFUSED = 1
-    # Not executed: the robot or the endpoint is not there.
-    UNAVAILABLE = 2
-    # The call may have been executed, and further items may be missing.
-    INTERRUPTED = 3
 
 
 @value
@@ -38,11 +25,10 @@ class CallBounds:
     bytes_per_second: int
 
 
-ITEM_BYTES_MAX = 16 << 20
 URGENT_ITEM_BYTES_MAX = 64 << 10
 # By urgency.
 CALL_BOUNDS = {
-    False: CallBounds(256, 200, ITEM_BYTES_MAX, 40 << 20, 2_000_000),
+    False: CallBounds(256, 200, ITEM_BYTES_MAX, HELD_BYTES_MAX, 2_000_000),
     True: CallBounds(32, 20, URGENT_ITEM_BYTES_MAX, 256 << 10, 32_000),
 }
 

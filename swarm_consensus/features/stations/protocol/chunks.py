@@ -12,9 +12,9 @@ from dataclasses import dataclass
 from enum import IntEnum
 import struct
 
+from swarm_consensus.core.base.calls import CallStatus
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.features.stations.protocol.calls import CallStatus
 from swarm_consensus.features.stations.protocol.messages import REASON_CHARACTERS_MAX
 
 CHUNK_BYTES_MAX = 8_192

@@ -9,9 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from swarm_consensus.features.keyvalue.protocol.operations import Delete, Put, ResultStatus
+from swarm_consensus.features.keyvalue.protocol.operations import Delete, Event, Put, ResultStatus
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
-from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.operations import AddTask, TaskResult, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, data_key, object_key

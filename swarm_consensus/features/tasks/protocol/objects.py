@@ -10,9 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from swarm_consensus.features.keyvalue.protocol.operations import Put, prefix_end
+from swarm_consensus.features.keyvalue.protocol.operations import Event, Put, prefix_end
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
-from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.data import add_with_keys

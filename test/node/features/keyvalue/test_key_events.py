@@ -16,7 +16,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.features.keyvalue.node import convert
 from swarm_consensus.features.keyvalue.node.key_events import KeyEvents
-from swarm_consensus.features.keyvalue.protocol.watch import Event, EventKind
+from swarm_consensus.features.keyvalue.protocol.operations import Event, EventKind
 from swarm_consensus.msg import KeyEvent
 
 LATCHED = QoSProfile(depth=100, durability=DurabilityPolicy.TRANSIENT_LOCAL)

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.node.runtime_requests import duration_ns
 from swarm_consensus.features.tally.messages import TallyRequest, TallyResponse
 from swarm_consensus.srv import SharedChange
 

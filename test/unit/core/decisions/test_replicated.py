@@ -15,6 +15,7 @@ from swarm_consensus.core.state.commands import AnyCommand, TimeCommand, keyvalu
 from swarm_consensus.core.state.replicated import Applied, ReplicatedState
 from swarm_consensus.core.state.snapshots import descends
 from swarm_consensus.features.keyvalue.protocol.operations import (
+    EventKind,
     Expected,
     Grant,
     KeepAlive,
@@ -22,7 +23,6 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Result,
     ResultStatus,
 )
-from swarm_consensus.features.keyvalue.protocol.watch import EventKind
 
 
 def command(

@@ -8,7 +8,8 @@ from typing import Any
 
 import pytest
 
-from swarm_consensus.core.node.runtime_requests import RuntimeRequests, duration_ns
+from swarm_consensus.core.base.calls import duration_ns
+from swarm_consensus.core.node.runtime_requests import RuntimeRequests
 
 
 class Executor:

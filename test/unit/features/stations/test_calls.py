@@ -13,6 +13,7 @@ from swarm_testing.seeds import seeds
 from swarm_testing.virtual_stations import ECHO, STREAM, StationSwarm
 from swarm_testing.virtual_swarm import names
 
+from swarm_consensus.core.base.calls import ITEM_BYTES_MAX
 from swarm_consensus.core.decisions.messages import ProposeResponse
 from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.core.transport.budget import wire_bytes
@@ -28,7 +29,7 @@ from swarm_consensus.features.stations.messages import (
     RobotHeard,
     RobotLost,
 )
-from swarm_consensus.features.stations.protocol.calls import CALL_BOUNDS, ITEM_BYTES_MAX
+from swarm_consensus.features.stations.protocol.calls import CALL_BOUNDS
 from swarm_consensus.simulation.network import Faults
 
 KEYS = swarm_keys(names(3))

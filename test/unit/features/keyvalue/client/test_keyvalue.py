@@ -21,6 +21,8 @@ from swarm_consensus.features.keyvalue.node import convert
 from swarm_consensus.features.keyvalue.protocol.operations import (
     ANY,
     Delete,
+    Event,
+    EventKind,
     Expected,
     Grant,
     Item,
@@ -31,7 +33,6 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Revoke,
     key_after,
 )
-from swarm_consensus.features.keyvalue.protocol.watch import Event, EventKind
 from swarm_consensus.msg import KeyEvent as KeyEventMessage
 from swarm_consensus.srv import KeyValue, Range
 

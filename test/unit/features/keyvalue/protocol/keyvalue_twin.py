@@ -7,6 +7,8 @@ from random import Random
 from swarm_consensus.features.keyvalue.protocol.operations import (
     ANY,
     Delete,
+    Event,
+    EventKind,
     Expected,
     Grant,
     Item,
@@ -17,7 +19,6 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     ResultStatus,
     Revoke,
 )
-from swarm_consensus.features.keyvalue.protocol.watch import Event, EventKind
 
 KEYS = ('a', 'a/1', 'a/2', 'b', 'b\0', 'é', '\U0001f916')
 

@@ -18,6 +18,8 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     TTL_MS_MAX,
     Check,
     Delete,
+    Event,
+    EventKind,
     Expected,
     Grant,
     KeepAlive,
@@ -30,7 +32,6 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     prefix_end,
 )
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
-from swarm_consensus.features.keyvalue.protocol.watch import Event, EventKind
 
 
 class Log:

@@ -8,14 +8,8 @@ import pytest
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.features.keyvalue.protocol import watch as watch_module
-from swarm_consensus.features.keyvalue.protocol.operations import prefix_end
-from swarm_consensus.features.keyvalue.protocol.watch import (
-    Event,
-    EventKind,
-    WatchEnd,
-    WatchEnded,
-    Watches,
-)
+from swarm_consensus.features.keyvalue.protocol.operations import Event, EventKind, prefix_end
+from swarm_consensus.features.keyvalue.protocol.watch import WatchEnd, WatchEnded, Watches
 
 
 def put(index: int, key: str = 'k', value: bytes = b'') -> Event:

@@ -36,6 +36,7 @@ from swarm_consensus.features.keyvalue.messages import (
 from swarm_consensus.features.keyvalue.protocol import watch as watch_module
 from swarm_consensus.features.keyvalue.protocol.operations import (
     Delete,
+    EventKind,
     Expected,
     Grant,
     KeepAlive,
@@ -45,7 +46,7 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Transaction,
     prefix_end,
 )
-from swarm_consensus.features.keyvalue.protocol.watch import EventKind, WatchEnd, WatchEnded
+from swarm_consensus.features.keyvalue.protocol.watch import WatchEnd, WatchEnded
 from swarm_consensus.features.keyvalue.runtime import KeyValueRequests
 from swarm_consensus.simulation.network import Faults
 

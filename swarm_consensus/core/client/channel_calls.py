@@ -1,0 +1,207 @@
+"""
+Requests that take the local channel if the robot has one, and its service otherwise.
+
+The channel carries only valid requests. Any other goes to the service, so errors and refusals are
+the same on both paths.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from threading import get_ident
+import time
+from typing import Any, TypeVar
+
+from rclpy.client import Client
+from rclpy.task import Future
+
+from swarm_consensus.core.base.calls import CallStatus, duration_ns
+from swarm_consensus.core.channel.endpoint import ChannelEndpoint
+from swarm_consensus.core.client.calls import GRACE_S, Call
+from swarm_consensus.core.client.channels import Channels, RobotChannel, Step
+from swarm_consensus.core.client.errors import RobotNotFoundError
+from swarm_consensus.core.client.failover import Robots
+from swarm_consensus.core.client.given import maker
+from swarm_consensus.core.transport.errors import EncodeError, MalformedError
+
+T = TypeVar('T')
+
+_OK = int(CallStatus.OK)
+
+
+class ServiceRoutes:
+    """
+    The two paths to one service, for each robot.
+
+    :param clients: the service's client for each robot.
+    :param names: their full ROS names. A channel is used only if it offers that same name, so a
+        remapping of the service applies to both paths.
+    :param unanswered: returns the reason for a call without a response, given its timeout.
+    """
+
+    def __init__(
+        self,
+        endpoint: ChannelEndpoint[Any, Any],
+        clients: Sequence[Client],
+        names: Sequence[str],
+        channels: Channels,
+        robots: Robots,
+        unanswered: Callable[[float], str],
+    ) -> None:
+        self.endpoint = endpoint
+        self.clients = clients
+        self.channels = channels
+        self.unanswered = unanswered
+        self._names = names
+        self._robots = robots
+
+    def has_channel(self, robot: RobotChannel) -> bool:
+        """Return whether an open channel to a robot carries the service."""
+        return robot.services.get(self.endpoint.service) == self._names[robot.place]
+
+    def is_ready(self, robot: RobotChannel) -> bool:
+        """Return whether a robot can be reached on either path."""
+        return self.has_channel(robot) or self.clients[robot.place].service_is_ready()
+
+    def choose(self, attempts: int) -> RobotChannel:
+        """Return the robot for a call, given the number of its attempts so far."""
+        robots = self.channels.robots
+        current = robots[self._robots.current]
+        if len(robots) == 1 or (not attempts and self.has_channel(current)):
+            return current
+        return self._robots.choose(robots, self.is_ready, attempts)
+
+
+class ChannelCall(Call[T]):
+    """
+    One request on either path; see `RobotConnection.request` for the parameters.
+
+    :ivar in_loop: whether it was started in the program's event loop, where it then also ends.
+    """
+
+    def __init__(
+        self,
+        routes: ServiceRoutes,
+        value: Callable[[int], Any],
+        result: Callable[[Any], T],
+        message: Callable[[], Any],
+        convert: Callable[[Any], T],
+        otherwise: Callable[[str], T],
+        anywhere: bool,
+        timeout: float,
+        discovery_timeout: float,
+        missing: Callable[[], RobotNotFoundError],
+    ) -> None:
+        super().__init__(timeout, discovery_timeout, missing)
+        self._routes = routes
+        self._value: Callable[[int], Any] | None = value
+        self._result = result
+        self._message = message
+        self._convert = convert
+        self._otherwise = otherwise
+        self._anywhere = anywhere
+        self._number = next(routes.channels.numbers)
+        self.in_loop = get_ident() == routes.channels.loop_thread
+        self._make: Callable[[float], Any] | None = None
+        self._first_payload: bytes | None = None
+        self._robots: list[RobotChannel] = []
+        self._pending: list[tuple[Client, Future]] = []
+
+    def prepare_payload(self) -> bytes | None:
+        """Encode the request; return None if it cannot take a channel now."""
+        if self._routes.has_channel(self._routes.choose(0)):
+            self._first_payload = self._payload(self._timeout)
+        return self._first_payload
+
+    def use_message(self, make: Callable[[float], Any]) -> None:
+        """Use a `maker` of the ROS request that the caller has already validated."""
+        self._make = make
+
+    def is_ready(self) -> bool:
+        return self._first_payload is not None or self._routes.is_ready(self._routes.choose(0))
+
+    def send(self, left: float) -> None:
+        routes = self._routes
+        with routes.channels.lock:
+            if self.ended:
+                return
+            is_pinned = self._robots and not self._anywhere
+            robot = self._robots[0] if is_pinned else routes.choose(len(self._robots))
+            self._robots.append(robot)
+            if self._number in robot.calls and self._value and routes.has_channel(robot):
+                # The channel loses nothing.
+                return
+            robot.calls[self._number] = self
+            step = self._send_to(robot, left)
+        if step is not None:
+            step()
+
+    def resend(self, robot: RobotChannel) -> Step | None:
+        """Send the request again, after the path to a robot has changed."""
+        assert self._deadline is not None
+        try:
+            return self._send_to(robot, max(0.001, self._deadline - GRACE_S - time.monotonic()))
+        except Exception as error:  # noqa: BLE001 -- handed to the caller of this request
+            return partial(self.fail, error)
+
+    def _send_to(self, robot: RobotChannel, left: float) -> Step | None:
+        """Send under the lock of the channels; return the step that must run without it."""
+        routes = self._routes
+        payload, self._first_payload = self._first_payload, None
+        if routes.has_channel(robot) and (payload := payload or self._payload(left)):
+            assert robot.socket is not None
+            gather = len(robot.calls) > 1 and get_ident() == routes.channels.loop_thread
+            robot.socket.send(self._number, routes.endpoint.number, payload, gather=gather)
+            return None
+        return self._send_to_service(robot, left)
+
+    def _send_to_service(self, robot: RobotChannel, left: float) -> Step | None:
+        if self._make is None:
+            self._make = maker(self._message(), self._timeout)
+        client = self._routes.clients[robot.place]
+        pending = client.call_async(self._make(left))
+        self._pending.append((client, pending))
+        return partial(pending.add_done_callback, self._answered)
+
+    def _payload(self, left: float) -> bytes | None:
+        if self._value is None:
+            return None
+        try:
+            return self._routes.endpoint.encode_request(self._value(duration_ns(left)))
+        except (EncodeError, ValueError, TypeError):
+            # The service gives the error or the refusal.
+            self._value = None
+            return None
+
+    def responded(self, robot: RobotChannel, status: int, payload: bytes) -> None:
+        """End with the response of the channel, or turn to the service if there is none."""
+        try:
+            response = self._routes.endpoint.responses.decode(payload) if status == _OK else None
+        except MalformedError:
+            # The robot is of a release with other values.
+            response = None
+        if response is not None:
+            self.finish(lambda: self._result(response))
+            return
+        with self._routes.channels.lock:
+            self._value = None
+            step = self.resend(robot) if self._number in robot.calls else None
+        if step is not None:
+            step()
+
+    def _answered(self, pending: Future) -> None:
+        self.finish(lambda: self._convert(pending.result()))
+
+    def unanswered(self) -> T:
+        return self._otherwise(self._routes.unanswered(self._timeout))
+
+    def drop(self) -> None:
+        with self._routes.channels.lock:
+            while self._robots:
+                self._robots.pop().calls.pop(self._number, None)
+            while self._pending:
+                client, pending = self._pending.pop()
+                # Skip answered requests: rclpy has removed them and would scan all the others.
+                if not pending.done():
+                    client.remove_pending_request(pending)

@@ -1,0 +1,112 @@
+"""A client's socket of the local channel, watched by an event loop."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+import socket
+
+from swarm_consensus.core.base.calls import ITEM_BYTES_MAX
+from swarm_consensus.core.channel.wire import HEADER, CallReader, ChannelOffer
+
+# Calls in one write at most, so that the robot starts on a burst while the rest is encoded.
+_CALLS_TOGETHER = 64
+_READ_BYTES = 1 << 16
+
+
+class ChannelSocket:
+    """
+    One connection to a robot. No method blocks; the caller holds a lock.
+
+    :param watching_loop: returns the loop; called only if the robot is reachable.
+    :param ready: called in the loop when there may be something to read or to write.
+    :raises OSError: the robot is on another host, or is gone.
+    """
+
+    def __init__(
+        self,
+        offer: ChannelOffer,
+        watching_loop: Callable[[], asyncio.AbstractEventLoop],
+        ready: Callable[[], object],
+    ) -> None:
+        self.offer = offer
+        self.reader = CallReader(offer.robot_secret, ITEM_BYTES_MAX)
+        self._ready = ready
+        self._unsent = bytearray(offer.client_secret)
+        self._queued = 0
+        self._awaits_room = False
+        self._socket = socket.socket(socket.AF_UNIX)
+        try:
+            self._socket.setblocking(False)
+            self._socket.connect(f'\0{offer.address}')
+        except OSError:
+            self._socket.close()
+            raise
+        self._loop = watching_loop()
+        self._in_loop(self._loop.add_reader, self._socket.fileno(), ready)
+        self.flush()
+
+    def send(self, number: int, endpoint: int, payload: bytes, *, gather: bool) -> None:
+        """
+        Send a call.
+
+        :param gather: wait for the other calls of this iteration of the loop; only in its thread.
+        """
+        self._unsent += HEADER.pack(len(payload), number, endpoint) + payload
+        self._queued += 1
+        if not gather or self._queued >= _CALLS_TOGETHER:
+            self.flush()
+        elif self._queued == 1:
+            self._loop.call_soon(self._ready)
+
+    def flush(self) -> None:
+        """Write as much as the socket takes."""
+        self._queued = 0
+        if not self._unsent:
+            return
+        try:
+            del self._unsent[: self._socket.send(self._unsent, socket.MSG_NOSIGNAL)]
+        except BlockingIOError:
+            pass
+        except OSError:
+            # The robot has closed the connection, which `receive` reports.
+            self._unsent.clear()
+        if self._awaits_room != bool(self._unsent):
+            self._awaits_room = bool(self._unsent)
+            if self._awaits_room:
+                self._in_loop(self._loop.add_writer, self._socket.fileno(), self._ready)
+            else:
+                self._in_loop(self._loop.remove_writer, self._socket.fileno())
+
+    def receive(self) -> bytes:
+        """
+        Return the next bytes that have arrived, or none.
+
+        :raises OSError: the connection has ended.
+        """
+        try:
+            data = self._socket.recv(_READ_BYTES)
+        except BlockingIOError:
+            return b''
+        if not data:
+            raise ConnectionResetError('the robot has closed the local channel')
+        return data
+
+    def close(self) -> None:
+        """Close the socket, once the loop no longer watches it."""
+
+        def close() -> None:
+            self._loop.remove_reader(self._socket.fileno())
+            self._loop.remove_writer(self._socket.fileno())
+            self._socket.close()
+
+        if not self._in_loop(close):
+            self._socket.close()
+
+    def _in_loop(self, callback: Callable[..., object], *arguments: object) -> bool:
+        """Schedule a callback; return False if the program has closed its loop."""
+        try:
+            self._loop.call_soon_threadsafe(callback, *arguments)
+        except RuntimeError:
+            return False
+        return True

@@ -1,0 +1,214 @@
+"""
+A client's local channels, one for each robot that offers one on this host.
+
+When a channel opens or breaks, all open calls of that robot are sent again on the other path, in
+order and before any new call. So a new call cannot overtake them.
+
+The program's event loop reads the sockets; for a client in an rclpy node, a loop in a thread does.
+The client's timer also reads them, so a blocked loop delays a response by one tick at most.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import Callable, Sequence
+from functools import partial
+import itertools
+import math
+import threading
+import time
+from typing import Protocol
+
+from rclpy.node import Node
+from rclpy.subscription import Subscription
+from std_msgs.msg import String
+
+from swarm_consensus.core.channel.wire import ChannelOffer
+from swarm_consensus.core.client.channel_socket import ChannelSocket
+from swarm_consensus.core.transport.errors import MalformedError
+
+RECONNECT_S = 1.0
+# Reads of one socket in one tick; the robot holds the rest.
+_READS_PER_TICK = 256
+
+Step = Callable[[], object]
+
+
+class RoutedCall(Protocol):
+    """A call that can take either path."""
+
+    in_loop: bool
+
+    def resend(self, robot: RobotChannel) -> Step | None:
+        """Send it again, under the lock; return a step to run after the lock is released."""
+
+    def responded(self, robot: RobotChannel, status: int, payload: bytes) -> None:
+        """Take the response from the channel; the lock is not held."""
+
+
+class RobotChannel:
+    """
+    The channel to one robot.
+
+    :ivar place: index of the robot in the client's list.
+    :ivar calls: the open calls that were sent to the robot on either path, oldest first.
+    :ivar services: the services of the offer while the channel is open, or else none.
+    """
+
+    def __init__(self, place: int) -> None:
+        self.place = place
+        self.calls: dict[int, RoutedCall] = {}
+        self.services: dict[str, str] = {}
+        self.offer: ChannelOffer | None = None
+        self.socket: ChannelSocket | None = None
+        self.reconnect_s = math.inf
+
+
+class Channels:
+    """
+    The channels of one client.
+
+    :param subscribe: subscribes a callback to the offers of the robot at an index.
+    :ivar lock: guards the channels and the routes of calls. No callback of a user runs under it.
+    :ivar loop_thread: identifier of the thread of the program's event loop; 0 if it has none.
+    """
+
+    def __init__(
+        self,
+        node: Node,
+        count: int,
+        subscribe: Callable[[int, Callable[[String], None]], Subscription],
+    ) -> None:
+        self.robots = [RobotChannel(place) for place in range(count)]
+        self.lock = threading.RLock()
+        self.numbers = itertools.count(1)
+        self.loop_thread = 0
+        self._node = node
+        self._subscribe = subscribe
+        self._subscriptions: list[Subscription] = []
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._own_thread: threading.Thread | None = None
+        self._for_executor: deque[Step] = deque()
+        self._closed = False
+
+    def use_loop(self, loop: asyncio.AbstractEventLoop, thread: int) -> None:
+        """Let the program's event loop, which runs in this thread, watch the sockets."""
+        self._loop, self.loop_thread = loop, thread
+
+    def look_for_offers(self) -> None:
+        """Subscribe to the offers; idempotent."""
+        with self.lock:
+            if not self._subscriptions:
+                self._subscriptions = [
+                    self._subscribe(robot.place, partial(self._on_offer, robot))
+                    for robot in self.robots
+                ]
+
+    def tick(self) -> None:
+        """Do what the loop and the executor have left undone; called in the executor."""
+        for robot in self.robots:
+            if time.monotonic() >= robot.reconnect_s:
+                self._connect(robot)
+            for _ in range(_READS_PER_TICK):
+                if not self._pump(robot, in_loop=False):
+                    break
+        self._run_steps()
+
+    def close(self) -> None:
+        """Close the sockets, and destroy the subscriptions."""
+        with self.lock:
+            self._closed = True
+            for robot in self.robots:
+                self._disconnect(robot)
+        while self._subscriptions:
+            self._node.destroy_subscription(self._subscriptions.pop())
+        if self._own_thread is not None and self._loop is not None:
+            self._loop.call_soon_threadsafe(self._loop.stop)
+            self._own_thread.join()
+            self._loop.close()
+
+    def _on_offer(self, robot: RobotChannel, message: String) -> None:
+        try:
+            robot.offer = ChannelOffer.from_text(message.data)
+        except MalformedError as error:
+            self._node.get_logger().warning(f'ignoring an offer of a local channel: {error}')
+        else:
+            self._connect(robot)
+
+    def _connect(self, robot: RobotChannel) -> None:
+        with self.lock:
+            robot.reconnect_s = math.inf
+            if self._closed or robot.socket is not None or robot.offer is None:
+                return
+            ready = partial(self._pump, robot, in_loop=True)
+            try:
+                robot.socket = ChannelSocket(robot.offer, self._watching_loop, ready)
+            except ConnectionRefusedError:
+                # The robot is on another host, or this activation has ended.
+                robot.offer = None
+            except OSError:
+                robot.reconnect_s = time.monotonic() + RECONNECT_S
+
+    def _watching_loop(self) -> asyncio.AbstractEventLoop:
+        if self._loop is None:
+            self._loop = asyncio.new_event_loop()
+            self._own_thread = threading.Thread(
+                target=self._loop.run_forever, name='swarm_channel', daemon=True
+            )
+            self._own_thread.start()
+        return self._loop
+
+    def _disconnect(self, robot: RobotChannel) -> None:
+        if robot.socket is not None:
+            robot.socket.close()
+        robot.socket, robot.services = None, {}
+
+    def _pump(self, robot: RobotChannel, in_loop: bool) -> bool:
+        """Write and read once; return whether anything arrived."""
+        steps: Sequence[Step] = ()
+        data, responses = b'', []
+        with self.lock:
+            connection = robot.socket
+            if connection is None:
+                return False
+            was_open = connection.reader.trusted
+            try:
+                connection.flush()
+                data = connection.receive()
+                responses = list(connection.reader.feed(data))
+            except (OSError, MalformedError):
+                self._disconnect(robot)
+                # A new offer may have come before the end of the old connection.
+                is_stale = robot.offer is connection.offer
+                robot.reconnect_s = time.monotonic() + (RECONNECT_S if is_stale else 0.0)
+                if was_open:
+                    steps = _resend_all(robot)
+            else:
+                if connection.reader.trusted and not was_open:
+                    robot.services = connection.offer.services
+                    steps = _resend_all(robot)
+        self._for_executor += steps
+        for number, status, payload in responses:
+            call = robot.calls.get(number)
+            if call is None:
+                continue
+            if in_loop and call.in_loop:
+                call.responded(robot, status, payload)
+            else:
+                self._for_executor.append(partial(call.responded, robot, status, payload))
+        if in_loop and self._for_executor and (executor := self._node.executor) is not None:
+            executor.create_task(self._run_steps)
+        return bool(data)
+
+    def _run_steps(self) -> None:
+        while True:
+            try:
+                step = self._for_executor.popleft()
+            except IndexError:
+                return
+            step()
+
+
+def _resend_all(robot: RobotChannel) -> list[Step]:
+    return [step for call in tuple(robot.calls.values()) if (step := call.resend(robot))]
