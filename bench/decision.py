@@ -8,6 +8,7 @@ with a message of the same size.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from statistics import median
 import subprocess
 import sys
 import threading
@@ -21,20 +22,31 @@ SUBJECTS = 300
 PINGS = 2000
 LABELS = [f'label_{n}' for n in range(10)]
 PERIOD_S = 0.02
+# Goal of the median latency in ping-pongs, by number of robots.
+GOALS = {3: 16.0, 5: 24.0}
 
 
-def rows() -> list[dict[str, Any]]:
-    """Measure and return the rows."""
+def rows(rounds: int = 3) -> list[dict[str, Any]]:
+    """Measure and return the rows; each is the median of the rounds."""
     result = []
-    for robots in (3, 5):
-        with loopback(robots=robots):
-            floor_p50, floor_p99 = ping_pong()
-            result += decisions(robots, floor_p50, floor_p99)
+    for robots, goal in GOALS.items():
+        measured = []
+        for _ in range(rounds):
+            with loopback(robots=robots):
+                floors, (p50, p99) = ping_pong(), decisions(robots)
+            measured.append((p50 / floors[0], p50, p99, *floors))
+        ratio, p50, p99, floor_p50, floor_p99 = map(median, zip(*measured, strict=True))
+        name = f'belief to committed decision on all of {robots} robots'
+        result += [
+            row(f'{name}, p50', p50, 'ms', goal=20.0, floor=floor_p50),
+            row(f'{name}, p99', p99, 'ms', goal=100.0, floor=floor_p99),
+            row(f'{name}, p50, in DDS ping-pongs', ratio, 'times', goal=goal),
+        ]
     return result
 
 
-def decisions(robots: int, floor_p50: float, floor_p99: float) -> list[dict[str, Any]]:
-    """Measure one swarm size; the baselines are in ms."""
+def decisions(robots: int) -> tuple[float, float]:
+    """Return p50 and p99 of the latency for one swarm size, ms."""
     import rclpy
 
     parameters = {
@@ -53,11 +65,7 @@ def decisions(robots: int, floor_p50: float, floor_p99: float) -> list[dict[str,
                 probe.close()
     finally:
         rclpy.try_shutdown()
-    name = f'belief to committed decision on all of {robots} robots'
-    return [
-        row(f'{name}, p50', percentile(latencies, 50), 'ms', goal=20.0, floor=floor_p50),
-        row(f'{name}, p99', percentile(latencies, 99), 'ms', goal=100.0, floor=floor_p99),
-    ]
+    return percentile(latencies, 50), percentile(latencies, 99)
 
 
 class Probe:

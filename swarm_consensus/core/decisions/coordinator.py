@@ -66,6 +66,7 @@ class DecisionCoordinator:
     Coordinator of one robot's subjects.
 
     :param request_ids: id generator for this robot's own proposals.
+    :ivar absences: the robots that rounds do not wait for.
     :ivar sight: tracks whether this robot's beliefs are accepted, and if not, why.
     :ivar on_evidence: called with each decision, its labels, its votes and whether it was made from
         exactly these votes; None if no feature wants them.
@@ -87,6 +88,7 @@ class DecisionCoordinator:
         self._incarnation = incarnation
         self._request_ids = request_ids
         self._subjects = Subjects(Policies(config.policies), config.subjects_open_max)
+        self.absences = self._subjects.absences
         self._attempts: dict[str, _Attempt] = {}
         self._in_flight: dict[str, str] = {}
         self._fused: dict[str, Decision] = {}
@@ -149,6 +151,7 @@ class DecisionCoordinator:
         if outcome is not EvidenceResult.ACCEPTED:
             self.dropped[outcome.name] += 1
         if contribution.robot != self._config.robot:
+            self.absences.contributed(contribution.robot)
             self.sight.other(contribution.robot, contribution.subject, outcome, now_ns)
         return outcome
 

@@ -16,6 +16,7 @@ import math
 import numpy as np
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.absences import Absences
 from swarm_consensus.core.decisions.fusion import LOG_RATIO_MIN, Floats, fading, fuse, spread
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.types import Gossip, Level, RobotEvidence, Status, Verdict
@@ -51,6 +52,8 @@ class _Round:
     policy: Policy
     first_ns: int
     quorum_ns: int | None = None
+    # Whether `settle` has passed since `quorum_ns`.
+    waited: bool = False
     held: dict[str, _Held] = field(default_factory=dict)
     changes: int = 0
     # Cached fusion result, its key (changes, number of fresh robots) and its time.
@@ -96,11 +99,13 @@ class Subjects:
     The open rounds of one robot.
 
     :param open_max: maximum number of open rounds; evidence that would open another is refused.
+    :ivar absences: the robots that rounds do not wait for.
     """
 
     def __init__(self, policies: Policies, open_max: int = 1024) -> None:
         self._policies = policies
         self._open_max = open_max
+        self.absences = Absences()
         self._rounds: dict[str, _Round] = {}
         # Time each subject was last closed; older evidence must not reopen it.
         self._closed_ns: OrderedDict[str, int] = OrderedDict()
@@ -242,15 +247,12 @@ class Subjects:
         robots = len(fresh) if given is None else given.robots
         enough = robots >= policy.quorum
         if not enough:
-            current.quorum_ns = None
+            current.quorum_ns, current.waited = None, False
         elif current.quorum_ns is None:
             current.quorum_ns = now_ns
         expired = now_ns - current.first_ns >= policy.deadline_ns
-        settled = current.quorum_ns is not None and (
-            now_ns - current.quorum_ns >= policy.settle_ns
-            or (exact and all(robot in fresh for robot in alive))
-        )
-        if not expired and not settled:
+        missing = [robot for robot in alive if robot not in fresh] if exact and enough else None
+        if not self._is_settled(current, missing, now_ns) and not expired:
             return None
         fused = given or (_fused(current, now_ns) if enough else None)
         if fused is None or not enough:
@@ -275,6 +277,24 @@ class Subjects:
             fused.spread,
             fused.doubt,
         )
+
+    def _is_settled(self, current: _Round, missing: list[str] | None, now_ns: int) -> bool:
+        """
+        Return whether a round has a quorum and has waited long enough for the other robots.
+
+        :param missing: live robots without evidence; None if they are unknown.
+        """
+        policy, absences = current.policy, self.absences
+        if current.quorum_ns is None:
+            return False
+        if now_ns - current.quorum_ns < policy.settle_ns:
+            return missing is not None and all(
+                absences.is_absent(policy, robot, now_ns) for robot in missing
+            )
+        if missing and not current.waited:
+            absences.missed(policy, missing, current.quorum_ns)
+        current.waited = True
+        return True
 
 
 def _version(contribution: RobotEvidence) -> tuple[int, int]:

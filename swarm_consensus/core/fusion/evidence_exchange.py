@@ -256,6 +256,16 @@ class EvidenceExchange(Feature):
         self._present_sorted = tuple(sorted(present))
         return self._present_sorted
 
+    def silence_ns(self, robot: str, now_ns: int) -> int:
+        """Return the time since a robot was last heard, directly or through relays."""
+        if robot == self._config.robot:
+            return 0
+        direct_ns, _ = self._members.silence(robot, now_ns)
+        relayed = self._relay.neighbours.silence(robot, self._relay.now)
+        # Rounded up, so that the exact time counts for a robot in range.
+        relayed_ns = FOR_EVER if relayed is None else (relayed + 1) * self._config.tick_ns
+        return relayed_ns if direct_ns < 0 else min(direct_ns, relayed_ns)
+
     def _seat_guests(self, came: frozenset[str], gone: frozenset[str]) -> None:
         """Add arriving guests to the neighbour table and remove departed ones."""
         if self._config.open_membership:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record, has_generation
 from swarm_consensus.core.comparison.exchange import ProfileExchange
+from swarm_consensus.core.decisions.absences import ABSENCES_FORMAT
 from swarm_consensus.core.decisions.agreed_level import AgreedLevel
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.belief_health import NoEvidence
@@ -266,6 +267,8 @@ class RobotRuntime:
             refusal_reason=self._refusal_reason,
         )
         self._evidence = EvidenceExchange(core, swarm=swarm, signer=signer)
+        if release_format >= ABSENCES_FORMAT:
+            self._deciding.absences.silence_ns = self._evidence.silence_ns
         self.features = features = FeatureSet(core)
         self._agreed = features.loaded(AgreedLevel)
         self._admission = Admission(config, self._raft, self._members, self._log_members)

@@ -8,7 +8,7 @@ import numpy as np
 from rich.table import Table
 
 from swarm_consensus.examples.demo.score import share, wilson
-from swarm_consensus.examples.demo.show import DemoOutcome
+from swarm_consensus.examples.demo.show import SLOW_S, DemoOutcome
 from swarm_consensus.examples.demo.views import view_of
 
 
@@ -44,6 +44,8 @@ def rows(outcome: DemoOutcome) -> list[tuple[str, str, str]]:
                 f'{back}',
             )
         )
+        slow = f'decisions over {SLOW_S * 1e3:.0f} ms after the kill'
+        result.append(('slow decisions', str(outcome.slow_after_kill), slow))
     result.append(('log', f'{len(outcome.log)} decisions', f'digest {outcome.digest}'))
     return result
 

@@ -37,6 +37,7 @@ READY_S = 120.0
 DECISION_S = 60.0
 # Longer than a decision takes, even one that waits for a leader election.
 AGAIN_S = 1.0
+SLOW_S = 0.1
 
 
 @value
@@ -93,6 +94,12 @@ class DemoOutcome:
     returned: tuple[int, str] | None = None
     failover: float = 0.0
     faults: list[str] = field(default_factory=list)
+
+    @property
+    def slow_after_kill(self) -> int:
+        """Return how many signs after the kill were not decided within SLOW_S."""
+        after = self.score.signs[self.killed[0] :] if self.killed else []
+        return len(after) - sum(sign.latency <= SLOW_S for sign in after)
 
 
 def swarm_yaml(options: DemoOptions, model: TrainedModel, domain_id: int) -> str:

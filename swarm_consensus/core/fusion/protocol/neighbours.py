@@ -146,6 +146,11 @@ class Neighbours:
             self._signs.setdefault(robot, _Signs(0, 0, now)).at = now
             self._is_there(robot)
 
+    def silence(self, robot: str, now: int) -> int | None:
+        """Return the ticks since a robot's last heartbeat or data; None if there was none."""
+        signs = self._signs.get(robot)
+        return None if signs is None else now - signs.at
+
     def _is_there(self, robot: str) -> None:
         if robot not in self._there:
             self._there_until = -1

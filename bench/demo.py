@@ -1,0 +1,43 @@
+"""
+Slow decisions in `swarm demo` after the leader is killed, until the demo ends.
+
+One is expected: the decision that waits for the election. The demo runs with half of its usual
+signs, and still includes the return of the killed robot.
+"""
+
+from __future__ import annotations
+
+from concurrent.futures import ProcessPoolExecutor
+from multiprocessing import get_context
+from pathlib import Path
+from statistics import median
+import tempfile
+from typing import Any
+
+from bench.rows import row
+
+SIGNS = 100
+
+
+def rows(rounds: int = 3) -> list[dict[str, Any]]:
+    """Measure and return the rows."""
+    # The demo configures DDS for its process, so each round gets a new one.
+    with ProcessPoolExecutor(1, get_context('spawn'), max_tasks_per_child=1) as pool:
+        slow, longest = zip(*pool.map(_round, range(1, rounds + 1)), strict=True)
+    return [
+        row(
+            'make demo: decisions over 100 ms after the leader is killed', median(slow), '', goal=1
+        ),
+        row('make demo: longest decision after the leader is killed', median(longest), 's'),
+    ]
+
+
+def _round(seed: int) -> tuple[int, float]:
+    from swarm_consensus.examples.demo.show import DemoOptions, perform
+
+    with tempfile.TemporaryDirectory(prefix='swarm_bench_') as folder:
+        options = DemoOptions(robots=5, signs=SIGNS, pace=0.1, seed=seed, output=Path(folder))
+        outcome = perform(options, lambda _line: None, lambda _moment: None)
+    if outcome.faults:
+        raise RuntimeError(f'the demo failed: {"; ".join(outcome.faults)}')
+    return outcome.slow_after_kill, outcome.failover
