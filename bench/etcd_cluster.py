@@ -58,7 +58,7 @@ class EtcdCluster:
         """Measure puts at the leader, with the same result as bench.load.Load.measure."""
         client = self._client
         if client is None:
-            client = self._client = EtcdClient(self._find_leader())
+            client = self._client = EtcdClient(self.leader_port())
         asked: dict[int, float] = {}
         latencies = array('d')
         began = time.perf_counter() + WARM_UP_S
@@ -87,7 +87,7 @@ class EtcdCluster:
             'rate': len(latencies) / span_s,
         }
 
-    def _find_leader(self) -> int:
+    def leader_port(self) -> int:
         """Return the client port of the leader."""
         deadline = time.monotonic() + LEADER_DEADLINE_S
         while time.monotonic() < deadline:
