@@ -19,7 +19,6 @@ from typing import Any
 
 # Benchmark modules in execution order; each defines rows().
 MODULES = {
-    'inference': 'bench.inference',
     'detection': 'bench.detection',
     'detector_worlds': 'bench.detector_worlds',
     'tracking': 'bench.features.objects.tracking',
@@ -27,35 +26,31 @@ MODULES = {
     'calibration': 'bench.features.objects.calibration',
     'decision': 'bench.decision',
     'robot_cost': 'bench.robot_cost',
-    'agreed': 'bench.features.agreed.agreed',
-    'raft_core': 'bench.raft_core',
     'raft_dds': 'bench.raft_dds',
     'raft_disk': 'bench.raft_disk',
     'client': 'bench.client',
-    'keys': 'bench.keys',
     'refusals': 'bench.refusals',
-    'raft_memory': 'bench.raft_memory',
-    'event_log': 'bench.features.event_log.event_log',
+    'demo': 'bench.demo',
+    'appends': 'bench.features.event_log.appends',
+    'objects_latency': 'bench.features.objects.objects_latency',
+    'robot_memory': 'bench.robot_memory',
+    'disk_writes': 'bench.disk_writes',
+    'accuracy': 'bench.evaluation.accuracy',
+    'fleet': 'bench.evaluation.fleet',
+    'fleet_simulated': 'bench.evaluation.fleet_simulated',
+    'levels': 'bench.evaluation.levels',
+    'recovery': 'bench.evaluation.recovery',
+    'recovery_simulated': 'bench.evaluation.recovery_simulated',
     'recall': 'bench.features.recall.recall',
     'recall_search': 'bench.features.recall.recall_search',
-    'failover': 'bench.failover',
-    'lossy': 'bench.lossy',
     'stop': 'bench.features.stop.stop',
-    'agreement_rounds': 'bench.features.agreed.agreement_rounds',
-    'shared_state': 'bench.features.shared_state.shared_state',
     'fusion_rounds': 'bench.fusion_rounds',
-    'traffic': 'bench.traffic',
     'radio': 'bench.radio',
     'link': 'bench.link',
     'stations': 'bench.features.stations.stations',
-    'in_process': 'bench.in_process',
     'dashboard': 'bench.dashboard',
-    'overload': 'bench.overload',
     'models': 'bench.features.models.models',
-    'membership': 'bench.membership',
     'missions': 'bench.features.missions.missions',
-    'allocation': 'bench.features.tasks.allocation',
-    'allocation_scenario': 'bench.features.tasks.allocation_scenario',
     'search': 'bench.search',
 }
 OUTPUT = Path('build/bench.json')
@@ -91,7 +86,8 @@ def commit() -> str:
 
     try:
         head = git('rev-parse', '--short=12', 'HEAD').strip()
-        changed = git('status', '--porcelain', '--untracked-files=no')
+        # The evaluation changes its own page and data.
+        changed = git('status', '--porcelain', '--untracked-files=no', ':!docs/performance*')
     except (OSError, subprocess.CalledProcessError):
         return ''  # Not a git checkout, or git is missing.
     return head + ('+' if changed else '')

@@ -38,24 +38,13 @@ class Cluster:
         ]
         self._leader: subprocess.Popen[str] | None = None
 
-    @property
-    def pids(self) -> list[int]:
-        """Return the process IDs."""
-        return [process.pid for process in self._processes]
-
     def measure(self, outstanding: int, span_s: float) -> dict[str, Any]:
         """
         Put the leader under load and return the result of bench.load.Load.measure.
 
         :raises RuntimeError: no leader was found, or a proposal was not committed.
         """
-        return self._load({'do': 'measure', 'outstanding': outstanding, 'span_s': span_s})
-
-    def commit(self, outstanding: int, count: int) -> dict[str, Any]:
-        """Commit `count` proposals at the leader; raise the same errors as `measure`."""
-        return self._load({'do': 'count', 'outstanding': outstanding, 'count': count})
-
-    def _load(self, command: dict[str, Any]) -> dict[str, Any]:
+        command = {'do': 'measure', 'outstanding': outstanding, 'span_s': span_s}
         answer = _ask(self._leader or self._find_leader(), command)
         if 'error' in answer:
             raise RuntimeError(answer['error'])

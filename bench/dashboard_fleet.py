@@ -14,7 +14,6 @@ from random import Random
 
 import numpy as np
 
-from bench.in_process import FILE
 from swarm_consensus.cli._support.simulation_dashboard import watched_simulation
 from swarm_consensus.cli._support.simulation_source import object_lines
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
@@ -53,6 +52,11 @@ DEVIATION_M = 0.1
 REFRESH_S = 0.25
 # This process handles each renewal and bid 100 times, so there are fewer than by default.
 SETTINGS = """
+swarm: bench
+robots: 3
+subjects:
+  sign:
+    labels: [stop, yield, go]
 consensus:
   objects: true
   tasks_renew_period: 5.0
@@ -128,7 +132,7 @@ class Fleet(InProcessSwarm):
     """A swarm whose robots work on tasks and share the objects that they see."""
 
     def __init__(self) -> None:
-        settings = settings_of(resized(parse_swarm(FILE + SETTINGS, 'bench.yaml'), ROBOTS))
+        settings = settings_of(resized(parse_swarm(SETTINGS, 'bench.yaml'), ROBOTS))
         super().__init__(settings)
         self.policies = settings[0].config.policies
         self._random, self._noise = Random(1), np.random.default_rng(1)

@@ -7,12 +7,14 @@ frame through the node alternates with the baseline: the same resizing plus a pl
 
 from __future__ import annotations
 
+from array import array
 from pathlib import Path
 import time
 from typing import Any
 
+import numpy as np
+
 from bench.image_model import CANDIDATES, DETECTOR_LABELS, DETECTOR_SIDE, save_detector
-from bench.inference import picture
 from bench.rows import percentile, row
 from bench.swarm_processes import loopback
 
@@ -90,3 +92,14 @@ def measure(model: Path) -> list[dict[str, Any]]:
             goal=AFTER_GOAL_MS,
         ),
     ]
+
+
+def picture(width: int, height: int) -> Any:
+    """Create an rgb8 sensor_msgs/Image with random pixels."""
+    from sensor_msgs.msg import Image
+
+    pixels = np.random.default_rng(0).integers(0, 256, height * width * 3, np.uint8)
+    message = Image(height=height, width=width, encoding='rgb8', step=width * 3)
+    message.data = array('B', pixels.tobytes())
+    message.header.frame_id = 'camera'
+    return message

@@ -1,9 +1,6 @@
 """
-Image networks with realistic cost and random weights, using the layers of full-width MobileNet
-(Howard et al., 2017, table 1).
-
-The classifier needs 569 million multiplications per 224 x 224 image, and the detector 4.7 billion
-per 640 x 640 image, like a small YOLO.
+A detector with realistic cost and random weights, using the layers of full-width MobileNet (Howard
+et al., 2017, table 1). It needs 4.7 billion multiplications per 640 x 640 image, like a small YOLO.
 """
 
 from __future__ import annotations
@@ -14,8 +11,6 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-SIDE = 224
-LABELS = tuple(f'label_{n}' for n in range(10))
 # Output channels and stride of each depthwise-separable block.
 BLOCKS = (
     *((64, 1), (128, 2), (128, 1), (256, 2), (256, 1), (512, 2)),
@@ -103,19 +98,6 @@ class _Network:
             str(path),
         )
         return path
-
-
-def save_mobilenet(path: Path) -> Path:
-    """Write the classifier as ONNX and return its path."""
-    from onnx import helper
-
-    network = _Network()
-    last, channels = network.backbone()[-1]
-    matrix = network.rng.normal(size=(channels, len(LABELS))).astype(np.float32)
-    flat = network.node('Flatten', [network.node('GlobalAveragePool', [last])])
-    parameters = [flat, network.weight(matrix, 'matrix')]
-    network.nodes.append(helper.make_node('MatMul', parameters, ['logits']))
-    return network.save(path, SIDE, 'logits', ['n', len(LABELS)])
 
 
 def save_detector(path: Path) -> Path:

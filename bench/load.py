@@ -11,7 +11,6 @@ from __future__ import annotations
 from array import array
 from collections.abc import Callable
 import json
-import math
 import sys
 import threading
 import time
@@ -21,7 +20,6 @@ from bench.rows import percentile
 
 WARM_UP_S = 0.5
 PATIENCE_S = 30.0
-COUNT_DEADLINE_S = 300.0
 VALUE = bytes(range(100))
 KEYS = 1_000  # number of keys that the proposals cycle through
 
@@ -40,7 +38,6 @@ class Load:
         self._asked: dict[int, float] = {}
         self._latencies = array('d')
         self._from = self._to = 0.0
-        self._last: int | None = None
         self._refused = ''
         self._idle = threading.Event()
 
@@ -59,17 +56,6 @@ class Load:
             'rate': len(self._latencies) / span_s,
         }
 
-    def run(self, outstanding: int, count: int) -> dict[str, Any]:
-        """
-        Run until `count` proposals are committed, and return the duration.
-
-        :raises RuntimeError: a proposal was not committed or timed out.
-        """
-        began = self._from = time.perf_counter()
-        self._to, self._last = math.inf, self._count + count
-        self._run(outstanding, COUNT_DEADLINE_S)
-        return {'took_s': time.perf_counter() - began}
-
     def _run(self, outstanding: int, deadline_s: float) -> None:
         self._latencies = array('d')
         self._idle.clear()
@@ -77,7 +63,6 @@ class Load:
             self._next()
         if not self._idle.wait(deadline_s):
             raise RuntimeError(f'{len(self._asked)} proposals did not end')
-        self._last = None
         if self._refused:
             raise RuntimeError(f'a proposal was not committed: {self._refused}')
 
@@ -89,8 +74,7 @@ class Load:
             if self._from <= now < self._to:
                 self._latencies.append(now - asked)
             self._refused = self._refused or refused
-            over = self._last is not None and self._count >= self._last
-            if over or now >= self._to or self._refused:
+            if now >= self._to or self._refused:
                 if not self._asked:
                     self._idle.set()
                 return
@@ -116,10 +100,7 @@ def serve(load: Load, leads: Callable[[], bool]) -> None:
             answer: dict[str, Any] = {'leads': leads()}
         else:
             try:
-                if command['do'] == 'count':
-                    answer = load.run(command['outstanding'], command['count'])
-                else:
-                    answer = load.measure(command['outstanding'], command['span_s'])
+                answer = load.measure(command['outstanding'], command['span_s'])
             except RuntimeError as error:
                 answer = {'error': str(error)}
         print(json.dumps(answer), flush=True)

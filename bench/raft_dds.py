@@ -21,7 +21,6 @@ from bench.load import VALUE
 from bench.rows import row
 from bench.swarm_processes import loopback
 
-ROUNDS = 3
 SEQUENTIAL_S = 1.0
 LOADED_S = 1.5
 OUTSTANDING = (64, 4_000)
@@ -33,11 +32,11 @@ PEERS = {'no_batch': 'PySyncObj', 'batch': 'PySyncObj (batch)'}
 Figures = dict[tuple[str, int, str], list[float]]
 
 
-def rows() -> list[dict[str, Any]]:
+def rows(rounds: int = 3) -> list[dict[str, Any]]:
     """Measure and return the rows."""
     figures: Figures = {}
     floors: list[float] = []
-    for _ in range(ROUNDS):
+    for _ in range(rounds):
         with loopback():
             floors.append(ping_pong(len(VALUE))[0])
             measure('ours', lambda: clusters.ours('memory'), figures)

@@ -20,18 +20,17 @@ from bench.raft_dds import Figures, measure
 from bench.rows import row
 from bench.swarm_processes import loopback
 
-ROUNDS = 3
 OUTSTANDING = (64, 4_000)
 PEER = 'etcd (gRPC)'
 
 
-def rows() -> list[dict[str, Any]]:
+def rows(rounds: int = 3) -> list[dict[str, Any]]:
     """Measure and return the rows."""
     figures: Figures = {}
     reason = missing()
     if reason:
         print(f'without etcd beside it: {reason}', file=sys.stderr)
-    for _ in range(ROUNDS):
+    for _ in range(rounds):
         with loopback():
             measure('ours', lambda: clusters.ours('disk'), figures)
         if not reason:

@@ -43,6 +43,19 @@ def row(
     return result
 
 
+def point(
+    series: str, x: float, x_unit: str, value: float, unit: str, better: str = 'lower'
+) -> dict[str, Any]:
+    """Create a row that is one point of a curve."""
+    return row(f'{series} at {x:g} {x_unit}', value, unit, better) | {'series': series, 'x': x}
+
+
+def sampled(name: str, samples: Sequence[float], unit: str) -> dict[str, Any]:
+    """Create a row that has the median of a few samples, and keeps them."""
+    kept = [round(each, 4) for each in samples]
+    return row(name, percentile(samples, 50), unit) | {'samples': kept}
+
+
 def percentile(values: Sequence[float], share: float) -> float:
     """
     Return the given percentile of the values.

@@ -139,14 +139,7 @@ _ZENOH = 'eclipse-zenoh >= 1.10, < 2'
 # Optional extras. `test` includes the build requirements, because tests run colcon.
 _EXTRAS: dict[str, tuple[str, ...]] = {
     'agents': ('mcp >= 2.4, < 3',),
-    'bench': (
-        'aetcd >= 1.0',
-        'matplotlib >= 3.8',
-        'pycrdt >= 0.12',
-        'pysyncobj >= 0.3.17',
-        'redis >= 5.0',
-        _ZENOH,
-    ),
+    'bench': ('aetcd >= 1.0', 'matplotlib >= 3.8', 'pysyncobj >= 0.3.17', 'redis >= 5.0', _ZENOH),
     'demo': ('matplotlib >= 3.8', 'scikit-learn >= 1.4', 'threadpoolctl >= 3.2'),
     # `make docs`.
     'docs': ('furo >= 2024.8', 'myst-parser >= 4.0', 'sphinx >= 8.0'),

@@ -1,8 +1,4 @@
-"""
-Five robots under load, with the leader or all robots repeatedly killed with -9.
-
-`make bench ONLY=failover` kills thirty leaders in one run, with the same checks.
-"""
+"""Five robots under load, with the leader or all robots repeatedly killed with -9."""
 
 from __future__ import annotations
 

@@ -1,8 +1,4 @@
-"""
-Real robots over DDS are offered ten times their byte budget.
-
-`make bench ONLY=overload` measures election and commit latency under this load.
-"""
+"""Real robots over DDS are offered ten times their byte budget."""
 
 from __future__ import annotations
 

@@ -27,11 +27,11 @@ def part(value):
 def test_a_run_of_one_part_keeps_the_others(bench, tmp_path):
     file = tmp_path / 'build' / 'bench.json'
     bench.keep(file, 'raft_disk', part(1))
-    bench.keep(file, 'agreed', part(2))
+    bench.keep(file, 'decision', part(2))
     bench.keep(file, 'raft_disk', part(3))
     # The file has the newest result of each benchmark, in execution order.
     assert list(json.loads(file.read_text())['benches'].items()) == [
-        ('agreed', part(2)),
+        ('decision', part(2)),
         ('raft_disk', part(3)),
     ]
     assert [entry.name for entry in file.parent.iterdir()] == ['bench.json']
@@ -43,10 +43,10 @@ def test_a_run_of_one_part_keeps_the_others(bench, tmp_path):
 def test_a_file_that_is_none_of_ours_is_put_aside(bench, tmp_path, capsys, text):
     file = tmp_path / 'bench.json'
     file.write_text(text)
-    bench.keep(file, 'agreed', part(2))
+    bench.keep(file, 'decision', part(2))
     assert (tmp_path / 'bench.json.old').read_text() == text
     assert 'is not of this bench' in capsys.readouterr().err
-    assert bench.earlier(file) == {'agreed': part(2)}
+    assert bench.earlier(file) == {'decision': part(2)}
 
 
 def test_the_commit_says_whether_files_differ_from_it(bench, tmp_path, monkeypatch):

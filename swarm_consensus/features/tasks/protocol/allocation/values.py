@@ -3,8 +3,7 @@ Value types for tasks and the robots that execute them.
 
 Positions are in metres in a frame shared by all robots (REP-103). Work may use any unit, provided
 the robots' rates use that unit per second. Task times are milliseconds on the *task clock*, which
-is the same for all robots: committed time in a swarm, or the benchmark's own
-clock.
+is the same for all robots: committed time in a swarm.
 """
 
 from __future__ import annotations

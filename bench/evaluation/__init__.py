@@ -1,0 +1,1 @@
+"""`make evaluation`: the benchmarks behind docs/performance.md, and the code that writes it."""

@@ -1,0 +1,193 @@
+"""The parts of the evaluation, its goals, and the stored result of each part."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+import json
+from pathlib import Path
+from typing import Any, NamedTuple
+
+PAGE = Path(__file__).resolve().parents[2] / 'docs' / 'performance.md'
+DATA = PAGE.with_suffix('')
+# In the order of execution, with what each needs. The goals come first.
+PARTS = {
+    'client': ('etcd',),
+    'appends': ('redis-server',),
+    'decision': (),
+    'demo': (),
+    'objects_latency': (),
+    'robot_cost': (),
+    'robot_memory': (),
+    'disk_writes': (),
+    'accuracy': (),
+    'raft_disk': ('etcd',),
+    'raft_dds': (),
+    'fleet': ('root', 'ip', 'nft'),
+    'fleet_simulated': (),
+    'levels': (),
+    'recovery_simulated': (),
+    'recovery': (),
+}
+# The share of all cores that other programs may use before a part, on a quiet machine.
+BUSY_SHARE = 0.25
+
+Row = dict[str, Any]
+
+
+class Figure(NamedTuple):
+    """A row of a part, and its text on the page."""
+
+    text: str
+    part: str
+    name: str
+
+
+_AETCD, _HAND_BUILT = 'etcd with aetcd', 'etcd with a hand-built client'
+_DECISION = 'belief to committed decision on all of {} robots, p50, in DDS ping-pongs'
+_MEMORY = 'whole robot under swarm up, proportional set size against 84d5733, '
+_DISK = 'written to disk per robot at 7 entries a second'
+GOALS = (
+    *(
+        Figure(f'{text} {peer}', 'client', f'client, {name} {peer}')
+        for text, name in (
+            ('`put` one at a time, p50, against', 'put one at a time, p50, against'),
+            ('500 `put`s at once, rate, against', '500 puts at once, against'),
+            ('linearizable `get`, p50, against a `put` of',
+             'linearizable get, p50, against a put of'),
+        )
+        for peer in (_AETCD, _HAND_BUILT)
+    ),
+    Figure('one append with 2 copies, p50, against Redis with fsync', 'appends',
+           'one append with 2 copies, p50, against Redis with fsync'),
+    *(
+        Figure(f'belief to decision on all of {robots} robots, p50, against a DDS ping-pong',
+               'decision', _DECISION.format(robots))
+        for robots in (3, 5)
+    ),
+    Figure('`make demo`: decisions over 100 ms after the leader is killed', 'demo',
+           'make demo: decisions over 100 ms after the leader is killed'),
+    Figure('confirming image to the object on all of 5 robots, p99', 'objects_latency',
+           'confirming image to the object on all 5 robots, p99'),
+    Figure('idle `consensus_node`, resident size', 'robot_cost',
+           'idle robot of 5, resident size of consensus_node'),
+    *(
+        Figure(f'memory of a whole robot against commit 84d5733, {mode}', 'robot_memory',
+               _MEMORY + mode)
+        for mode in ('one process', 'separate processes')
+    ),
+    Figure('written to disk per robot at 7 entries a second', 'disk_writes', _DISK),
+    Figure('the same with memories', 'disk_writes', f'{_DISK}, with memories'),
+)  # fmt: skip
+# The absolute values behind the ratios of GOALS.
+ABSOLUTE = (
+    Figure('one append with 2 copies, p50', 'appends',
+           '100 B records on 2 robots over DDS, one at a time, p50'),
+    *(
+        Figure(f'belief to decision on all of {robots} robots, {rank}', 'decision',
+               f'belief to committed decision on all of {robots} robots, {rank}')
+        for robots in (3, 5)
+        for rank in ('p50', 'p99')
+    ),
+    Figure('confirming image to the object on all of 5 robots, p50', 'objects_latency',
+           'confirming image to the object on all 5 robots, p50'),
+    Figure('CPU of both nodes of an idle robot, among 5', 'robot_cost',
+           'idle robot of 5, CPU of both nodes, median'),
+    *(
+        Figure(f'memory of a whole robot, {mode}', 'robot_memory',
+               f'whole robot under swarm up, proportional set size, {mode}')
+        for mode in ('one process', 'separate processes')
+    ),
+)  # fmt: skip
+_ON_DISK, _IN_MEMORY = 'commit on 3 robots on disk', 'commit on 3 robots over DDS'
+# Rows that have the value of a peer.
+LATENCIES = (
+    Figure('program: one put', 'client', 'client, put one at a time, p50'),
+    Figure('program: one linearizable get', 'client', 'client, linearizable get, p50'),
+    Figure('log on disk: one commit', 'raft_disk', f'{_ON_DISK}, sequential, p50'),
+    Figure('log in memory: one commit', 'raft_dds', f'{_IN_MEMORY}, sequential, p50'),
+)
+RATES = (
+    Figure('program: 500 puts at once', 'client', 'client, 500 puts at once'),
+    *(
+        Figure(f'log {where}: {count:,} in flight', part, f'{name}, {count} outstanding')
+        for where, part, name in (
+            ('on disk', 'raft_disk', _ON_DISK),
+            ('in memory', 'raft_dds', _IN_MEMORY),
+        )
+        for count in (64, 4_000)
+    ),
+)
+
+
+class Results:
+    """
+    One JSON file for each part, with its rows and the circumstances of their measurement.
+
+    After a failure the file keeps the earlier measurement, and has the cause in `failed`.
+    """
+
+    def __init__(self, directory: Path = DATA) -> None:
+        self.directory = directory
+
+    def of(self, part: str) -> dict[str, Any]:
+        """Return the stored result of a part; empty if it has never run."""
+        file = self.directory / f'{part}.json'
+        return json.loads(file.read_text()) if file.exists() else {}
+
+    def save(self, part: str, result: dict[str, Any]) -> None:
+        """Replace the result of a part atomically."""
+        self.directory.mkdir(exist_ok=True)
+        new = self.directory / f'{part}.json.new'
+        new.write_text(json.dumps(result, indent=1) + '\n')
+        new.replace(new.with_suffix(''))
+
+    def rows(self, part: str) -> list[Row]:
+        """Return the rows of a part."""
+        return self.of(part).get('rows', [])
+
+    def row(self, figure: Figure) -> Row | None:
+        """Return the row of a figure, or None if it was not measured."""
+        return next((each for each in self.rows(figure.part) if each['name'] == figure.name), None)
+
+    def curves(self, part: str) -> dict[str, dict[float, Row]]:
+        """Return the points of a part, by series and x."""
+        found: dict[str, dict[float, Row]] = defaultdict(dict)
+        for each in self.rows(part):
+            found[each['series']][each['x']] = each
+        return found
+
+    def problems(self) -> dict[str, str]:
+        """Return what is missing, by part."""
+        found = {}
+        for part in PARTS:
+            result = self.of(part)
+            figures = (*GOALS, *ABSOLUTE, *LATENCIES, *RATES)
+            absent = [each.name for each in figures if each.part == part and not self.row(each)]
+            if 'failed' in result:
+                earlier = '; its figures are from an earlier run' if 'rows' in result else ''
+                found[part] = f'failed ({result["failed"]}){earlier}'
+            elif not result:
+                found[part] = 'has not run'
+            elif absent:
+                found[part] = 'did not report ' + '; '.join(f'"{name}"' for name in absent)
+        return found
+
+    def circumstances(self, part: str) -> str:
+        """Return the date, commit and machine of a part's rows, or '' if it has none."""
+        result = self.of(part)
+        if 'rows' not in result:
+            return ''
+        return (
+            f'{result["time"][:10]}, commit {result["commit"] or "unknown"}, '
+            f'{result["cores"]} cores of {result["cpu"] or "an unknown CPU"}, '
+            f'Python {result["python"]}'
+        )
+
+    def caveats(self, part: str) -> list[str]:
+        """Return the reasons to distrust the rows of a part."""
+        result = self.of(part)
+        reasons = {
+            'short run': result.get('short'),
+            'busy machine': result.get('busy_share', 0) > BUSY_SHARE,
+        }
+        return [reason for reason, applies in reasons.items() if applies]
