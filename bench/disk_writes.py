@@ -29,11 +29,7 @@ SPAN_S = 90.0
 # The first entries create files, which happens only once.
 WARM_UP_ENTRIES = 21
 GOAL_KB_PER_S = 40.0
-SETTINGS = {
-    'robot_1': {'event_streams': 'false'},
-    'robot_2': {},
-    'robot_3': {'memory': 'true'},
-}
+SETTINGS = {'robot_1': {'event_streams': 'false'}, 'robot_2': {}, 'robot_3': {'memory': 'true'}}
 
 
 def rows(span_s: float = SPAN_S) -> list[dict[str, Any]]:

@@ -10,22 +10,34 @@ import sqlite3
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.raft.entry import HardState
-from swarm_consensus.core.storage.errors import StorageDamaged, StorageError, StorageFull
+from swarm_consensus.core.storage.errors import (
+    StorageDamaged,
+    StorageError,
+    StorageForeign,
+    StorageFull,
+    StorageVersionError,
+)
 from swarm_consensus.core.storage.folder import storage_error, sync_folder
+from swarm_consensus.core.storage.journal import drop_cached_pages
 from swarm_consensus.core.storage.record_rows import RecordChange, RecordRows
 from swarm_consensus.core.storage.rows import (
     SCHEMA,
     SCHEMA_VERSION,
+    TAIL_VERSION,
+    RowError,
     StateRow,
     boot_row,
     identity_row,
+    read_identity,
 )
 from swarm_consensus.core.storage.wal import FRAME_HEADER_BYTES, HEADER_BYTES
 
 DATABASE_FILE = 'log.sqlite'
-# SQLite's auxiliary files; the last exists only if the database was opened in another mode.
-COMPANIONS = ('-wal', '-shm', '-journal')
+TAIL_SUFFIX, COMMITTED_SUFFIX = '-tail', '-committed'
+# The files that belong to a database; '-journal' exists only if it was opened in another mode.
+COMPANIONS = ('-wal', '-shm', '-journal', TAIL_SUFFIX, COMMITTED_SUFFIX)
 APPLICATION_ID = 0x53574331  # 'SWC1'
+_VERSIONS = (SCHEMA_VERSION, TAIL_VERSION)
 PAGE_BYTES = 4096
 # Write-ahead log size, in pages, at which SQLite checkpoints: one stall of a few milliseconds every
 # 500 small writes.
@@ -48,6 +60,11 @@ _WORLD_CODES = frozenset(
         sqlite3.SQLITE_READONLY,
     }
 )
+
+
+def companion(database: Path, suffix: str) -> Path:
+    """Return the path of one of a database's `COMPANIONS`."""
+    return database.with_name(database.name + suffix)
 
 
 def create_database(
@@ -109,7 +126,7 @@ def put_records(connection: sqlite3.Connection, change: RecordChange) -> None:
 
 def preallocate_wal(database: Path) -> None:
     """Create a missing write-ahead log filled with zeros (empty to SQLite), and sync it."""
-    path = database.with_name(f'{database.name}-wal')
+    path = companion(database, '-wal')
     if path.exists() and path.stat().st_size:
         return
     zeros = bytes(HEADER_BYTES + _WAL_PAGES * (FRAME_HEADER_BYTES + PAGE_BYTES))
@@ -118,6 +135,7 @@ def preallocate_wal(database: Path) -> None:
             file.write(zeros)
             file.flush()
             os.fsync(file.fileno())
+            drop_cached_pages(file.fileno())
     except OSError:
         # A partial log is useless and wastes space.
         path.unlink(missing_ok=True)
@@ -150,6 +168,62 @@ def connect(path: Path) -> sqlite3.Connection:
         connection.close()
         raise
     return connection
+
+
+def check_identity(connection: sqlite3.Connection, path: Path, swarm: str, robot: str) -> int:
+    """
+    Check that a database belongs to this robot, and return its version.
+
+    :raises StorageForeign, StorageVersionError, StorageDamaged: see `SqliteStorage`.
+    """
+    (application,) = connection.execute('PRAGMA application_id').fetchone()
+    (version,) = connection.execute('PRAGMA user_version').fetchone()
+    tables = {name for (name,) in connection.execute('SELECT name FROM sqlite_schema')}
+    if application == 0 and version == 0 and not tables:
+        raise StorageDamaged(path, 'offset 0', 'the file is empty')
+    content = _content_version(connection) if 'identity' in tables else 0
+    if content in _VERSIONS and (application, version) != (APPLICATION_ID, content):
+        raise StorageDamaged(
+            path, 'offset 60', 'the header does not name the program of its content'
+        )
+    if application != APPLICATION_ID:
+        raise StorageForeign(
+            path, 'another program made this file; specify another storage directory'
+        )
+    if version not in _VERSIONS:
+        raise StorageVersionError(
+            path,
+            f'written in version {version}, this package reads {SCHEMA_VERSION}; install the '
+            'swarm_consensus that wrote it, or remove the robot from the swarm and let it '
+            'join again with an empty directory',
+        )
+    with damage_in(path, 'table identity'):
+        found = read_identity(connection.execute('SELECT * FROM identity').fetchall())
+    if found[:2] != (swarm, robot):
+        raise StorageForeign(
+            path,
+            f"the log of robot '{found[1]}' of swarm '{found[0]}', not of robot '{robot}' of "
+            f"swarm '{swarm}'; specify another storage directory",
+        )
+    return found[2]
+
+
+def _content_version(connection: sqlite3.Connection) -> int:
+    """Return the version in the table `identity`, or 0 if it is unreadable."""
+    rows = connection.execute('SELECT * FROM identity').fetchall()
+    try:
+        return read_identity(rows)[2] if all(len(row) == 4 for row in rows) else 0
+    except RowError:
+        return 0
+
+
+@contextmanager
+def damage_in(path: Path, place: str) -> Iterator[None]:
+    """Translate a RowError into StorageDamaged."""
+    try:
+        yield
+    except RowError as error:
+        raise StorageDamaged(path, place, str(error)) from error
 
 
 @contextmanager

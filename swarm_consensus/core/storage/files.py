@@ -82,7 +82,7 @@ class Folder:
         unfinished = self.path / (name + UNFINISHED)
         try:
             with open(unfinished, 'wb', buffering=0) as file:
-                _write(file.fileno(), data, 0)
+                write_at(file.fileno(), data, 0)
                 os.fsync(file.fileno())
             os.replace(unfinished, self.path / name)
         except OSError:
@@ -98,7 +98,7 @@ class Folder:
         descriptor = self._open(name)
         if os.fstat(descriptor).st_size > at + len(data):
             os.ftruncate(descriptor, at)
-        _write(descriptor, data, at)
+        write_at(descriptor, data, at)
 
     def sync(self, name: str) -> None:
         """Flush a file's writes to disk."""
@@ -125,7 +125,14 @@ class Folder:
         return self._descriptor
 
 
-def _write(descriptor: int, data: bytes, at: int) -> None:
+def sync_file(path: Path) -> None:
+    """Flush a file's writes to disk."""
+    with path.open('rb', buffering=0) as file:
+        os.fdatasync(file.fileno())
+
+
+def write_at(descriptor: int, data: bytes, at: int) -> None:
+    """Write all of `data` at a position."""
     left = memoryview(data)
     while left:
         written = os.pwrite(descriptor, left, at)

@@ -147,8 +147,14 @@ class Storage(Protocol):
         :raises ValueError: a key cannot be encoded as UTF-8; nothing changed.
         """
 
-    def note_committed(self, index: int) -> None:
-        """Record the commit index; it becomes durable with a later write or `close`."""
+    def note_committed(self, index: int, format_in_force: int = 1) -> None:
+        """
+        Record the commit index without a sync; it becomes durable with a later write or `close`.
+
+        :param index: a committed entry that was already written.
+        :param format_in_force: the swarm's format, which limits how later writes may be stored.
+        :raises StorageError: the disk failed; never StorageFull.
+        """
 
     def close(self) -> None:
         """Release the directory; no other calls may follow. Safe to call twice."""

@@ -8,7 +8,7 @@ detects a row that is intact but stale because the disk lost a write.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import fields
 import json
 import struct
@@ -35,6 +35,8 @@ def link(before: int, entry: Entry) -> int:
 
 
 SCHEMA_VERSION = 3
+# The same schema, while the newest entries are in a journal (tail.py).
+TAIL_VERSION = 4
 SCHEMA = """
 CREATE TABLE identity (
   swarm TEXT NOT NULL, robot TEXT NOT NULL, version INTEGER NOT NULL, checksum INTEGER NOT NULL
@@ -65,6 +67,11 @@ COMMITTED_TABLE = """
 CREATE TABLE IF NOT EXISTS committed (
   id INTEGER PRIMARY KEY CHECK (id = 0), idx INTEGER NOT NULL, term INTEGER NOT NULL,
   checksum INTEGER NOT NULL
+)
+"""
+TAIL_TABLE = """
+CREATE TABLE IF NOT EXISTS tail (
+  id INTEGER PRIMARY KEY CHECK (id = 0), generation INTEGER NOT NULL, checksum INTEGER NOT NULL
 )
 """
 _STATE = struct.Struct('<QQIQIIIII')
@@ -143,11 +150,29 @@ def read_boot(rows: Sequence[Row]) -> int:
 
     :raises RowError: the row is corrupt.
     """
+    return _read_number(rows, boot_row)
+
+
+def tail_row(generation: int) -> tuple[int, int]:
+    """Return the columns of `tail` after `id`."""
+    return generation, zlib.crc32(b'tail' + generation.to_bytes(8, 'little', signed=True))
+
+
+def read_tail(rows: Sequence[Row]) -> int:
+    """
+    Return the generation of the journal.
+
+    :raises RowError: the row is corrupt.
+    """
+    return _read_number(rows, tail_row)
+
+
+def _read_number(rows: Sequence[Row], row_of: Callable[[int], Row]) -> int:
     (row,) = _only(rows)
-    incarnation = row[0]
-    if not isinstance(incarnation, int) or boot_row(incarnation) != row:
+    number = row[0]
+    if not isinstance(number, int) or row_of(number) != row:
         raise RowError('the checksum is wrong')
-    return incarnation
+    return number
 
 
 def committed_row(index: int, term: int) -> tuple[int, int, int]:

@@ -1,12 +1,13 @@
 """
 Vote, log, snapshot and records of one robot in SQLite.
 
-It uses a write-ahead log, with one transaction and one sync per batch.
+It uses a write-ahead log, with one transaction and one sync per batch. Zero-filling that file in
+advance helps: syncing a growing file waits for the file system journal, up to 4 ms if other
+programs are writing.
 
-On ext4, with one 100-byte entry per write, SQLite has a p50 of 0.14 ms, against 0.11 ms for a
-preallocated custom file with fdatasync. That does not justify a custom format. Zero-filling
-SQLite's log file in advance does help: syncing a growing file waits for the file system journal, up
-to 4 ms if other programs are writing.
+A transaction writes at least three pages. Once the swarm's format allows it, a small batch that
+only appends entries goes to a journal instead, which takes one page (tail.py). The next transaction
+that changes the log or the vote moves these entries into the database.
 
 A snapshot replaces the previous one in a single transaction. The entries it covers leave the log
 immediately, but their rows are deleted a few at a time by later writes, so that no write stalls.
@@ -21,6 +22,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
+from functools import partial
 from pathlib import Path
 import sqlite3
 import struct
@@ -29,47 +31,44 @@ from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Entry, EntryKind, Snapshot, SnapshotMark
+from swarm_consensus.core.storage.commit_file import CommitFile
 from swarm_consensus.core.storage.database import (
-    APPLICATION_ID,
     DATABASE_FILE,
+    check_identity,
     connect,
     create_database,
+    damage_in,
     preallocate_wal,
     put_records,
     typed_errors,
 )
-from swarm_consensus.core.storage.errors import (
-    StorageDamaged,
-    StorageError,
-    StorageForeign,
-    StorageFull,
-    StorageVersionError,
-)
+from swarm_consensus.core.storage.errors import StorageDamaged, StorageError, StorageFull
 from swarm_consensus.core.storage.folder import FolderLock, make_folder, sync_folder
+from swarm_consensus.core.storage.journal import JOURNAL_FORMAT
 from swarm_consensus.core.storage.port import RecordsCopy, Recovered, require_joined
 from swarm_consensus.core.storage.record_rows import RecordRows, read_records
 from swarm_consensus.core.storage.rows import (
     COMMITTED_TABLE,
-    SCHEMA_VERSION,
+    TAIL_VERSION,
     Row,
-    RowError,
     StateRow,
     boot_row,
     committed_row,
     link,
     read_boot,
-    read_identity,
     read_snapshot,
     read_state,
+    read_tail,
     snapshot_row,
 )
 from swarm_consensus.core.storage.set_aside import finish_replacing
+from swarm_consensus.core.storage.tail import LogTail
 from swarm_consensus.core.storage.wal import check_wal
 
 # Rows covered by the snapshot that each write deletes, plus more per added entry: less than a page
 # of work, but faster than the log can grow.
 SWEEP_ROWS = 64
-# Persist the commit index only once per this many writes, since it adds a page to the sync.
+# The table gets the commit index only once per this many writes, since it adds a page to the sync.
 COMMITTED_WRITES = 16
 _NOTHING = Persist()
 
@@ -92,6 +91,9 @@ class SqliteStorage:
         self._failed = ''
         # The reported commit index, the persisted one, and the writes since it was persisted.
         self._committed = self._committed_kept = self._committed_age = 0
+        self._commit_file = CommitFile(self._path)
+        self._tail = LogTail(self._path, swarm, robot)
+        self._may_use_tail = False
         make_folder(folder)
         self._lock = FolderLock(folder, robot)
         try:
@@ -102,12 +104,20 @@ class SqliteStorage:
                     create_database(self._path, swarm=swarm, robot=robot)
                 preallocate_wal(self._path)
                 self._connection = connect(self._path)
-                self._check(swarm, robot)
-                with self._damage_in('table state'):
+                version = check_identity(self._connection, self._path, swarm, robot)
+                with damage_in(self._path, 'table state'):
                     self._state = read_state(self._rows('state'))
                 self._mark = self._read_mark()
                 self._records, _ = self._read_records()
                 self._swept = self._first_row()
+                if version == TAIL_VERSION:
+                    with damage_in(self._path, 'table tail'):
+                        generation = read_tail(self._rows('tail'))
+                    self._committed = self._tail.recover(generation, self._state)
+                    self._end_tail()
+                if self._tail.path.exists():
+                    # Scan the file now, so that no commit waits for it.
+                    self._tail.open()
         except BaseException:
             self.close()
             raise
@@ -134,18 +144,20 @@ class SqliteStorage:
         """Return the durable state; see `Storage`."""
         self._alive()
         with self._typed_errors():
-            with self._damage_in('the snapshot'):
+            with damage_in(self._path, 'the snapshot'):
                 snapshot = read_snapshot(self._rows('snapshot'), self._state)
             _, records = self._read_records()
             lost = any(record.key == RECORDS_LOST_KEY for record in records)
+            entries = (*self._read_entries(), *self._tail.entries)
+            self._committed = max(self._committed, self._read_committed())
             return Recovered(
                 self._read_boot(),
                 self._state.hard_state,
-                tuple(self._read_entries()),
+                entries,
                 snapshot,
                 tuple(record for record in records if record.key != RECORDS_LOST_KEY),
                 lost,
-                self._read_committed(),
+                self._committed,
             )
 
     def copy_records(self) -> RecordsCopy:
@@ -155,15 +167,22 @@ class SqliteStorage:
         checksum = self._state.records
 
         def checked() -> tuple[Record, ...]:
-            with self._damage_in('table record'):
+            with damage_in(self._path, 'table record'):
                 _, records = read_records(rows, checksum)
             return tuple(record for record in records if record.key != RECORDS_LOST_KEY)
 
         return checked
 
-    def note_committed(self, index: int) -> None:
+    def note_committed(self, index: int, format_in_force: int = 1) -> None:
         """Record the commit index; see `Storage`."""
+        self._may_use_tail = format_in_force >= JOURNAL_FORMAT
+        if index <= self._committed:
+            return
         self._committed = index
+        # A full disk must not stop the commit; the next write reports it.
+        with suppress(StorageFull), self._typed_errors():
+            if (term := self._term_of(index)) is not None:
+                self._commit_file.write(index, term)
 
     def write_records(self, records: Sequence[Record]) -> None:
         """Write and remove records only; see `Storage`."""
@@ -173,14 +192,23 @@ class SqliteStorage:
         """Make a batch durable; see `Storage`."""
         if persist == _NOTHING and not records:
             return
-        state, mark = self._state, self._mark
+        if not records and self._append_to_tail(persist):
+            return
+        state, mark, tail = self._state, self._mark, self._tail
+        # Records are independent of the log, so they leave the tail as it is.
+        empties_tail = tail.in_use and persist != _NOTHING
+        moved = tail.entries if empties_tail else []
         if persist.hard_state is not None:
             state = replace(state, hard_state=persist.hard_state)
         change = self._records.plan(records) if records else None
         if change is not None:
             state = replace(state, records=change.checksum)
         with self._transaction() as connection:
-            stays = require_joined(persist, mark, state.last_index, self._term_at)
+            if moved:
+                state = self._put_entries(connection, state, moved)
+            if empties_tail:
+                tail.invalidate(connection)
+            stays = require_joined(persist, mark, state.last_index, partial(self._term_at, state))
             if change is not None:
                 put_records(connection, change)
             if persist.snapshot is not None:
@@ -188,30 +216,33 @@ class SqliteStorage:
                 mark = persist.snapshot.mark
             if persist.entries:
                 state = self._put_entries(connection, state, persist.entries)
-            swept = self._sweep(connection, state, len(persist.entries))
-            self._committed_age += 1
+            swept = self._sweep(connection, state, len(moved) + len(persist.entries))
+            self._committed_age += 1 + len(moved)
             if self._committed_age >= COMMITTED_WRITES:
                 self._keep_committed(connection, state)
-            connection.execute(
-                'UPDATE state SET term = ?, vote = ?, lost = ?, mark_index = ?, mark_chain = ?, '
-                'last_index = ?, chain = ?, snapshot = ?, records = ?, checksum = ?',
-                state.row(),
-            )
+            _put_state(connection, state)
         self._state, self._mark, self._swept = state, mark, swept
+        if empties_tail:
+            tail.restart()
         if change is not None:
             self._records.carry_out(change)
 
     def close(self) -> None:
         """Release the directory; see `Storage`."""
-        connection, self._connection = self._connection, None
         try:
-            if connection is not None:
-                if self._committed > self._committed_kept and not self._failed:
-                    # If the disk is full, close without persisting the commit index.
-                    with suppress(sqlite3.Error):
-                        self._keep_committed(connection, self._state)
-                connection.close()
+            if self._connection is not None:
+                # After a failure, the next open finds both in the files beside the database.
+                with suppress(StorageError):
+                    if self._tail.in_use:
+                        self._end_tail()
+                    elif self._committed > self._committed_kept:
+                        with self._transaction() as connection:
+                            self._keep_committed(connection, self._state)
+                self._connection.close()
         finally:
+            self._connection = None
+            self._tail.close()
+            self._commit_file.close()
             self._lock.release()
 
     def copy_to(self, folder: Path) -> None:
@@ -220,6 +251,8 @@ class SqliteStorage:
 
         :raises StorageError: the copy failed; this storage is unchanged.
         """
+        if self._tail.in_use:
+            self._end_tail()
         make_folder(folder)
         draft = folder / f'{DATABASE_FILE}.new'
         with typed_errors(draft):
@@ -229,49 +262,39 @@ class SqliteStorage:
             draft.rename(folder / DATABASE_FILE)
             sync_folder(folder)
 
-    # -- opening ------------------------------------------------------------------------------
+    # -- the tail -----------------------------------------------------------------------------
 
-    def _check(self, swarm: str, robot: str) -> None:
-        """Check that the database belongs to this robot and has a supported format."""
-        connection = self._alive()
-        (application,) = connection.execute('PRAGMA application_id').fetchone()
-        (version,) = connection.execute('PRAGMA user_version').fetchone()
-        tables = {name for (name,) in connection.execute('SELECT name FROM sqlite_schema')}
-        if application == 0 and version == 0 and not tables:
-            raise StorageDamaged(self._path, 'offset 0', 'the file is empty')
-        if (application, version) != (APPLICATION_ID, SCHEMA_VERSION):
-            if self._is_ours(tables):
-                raise StorageDamaged(
-                    self._path, 'offset 60', 'the header does not name the program of its content'
-                )
-            if application != APPLICATION_ID:
-                raise StorageForeign(
-                    self._path, 'another program made this file; specify another storage directory'
-                )
-            raise StorageVersionError(
-                self._path,
-                f'written in version {version}, this package reads {SCHEMA_VERSION}; install the '
-                'swarm_consensus that wrote it, or remove the robot from the swarm and let it '
-                'join again with an empty directory',
-            )
-        with self._damage_in('table identity'):
-            found = read_identity(connection.execute('SELECT * FROM identity').fetchall())
-        if found[:2] != (swarm, robot):
-            raise StorageForeign(
-                self._path,
-                f"the log of robot '{found[1]}' of swarm '{found[0]}', not of robot '{robot}' of "
-                f"swarm '{swarm}'; specify another storage directory",
-            )
-
-    def _is_ours(self, tables: set[str]) -> bool:
-        """Return whether the content has the current schema, regardless of the header."""
-        if 'identity' not in tables:
+    def _append_to_tail(self, persist: Persist) -> bool:
+        """Make a batch durable in the journal if it only appends entries; return whether it did."""
+        tail, entries = self._tail, persist.entries
+        if not self._may_use_tail or persist.hard_state is not None or persist.snapshot is not None:
             return False
-        rows = self._alive().execute('SELECT * FROM identity').fetchall()
+        last_index = self._state.last_index + len(tail.entries)
+        if any(entry.index != index for index, entry in enumerate(entries, last_index + 1)):
+            return False
+        self._alive()
         try:
-            return all(len(row) == 4 for row in rows) and read_identity(rows)[2] == SCHEMA_VERSION
-        except RowError:
+            if not tail.in_use:
+                with self._transaction() as connection:
+                    tail.begin(connection)
+                tail.in_use = True
+            with self._typed_errors():
+                return tail.append(entries, self._state, self._committed)
+        except StorageFull:
+            # The database may still have room.
             return False
+
+    def _end_tail(self) -> None:
+        """Move the journal's entries into the database, which older releases can then read."""
+        state = self._state
+        with self._transaction() as connection:
+            if self._tail.entries:
+                state = self._put_entries(connection, state, self._tail.entries)
+                _put_state(connection, state)
+            self._keep_committed(connection, state)
+            self._tail.end(connection)
+        self._state, self._tail.in_use = state, False
+        self._tail.restart()
 
     # -- reading ------------------------------------------------------------------------------
 
@@ -280,33 +303,32 @@ class SqliteStorage:
         return [row[1:] for row in self._alive().execute(f'SELECT * FROM {table}')]
 
     def _read_boot(self) -> int:
-        with self._damage_in('table boot'):
+        with damage_in(self._path, 'table boot'):
             return read_boot(self._rows('boot'))
 
     def _read_mark(self) -> SnapshotMark | None:
-        with self._damage_in('the snapshot'):
+        with damage_in(self._path, 'the snapshot'):
             snapshot = read_snapshot(self._rows('snapshot'), self._state)
         return None if snapshot is None else snapshot.mark
 
     def _read_records(self) -> tuple[RecordRows, list[Record]]:
         """Return the slot table and all records, sorted by key."""
         rows = self._alive().execute('SELECT * FROM record').fetchall()
-        with self._damage_in('table record'):
+        with damage_in(self._path, 'table record'):
             return read_records(rows, self._state.records)
 
     def _read_committed(self) -> int:
         """Return the stored commit index, or 0 if it is missing or does not match this log."""
-        connection = self._alive()
-        if not connection.execute(
-            "SELECT 1 FROM sqlite_schema WHERE name = 'committed'"
-        ).fetchone():
-            return 0
-        for index, term, checksum in self._rows('committed'):
+        rows = self._commit_file.rows()
+        if self._alive().execute("SELECT 1 FROM sqlite_schema WHERE name = 'committed'").fetchone():
+            rows += self._rows('committed')
+        found = 0
+        for index, term, checksum in rows:
             if isinstance(index, int) and isinstance(term, int) and index >= 0 and term >= 0:
                 intact = committed_row(index, term) == (index, term, checksum)
-                if intact and (index <= self._state.mark_index or self._term_at(index) == term):
-                    return index
-        return 0
+                if intact and (index <= self._state.mark_index or self._term_of(index) == term):
+                    found = max(found, index)
+        return found
 
     def _first_row(self) -> int:
         (first,) = self._alive().execute('SELECT min(idx) FROM entry').fetchone()
@@ -347,9 +369,14 @@ class SqliteStorage:
             )
         return entry, chain
 
-    def _term_at(self, index: int) -> int | None:
+    def _term_of(self, index: int) -> int | None:
+        """Return the term of an entry in the tail or the database, if there is one."""
+        tail, place = self._tail.entries, index - self._state.last_index - 1
+        return tail[place].term if 0 <= place < len(tail) else self._term_at(self._state, index)
+
+    def _term_at(self, state: StateRow, index: int) -> int | None:
         """Return the term of a stored entry, verified because truncation depends on it."""
-        if not self._state.mark_index < index <= self._state.last_index:
+        if not state.mark_index < index <= state.last_index:
             return None
         row = (
             self._alive()
@@ -358,7 +385,7 @@ class SqliteStorage:
         )
         if row is None:
             raise StorageDamaged(self._path, f'log entry {index}', 'it is missing')
-        entry, _ = self._checked(self._chain_at(self._state, index - 1), *row)
+        entry, _ = self._checked(self._chain_at(state, index - 1), *row)
         return entry.term
 
     def _chain_at(self, state: StateRow, index: int) -> int:
@@ -396,7 +423,7 @@ class SqliteStorage:
         )  # fmt: skip
 
     def _put_entries(
-        self, connection: sqlite3.Connection, state: StateRow, entries: tuple[Entry, ...]
+        self, connection: sqlite3.Connection, state: StateRow, entries: Sequence[Entry]
     ) -> StateRow:
         first_index = entries[0].index
         chain = self._chain_at(state, first_index - 1)
@@ -414,7 +441,8 @@ class SqliteStorage:
         index = min(self._committed, state.last_index)
         if index <= max(self._committed_kept, state.mark_index):
             return
-        (term,) = connection.execute('SELECT term FROM entry WHERE idx = ?', (index,)).fetchone()
+        term = self._term_at(state, index)
+        assert term is not None
         connection.execute('REPLACE INTO committed VALUES (0, ?, ?, ?)', committed_row(index, term))
         self._committed_kept = index
 
@@ -461,9 +489,10 @@ class SqliteStorage:
             self._failed = str(error)
             raise
 
-    @contextmanager
-    def _damage_in(self, place: str) -> Iterator[None]:
-        try:
-            yield
-        except RowError as error:
-            raise StorageDamaged(self._path, place, str(error)) from error
+
+def _put_state(connection: sqlite3.Connection, state: StateRow) -> None:
+    connection.execute(
+        'UPDATE state SET term = ?, vote = ?, lost = ?, mark_index = ?, mark_chain = ?, '
+        'last_index = ?, chain = ?, snapshot = ?, records = ?, checksum = ?',
+        state.row(),
+    )

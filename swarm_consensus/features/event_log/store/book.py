@@ -86,9 +86,13 @@ class Folders:
 
     :param folder: root directory of all streams; created on demand.
     :param robot: the robot that owns the directory.
+    :param recover: called once the directory is locked, before any stream is opened.
     """
 
-    def __init__(self, folder: Path, robot: str) -> None:
+    def __init__(
+        self, folder: Path, robot: str, recover: Callable[[], object] = lambda: None
+    ) -> None:
+        self._recover = recover
         self._folder = folder
         self._robot = robot
         self._lock: FolderLock | None = None
@@ -101,13 +105,22 @@ class Folders:
         try:
             if self._lock is None:
                 make_folder(self._folder)
-                self._lock = FolderLock(self._folder, self._robot, LOCK_FILE)
+                self._lock = self._locked()
             if folder == self._folder / OLD_LOCK_FILE and folder.is_file():
                 folder.unlink()
             make_folder(folder)
         except (StorageError, OSError) as error:
             raise StreamError(str(error)) from None
         return Folder(folder)
+
+    def _locked(self) -> FolderLock:
+        lock = FolderLock(self._folder, self._robot, LOCK_FILE)
+        try:
+            self._recover()
+        except BaseException:
+            lock.release()
+            raise
+        return lock
 
     def _path(self, key: Key) -> Path:
         if key.writer == self._robot:

@@ -7,7 +7,7 @@ crash preserves every completed append; the one in progress is kept entirely or 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 import errno
 
@@ -40,6 +40,10 @@ _CHUNK_BYTES = 1 << 18
 _FULL = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 # Epochs have 32 bits.
 _EPOCH_MAX = 2**32 - 1
+
+# Takes a segment's name, a position and the chunk that was written there. Returns True if the
+# caller makes the chunk durable, so that the stream need not sync it.
+Defer = Callable[[str, int, bytes], bool]
 
 
 def newest_of(records: Iterable[StreamRecord]) -> dict[str, int]:
@@ -101,6 +105,8 @@ class Stream(StreamReader):
         # End of all acknowledged records, used if the disk has lost the last of them.
         self._end = 0
         self._epoch = 1
+        # Before the first sync, the last segment may end with unsynced chunks of a killed process.
+        self._has_synced = False
         self._producers = Producers()
         try:
             self._clean_up()
@@ -179,11 +185,14 @@ class Stream(StreamReader):
 
     # -- writing ----------------------------------------------------------------------------------
 
-    def append(self, appends: Sequence[RecordAppend], now_ns: int) -> list[Appended]:
+    def append(
+        self, appends: Sequence[RecordAppend], now_ns: int, defer: Defer | None = None
+    ) -> list[Appended]:
         """
         Write records atomically and durably, and return the offset of each append.
 
         :param now_ns: Unix time in nanoseconds.
+        :param defer: may take over the duty to make the records durable.
         :raises RefusedError: the stream does not accept one of the appends; see `refusal_reason`.
         :raises StreamFullError: the disk is full; nothing was written.
         :raises StreamError: the disk failed. Reopen the stream and retry; an append with a producer
@@ -220,7 +229,7 @@ class Stream(StreamReader):
                 producers.note(run)
                 runs.append(run)
         if records:
-            self._write(records, runs, now_ns)
+            self._write(records, runs, now_ns, defer=defer)
             self._producers = producers
         return results
 
@@ -261,6 +270,7 @@ class Stream(StreamReader):
         runs: Sequence[ProducerRun],
         now_ns: int,
         span: tuple[int, int] | None = None,
+        defer: Defer | None = None,
     ) -> None:
         if records[-1].offset > OFFSET_MAX:
             raise StreamError(f'stream {self._name}: its offsets are used up; a file is damaged')
@@ -274,17 +284,21 @@ class Stream(StreamReader):
         numbers.update({channel: unused + place for place, channel in enumerate(new)})
         at = contents.end
         data = chunks.encode(records, at, self._epoch, numbers, new, runs, span)
-        self._put(active, at, data + END)
+        # A copy of the chunk could not repeat the removal of an index that follows.
+        may_defer = self._has_synced and active.size == at + len(END)
+        self._put(active, at, data + END, defer if may_defer else None)
         chunk = chunks.chunk_at(data, 0, at)
         assert chunk is not None
         contents.add(chunk)
         contents.channels.update({numbers[channel]: channel for channel in new})
 
-    def _put(self, segment: Segment, at: int, data: bytes) -> None:
+    def _put(self, segment: Segment, at: int, data: bytes, defer: Defer | None = None) -> None:
         """Durably write the end of a segment; roll back if the disk is full."""
         try:
             self._files.write(segment.name, at, data)
-            self._files.sync(segment.name)
+            if defer is None or not defer(segment.name, at, data.removesuffix(END)):
+                self._files.sync(segment.name)
+                self._has_synced = True
         except OSError as error:
             if error.errno not in _FULL:
                 self.failed = str(self._error('the disk failed', error))

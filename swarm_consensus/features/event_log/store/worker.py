@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 import math
 from pathlib import Path
 import random
@@ -28,7 +29,8 @@ from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store.book import Folders, Key, StreamBook, key_of, name_of
 from swarm_consensus.features.event_log.store.copies import Copies
 from swarm_consensus.features.event_log.store.errors import NoSuchOffsetError, StreamError
-from swarm_consensus.features.event_log.store.stream import Stream
+from swarm_consensus.features.event_log.store.journal import StreamJournal
+from swarm_consensus.features.event_log.store.stream import Defer, Stream
 
 # Fire-and-forget records are written with the next batch, or after this delay at most.
 PATIENCE_S = 1.0
@@ -127,6 +129,7 @@ class StreamWorker:
     :param failed: callback for an error that stops the thread.
     :param copying: factory for stream replication; None disables it.
     :param send: sends replication messages to other robots.
+    :param may_journal: returns whether the swarm's format allows a journal.
     """
 
     def __init__(
@@ -139,11 +142,15 @@ class StreamWorker:
         failed: Callable[[Exception], object],
         copying: MakeCopies | None = None,
         send: Callable[[tuple[Letter, ...]], object] = lambda letters: None,
+        may_journal: Callable[[], bool] = lambda: False,
     ) -> None:
         self.settings = settings
         self._robot = robot
         self._warn = warn
-        self._book = StreamBook(Folders(folder, robot), robot, settings, profile, warn)
+        self._journal = StreamJournal(folder, warn)
+        self._may_journal = may_journal
+        shelf = Folders(folder, robot, self._journal.recover)
+        self._book = StreamBook(shelf, robot, settings, profile, warn)
         self._copying = copying
         self._copies: Copies | None = None
         self._send = send
@@ -155,7 +162,7 @@ class StreamWorker:
         self._warned: dict[str, str] = {}
         # All robots learn of a decision at the same time; jitter spreads out their writes and
         # copies.
-        self._patience_s = random.uniform(PATIENCE_S / 2, PATIENCE_S)
+        self._patience_s = random.uniform(0.9 * PATIENCE_S, PATIENCE_S)
         self._turns = Turns(time.monotonic() + RETAIN_S)
         self._appends: deque[_Append] = deque()
         self._questions: deque[_Question] = deque()
@@ -287,6 +294,7 @@ class StreamWorker:
                 self._book.retain(time.time_ns(), self._complain)
             due_s = [each.until_s for each in waiting]
             self._turns.not_after(min([retain_s, copies_due_s, *due_s]))
+        self._journal.close()
         self._book.close(self._complain)
 
     def _copy(self, news: list[Callable[[Copies, int], object]], closing: bool) -> float:
@@ -338,7 +346,15 @@ class StreamWorker:
             sizes[stream] = size + (sizes[stream] if stream in batches else 0)
             batches.setdefault(stream, []).append((each, append))
         for stream, batch in batches.items():
-            self._write_batch(stream, batch)
+            self._write_batch(stream, batch, self._defer(stream, batch))
+        self._journal.flush()
+
+    def _defer(self, stream: str, batch: list[tuple[_Append, RecordAppend]]) -> Defer | None:
+        """Let the journal sync a batch, unless a caller waits for it or its chunk may move."""
+        settings = self.settings[stream]
+        if settings.compacted or settings.copies > 1 or any(each.done for each, _ in batch):
+            return None
+        return partial(self._journal.take, stream) if self._may_journal() else None
 
     def _is_open(self, each: _Append) -> bool:
         """Return whether an append can be written now; otherwise queue or refuse it."""
@@ -368,8 +384,10 @@ class StreamWorker:
             self._complain(each.stream, reason)
         return None if reason else append
 
-    def _write_batch(self, name: str, batch: list[tuple[_Append, RecordAppend]]) -> None:
-        results = self._written(name, [append for _, append in batch])
+    def _write_batch(
+        self, name: str, batch: list[tuple[_Append, RecordAppend]], defer: Defer | None = None
+    ) -> None:
+        results = self._written(name, [append for _, append in batch], defer)
         for (each, append), result in zip(batch, results, strict=True):
             if each.done is None:
                 if isinstance(result, StreamRefusal):
@@ -386,13 +404,13 @@ class StreamWorker:
         return stream.end
 
     def _written(
-        self, name: str, appends: list[RecordAppend]
+        self, name: str, appends: list[RecordAppend], defer: Defer | None
     ) -> Sequence[Appended | StreamRefusal]:
         key = Key(self._robot, name)
         try:
             stream = self._book.opened(key, time.time_ns())
             assert stream is not None
-            results = stream.append(appends, time.time_ns())
+            results = stream.append(appends, time.time_ns(), defer)
         except StreamError as error:
             return [StreamRefusal(str(error), certain=self._book.is_usable(key))] * len(appends)
         self._warned.pop(name, None)

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import replace
+from itertools import zip_longest
 import json
 from pathlib import Path
 import sqlite3
@@ -19,6 +20,7 @@ from swarm_consensus.features.recall.settings import KindRules
 from swarm_consensus.features.recall.store.columns import Array
 from swarm_consensus.features.recall.store.errors import MemoryStoreDamaged, MemoryStoreError
 from swarm_consensus.features.recall.store.index import WORDS_WEIGHT, Index
+from swarm_consensus.features.recall.store.journal import MemoryJournal
 from swarm_consensus.features.recall.store.stems import stems_of, word_stems
 
 if TYPE_CHECKING:
@@ -85,6 +87,9 @@ class MemoryStore:
         self._postings: dict[tuple[Analyzer, str], tuple[int, Array]] = {}
         self._embedder = embedder
         self._count_max = count_max
+        self._journal = MemoryJournal(path)
+        # The memories and vectors of the open transaction, which are durable in the journal.
+        self._journaled: list[tuple[Memory, Array | None]] = []
         with self._typed_errors():
             self._connection = sqlite3.connect(path, isolation_level=None)
             try:
@@ -99,6 +104,7 @@ class MemoryStore:
             raise MemoryStoreError(f'{self._path}: written by a newer version of this package')
         self._connection.executescript(_SCHEMA)
         self._update_terms()
+        self._recover()
         if self._embedder is not None and self._model() != model:
             with self._transaction():
                 self._connection.execute('UPDATE memories SET vector = NULL')
@@ -129,6 +135,15 @@ class MemoryStore:
                     'SELECT number, text FROM memories WHERE number > ? ORDER BY number', (last,)
                 )
             )
+
+    def _recover(self) -> None:
+        """Store the memories that a crash left in the journal."""
+        with self._transaction():
+            (last,) = self._connection.execute('SELECT max(seq) FROM sqlite_sequence').fetchone()
+            for row in self._journal.left_over():
+                if row[0] > (last or 0):
+                    self._insert(_memory(row, row[-1]), None, row[0])
+        self._journal.remove()
 
     def _add_terms(self, texts: Iterable[tuple[int, str]]) -> None:
         self._connection.executemany(
@@ -168,31 +183,51 @@ class MemoryStore:
         return int(self._index.numbers[-1]) if len(self) else 0
 
     def close(self) -> None:
-        """Close the file."""
-        self._connection.close()
+        """
+        Close the files.
+
+        :raises MemoryStoreError: the disk is full or failed; no memory is lost.
+        """
+        with self._typed_errors(), closing(self._connection), closing(self._journal):
+            if self._journaled:
+                with self._transaction():
+                    pass
+            self._journal.remove()
 
     # -- writing -----------------------------------------------------------------------------------
 
-    def add(self, memories: Sequence[Memory]) -> list[int]:
+    def add(self, memories: Sequence[Memory], journal: bool = False) -> list[int]:
         """
         Store memories durably.
 
         :param memories: memories to store; their numbers are ignored, and duplicate events are
             skipped.
+        :param journal: write fewer pages, in a form that release 0.2 does not read after a crash.
         :returns: the number of each memory.
         :raises MemoryStoreError: the disk is full or failed; nothing is stored.
         """
         vectors = self._vectors([each.text for each in memories])
         numbers, new = [], []
-        with self._typed_errors(), self._transaction():
+        with self._typed_errors(), self._writing():
             for place, each in enumerate(memories):
                 number, is_new = self._insert(each, None if vectors is None else vectors[place])
                 numbers.append(number)
                 if is_new:
                     new.append(place)
-        added = [replace(memories[place], number=numbers[place]) for place in new]
-        self._index.add(added, None if vectors is None else vectors[new])
+            added = [replace(memories[place], number=numbers[place]) for place in new]
+            vectors = None if vectors is None else vectors[new]
+            if journal and added and self._journal.append(self._rows_from(added[0].number)):
+                self._journaled += zip_longest(added, () if vectors is None else vectors)
+            elif added or not self._journaled:
+                self._commit()
+        self._index.add(added, vectors)
         return numbers
+
+    def _rows_from(self, number: int) -> list[Sequence[Any]]:
+        return self._connection.execute(
+            f'SELECT {_COLUMNS}, picture FROM {_TABLES} WHERE number >= ? ORDER BY number',  # noqa: S608
+            (number,),
+        ).fetchall()
 
     def _vectors(self, texts: Sequence[str]) -> Array | None:
         if self._embedder is None or not texts:
@@ -204,8 +239,10 @@ class MemoryStore:
         # Round to the on-disk precision, so that scores do not change after a restart.
         return np.concatenate(parts).astype(np.float16)
 
-    def _insert(self, memory: Memory, vector: Array | None) -> tuple[int, bool]:
-        """Write a memory; returns its number, and whether it is new."""
+    def _insert(
+        self, memory: Memory, vector: Array | None, number: int | None = None
+    ) -> tuple[int, bool]:
+        """Write a memory, by default with the next number; return that, and whether it is new."""
         if memory.event:
             # SQLite uses the partial index only with the second condition.
             row = self._connection.execute(
@@ -215,9 +252,10 @@ class MemoryStore:
                 return int(row[0]), False
         x, y = memory.place or (None, None)
         number = self._connection.execute(
-            'INSERT INTO memories (kind, text, time_ns, x, y, about, event, vector) '
-            'VALUES (?, ?, ?, ?, ?, ?, ?, ?)',
+            'INSERT INTO memories (number, kind, text, time_ns, x, y, about, event, vector) '
+            'VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)',
             (
+                number,
                 *(memory.kind, memory.text, memory.time_ns, x, y, memory.about, memory.event),
                 None if vector is None else vector.tobytes(),
             ),
@@ -365,14 +403,37 @@ class MemoryStore:
 
     @contextmanager
     def _transaction(self) -> Iterator[None]:
-        self._connection.execute('BEGIN IMMEDIATE')
-        try:
+        with self._writing():
             yield
-            self._connection.execute('COMMIT')
+            self._commit()
+
+    @contextmanager
+    def _writing(self) -> Iterator[None]:
+        """Run a block in the open transaction; a failure undoes only the block."""
+        try:
+            if not self._connection.in_transaction:
+                self._open_transaction()
+            yield
         except BaseException:
             if self._connection.in_transaction:
                 self._connection.execute('ROLLBACK')
+            if self._journaled:
+                self._open_transaction()
             raise
+
+    def _open_transaction(self) -> None:
+        self._connection.execute('BEGIN IMMEDIATE')
+        try:
+            for memory, vector in self._journaled:
+                self._insert(memory, vector, memory.number)
+        except BaseException:
+            self._connection.rollback()
+            raise
+
+    def _commit(self) -> None:
+        self._connection.execute('COMMIT')
+        self._journaled.clear()
+        self._journal.restart()
 
     @contextmanager
     def _typed_errors(self) -> Iterator[None]:
@@ -382,6 +443,8 @@ class MemoryStore:
             damaged = getattr(error, 'sqlite_errorcode', 0) & 0xFF in _DAMAGED
             kind = MemoryStoreDamaged if damaged else MemoryStoreError
             raise kind(f'{self._path}: {error}') from None
+        except OSError as error:
+            raise MemoryStoreError(f'the journal of {self._path}: {error.strerror}') from None
 
 
 def _memory(row: Sequence[Any], picture: bytes | None = None) -> Memory:

@@ -17,6 +17,7 @@ from swarm_consensus.core.storage.folder import unused
 from swarm_consensus.core.storage.turns import Turns, emptied, started
 from swarm_consensus.features.recall.protocol.messages import Memory
 from swarm_consensus.features.recall.settings import KindRules
+from swarm_consensus.features.recall.store import journal
 from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.errors import (
     LanguageModelError,
@@ -68,6 +69,7 @@ class MemoryWorker:
     :param warn: callback for warnings.
     :param publish: callback for each sketch change; it runs before a new memory's `done`.
     :param failed: callback for an error that stops the thread.
+    :param may_journal: returns whether the swarm's format allows a journal.
     """
 
     def __init__(
@@ -77,7 +79,9 @@ class MemoryWorker:
         warn: Callable[[str], object],
         publish: Callable[[SketchChange], object],
         failed: Callable[[Exception], object],
+        may_journal: Callable[[], bool] = lambda: False,
     ) -> None:
+        self._may_journal = may_journal
         self._path = folder / FILE
         self._settings = settings
         self._warn = warn
@@ -158,7 +162,10 @@ class MemoryWorker:
             if not closing:
                 self._sketch()
         if self._store is not None:
-            self._store.close()
+            try:
+                self._store.close()
+            except MemoryStoreError as error:
+                self._complain(str(error))
 
     def _open(self) -> None:
         embedder = self._load_model()
@@ -197,7 +204,7 @@ class MemoryWorker:
         try:
             if self._store is None:
                 raise MemoryStoreError(self._warned or 'the memories are closed')
-            results = list(self._store.add([memory for memory, _ in added]))
+            results = list(self._store.add([memory for memory, _ in added], self._may_journal()))
             self._warned = ''
         except MemoryStoreError as error:
             results = [str(error)] * len(added)
@@ -231,7 +238,7 @@ class MemoryWorker:
 def _set_aside(path: Path) -> Path:
     """Rename a damaged database and its companion files, and return the new path."""
     aside = unused(path, '.damaged-')
-    for ending in ('', '-wal', '-shm'):
+    for ending in ('', '-wal', '-shm', journal.SUFFIX):
         part = path.with_name(path.name + ending)
         if part.exists():
             part.rename(aside.with_name(aside.name + ending))
