@@ -176,7 +176,6 @@ class RaftDriver:
             if self._held is None:
                 for send in effects.send_now:
                     self._sender.offer_raft(send)
-            self._storage.note_committed(self._raft.commit_index)
             if effects.persist is not None:
                 # The leader sends its appends in parallel with its own disk write.
                 self._sender.send()
@@ -201,7 +200,11 @@ class RaftDriver:
             if effects.install is not None:
                 self._install(effects.install, now_ns, outputs)
             committed = effects.committed
-            changed = self._apply_all(committed, now_ns, outputs) if committed else ()
+            changed: Sequence[Event] = ()
+            if committed:
+                # Before the write, the stored log could still have other entries at these places.
+                self._storage.note_committed(committed[-1].index, self._state.format)
+                changed = self._apply_all(committed, now_ns, outputs)
             if self.outdated:
                 return
             for read in effects.reads:

@@ -19,11 +19,11 @@ from rclpy.serialization import deserialize_message
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.ros.convert import decision_from_message
 from swarm_consensus.core.ros.definitions import type_name
-from swarm_consensus.core.storage.files import Folder
 from swarm_consensus.features.event_log.node.trail import StepRecord, without_votes
 from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord
 from swarm_consensus.features.event_log.protocol.records import Reason, StreamRecord
 from swarm_consensus.features.event_log.store.errors import StreamError
+from swarm_consensus.features.event_log.store.journal import RecoveredFolder
 from swarm_consensus.features.event_log.store.reading import StreamReader
 from swarm_consensus.msg import Decision
 
@@ -59,7 +59,7 @@ class Streams:
         found = {path for folder in self._folders for path in folder.rglob(stream)}
         for path in sorted(filter(Path.is_dir, found)):
             try:
-                reader = StreamReader(Folder(path))
+                reader = StreamReader(RecoveredFolder(path))
                 offset, end = reader.start, reader.end
                 while offset < end:
                     page = reader.read(offset)

@@ -18,6 +18,7 @@ from rclpy.serialization import deserialize_message, serialize_message
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.storage.journal import JOURNAL_FORMAT
 from swarm_consensus.features.event_log.messages import (
     EvidenceNotification,
     StepsNotification,
@@ -159,6 +160,7 @@ class StreamStore:
     :param topics: stream names, keyed by captured topic.
     :param failed: called with an error that stops the stream thread or a player thread.
     :param send: passes messages for other robots to the runtime.
+    :param format_in_force: returns the swarm's format.
     """
 
     def __init__(
@@ -172,6 +174,7 @@ class StreamStore:
         warn: Callable[[str], object],
         failed: Callable[[Exception], object],
         send: Callable[[StreamLetters], object],
+        format_in_force: Callable[[], int],
     ) -> None:
         self._topics = topics
         self._failed = failed
@@ -193,6 +196,7 @@ class StreamStore:
             failed,
             self._copying(config, incarnation) if config.of(EventLogSettings).copies else None,
             lambda letters: send(StreamLetters(letters, any(map(self._is_awaited, letters)))),
+            lambda: format_in_force() >= JOURNAL_FORMAT,
         )
 
     def _copying(self, config: RuntimeConfig, incarnation: int) -> MakeCopies:

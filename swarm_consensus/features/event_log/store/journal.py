@@ -17,6 +17,7 @@ import msgspec
 from swarm_consensus.core.storage.files import Folder, sync_file
 from swarm_consensus.core.storage.journal import BLOCK_DATA_BYTES, Journal, read_journal
 from swarm_consensus.features.event_log.protocol.mcap import END
+from swarm_consensus.features.event_log.store.errors import StreamError
 
 # A stream name cannot start with a dot.
 JOURNAL_FILE = '.journal'
@@ -121,16 +122,19 @@ class RecoveredFolder(Folder):
     """
     A stream's directory for reading, as it will be after the robot's next boot.
 
-    :raises OSError: the journal or a segment cannot be read.
+    :raises StreamError: the journal or a segment cannot be read.
     """
 
     def __init__(self, path: Path) -> None:
         super().__init__(path)
-        self._segments = {
-            segment.name: data
-            for segment, writes in _writes_by_segment(path.parent).items()
-            if segment.parent == path and (data := _repaired(segment, writes)) is not None
-        }
+        try:
+            self._segments = {
+                segment.name: data
+                for segment, writes in _writes_by_segment(path.parent).items()
+                if segment.parent == path and (data := _repaired(segment, writes)) is not None
+            }
+        except OSError as error:
+            raise StreamError(f'{error.filename} cannot be read: {error.strerror}') from error
 
     def size(self, name: str) -> int:
         """Return the size of a file in bytes."""

@@ -16,6 +16,7 @@ from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.parking import YieldingFuture
+from swarm_consensus.core.storage.journal import JOURNAL_FORMAT
 from swarm_consensus.features.recall.messages import (
     MemoryCheck,
     MemoryChecked,
@@ -187,7 +188,8 @@ class MemoryServices(NodePart):
         """Open the memory store, now that this robot has locked the directory."""
         warn = self._node.get_logger().warning
         self._worker = MemoryWorker(
-            folder, self._settings, warn, self._publish_sketch, self._failed
+            *(folder, self._settings, warn, self._publish_sketch, self._failed),
+            lambda: self._format_in_force() >= JOURNAL_FORMAT,
         )
         return {}
 
