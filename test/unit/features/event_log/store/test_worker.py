@@ -98,10 +98,10 @@ def test_what_waits_is_written_together(streams: Streams, monkeypatch: pytest.Mo
     written: list[int] = []
     append = worker.Stream.append
 
-    def slow(self: Any, appends: Any, now_ns: int) -> Any:
+    def slow(self: Any, appends: Any, *more: Any) -> Any:
         written.append(len(appends))
         time.sleep(0.05)
-        return append(self, appends, now_ns)
+        return append(self, appends, *more)
 
     monkeypatch.setattr(worker.Stream, 'append', slow)
     told: Queue[Any] = Queue()
