@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from array import array
 from collections.abc import Callable, Iterator, Mapping, Sequence
 import json
 from typing import Any, TypeVar
@@ -21,6 +20,14 @@ from swarm_consensus.core.client.twins import Twin, asked, awaited, unchanged
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.ros.message_fields import utf8
+from swarm_consensus.core.ros.same_fields import to_message
+from swarm_consensus.features.event_log.channel import (
+    APPEND_RECORDS,
+    READ_RECORDS,
+    AppendRecordsRequest,
+    ReadRecordsRequest,
+    ReadStart,
+)
 from swarm_consensus.features.event_log.client.consumers import Consumer
 from swarm_consensus.features.event_log.client.producers import Lanes
 from swarm_consensus.features.event_log.client.reader import LogReader
@@ -34,7 +41,13 @@ from swarm_consensus.features.event_log.client.values import (
     keys_of,
     record_from,
 )
-from swarm_consensus.features.event_log.node.convert import APPEND, append_bytes, page_from_response
+from swarm_consensus.features.event_log.node.convert import (
+    APPEND,
+    AnyReadResponse,
+    append_bytes,
+    page_from_response,
+    read_to_message,
+)
 from swarm_consensus.features.event_log.protocol.records import (
     KEY_BYTES_MAX,
     PRODUCER_CHARACTERS_MAX,
@@ -185,26 +198,26 @@ class EventLog(ClientMethods):
         if len(kinds) > 1:
             raise ValueError('the records are of several kinds; write each kind by itself')
         encoding, kind = kinds.pop() if kinds else ('', '')
-        request = AppendRecords.Request(
-            stream=carried(stream),
-            data=array('B', b''.join([each for each, _, _ in parts])),
-            sizes=array('I', [len(each) for each, _, _ in parts]),
-            keys=[carried(each) for each in keys],
-            encoding=encoding,
-            type=kind,
-            producer=carried(producer),
-            number=number,
-        )
+        for text in (stream, *keys, producer):
+            carried(text)
         self._require_one_robot()
         lane = None
         if not producer:
             # Number the records, so that retries are deduplicated.
             lane = self._lanes.take()
-            request.producer, request.number = lane.producer, lane.count(len(parts))
-        answer = self._connection.ask(
+            producer, number = lane.producer, lane.count(len(parts))
+        request = AppendRecordsRequest(
+            stream,
+            b''.join([each for each, _, _ in parts]),
+            tuple([len(each) for each, _, _ in parts]),
+            *(tuple(keys), '', encoding, kind, producer, number),
+        )
+        answer = self._connection.request(
+            APPEND_RECORDS,
             AppendRecords,
-            'append_records',
-            request,
+            value=lambda _: request,
+            result=appended_from,
+            message=lambda: to_message(AppendRecords.Request(), request),
             measure=_measure_append,
             convert=appended_from,
             otherwise=lambda why: AppendedRecords(Status.UNKNOWN, f'{why}; it may yet be done'),
@@ -246,7 +259,7 @@ class EventLog(ClientMethods):
         :raises NoAnswerError: the robot does not have the stream, or does not answer.
         """
 
-        def convert(response: ReadRecords.Response) -> StreamPage:
+        def convert(response: AnyReadResponse) -> StreamPage:
             _page_from(response).raise_for_status()
             return page_from_response(response)
 
@@ -263,21 +276,23 @@ class EventLog(ClientMethods):
         :returns: the `StreamList`.
         """
         return self._read(
-            ReadRecords.Request(), _list_from, lambda why: StreamList(Status.UNKNOWN, why), timeout
+            ReadRecordsRequest(), _list_from, lambda why: StreamList(Status.UNKNOWN, why), timeout
         )
 
     def _read(
         self,
-        request: ReadRecords.Request,
-        convert: Callable[[ReadRecords.Response], T],
+        request: ReadRecordsRequest,
+        convert: Callable[[AnyReadResponse], T],
         otherwise: Callable[[str], T],
         timeout: float,
     ) -> PollingFuture[T]:
         self._require_one_robot()
-        return self._connection.ask(
+        return self._connection.request(
+            READ_RECORDS,
             ReadRecords,
-            'read_records',
-            request,
+            value=lambda _: request,
+            result=convert,
+            message=lambda: read_to_message(request),
             measure=_measure_stream,
             convert=convert,
             otherwise=otherwise,
@@ -333,22 +348,19 @@ def _encoded(data: Data) -> tuple[bytes, str, str]:
 
 def _read_request(
     stream: str, offset: int | None, since: float | None, new: bool, count_max: int, wait: float
-) -> ReadRecords.Request:
+) -> ReadRecordsRequest:
     if not stream:
         raise ValueError('the name of the stream is empty; list() returns all streams')
-    request = ReadRecords.Request(stream=carried(stream), count_max=count_max, wait=wait)
+    begin, time_ns = ReadStart.END if new else ReadStart.OLDEST, 0
     if offset is not None:
-        request.begin, request.offset = ReadRecords.Request.OFFSET, offset
+        begin = ReadStart.OFFSET
     elif since is not None:
-        request.begin = ReadRecords.Request.TIME
-        request.time.sec = int(since)
-        request.time.nanosec = int(since % 1 * 1e9)
-    elif new:
-        request.begin = ReadRecords.Request.END
-    return request
+        begin, time_ns = ReadStart.TIME, int(since) * 1_000_000_000 + int(since % 1 * 1e9)
+    offset = 0 if offset is None else offset
+    return ReadRecordsRequest(carried(stream), begin, offset, time_ns, count_max, wait)
 
 
-def _page_from(response: ReadRecords.Response) -> LogPage:
+def _page_from(response: AnyReadResponse) -> LogPage:
     page = page_from_response(response)
     return LogPage(
         Status(response.status),
@@ -360,7 +372,7 @@ def _page_from(response: ReadRecords.Response) -> LogPage:
     )
 
 
-def _list_from(response: ReadRecords.Response) -> StreamList:
+def _list_from(response: AnyReadResponse) -> StreamList:
     streams = [StreamInfo(x.name, x.start, x.end, x.size, x.topic) for x in response.streams]
     return StreamList(Status(response.status), response.reason, tuple(streams))
 

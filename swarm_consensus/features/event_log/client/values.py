@@ -13,6 +13,7 @@ from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.definitions import message_type
+from swarm_consensus.features.event_log.channel import AppendRecordsResponse
 from swarm_consensus.features.event_log.protocol.records import Missing, StreamRecord
 from swarm_consensus.srv import AppendRecords
 
@@ -148,7 +149,7 @@ def record_from(record: StreamRecord) -> LogRecord:
     )
 
 
-def appended_from(response: AppendRecords.Response) -> AppendedRecords:
+def appended_from(response: AppendRecords.Response | AppendRecordsResponse) -> AppendedRecords:
     """Convert an `AppendRecords` response to its result."""
     return AppendedRecords(
         Status(response.status), response.reason, response.offset, response.repeated

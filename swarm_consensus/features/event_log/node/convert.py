@@ -1,13 +1,27 @@
-"""Conversions between event log records and service messages."""
+"""
+Conversions between event log records and the requests and responses of the services.
+
+A function that reads a request or a response accepts the ROS message and the value (`channel.py`).
+"""
 
 from __future__ import annotations
 
-from array import array
 from collections.abc import Sequence
 from itertools import accumulate
 
+from builtin_interfaces.msg import Time
+
 from swarm_consensus.core.base.size_limits import SizeLimit
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.core.ros.definitions import definition
+from swarm_consensus.core.ros.same_fields import from_message, to_message
+from swarm_consensus.features.event_log.channel import (
+    AppendRecordsRequest,
+    ReadRecordsRequest,
+    ReadRecordsResponse,
+    RecordKind,
+)
 from swarm_consensus.features.event_log.protocol.records import (
     Channel,
     Missing,
@@ -19,11 +33,14 @@ from swarm_consensus.features.event_log.protocol.records import (
     join_qos,
     split_qos,
 )
-from swarm_consensus.msg import MissingRecords, StreamChannel
+from swarm_consensus.msg import MissingRecords, StreamChannel, StreamState
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
 # As much as a stream keeps by default, and four times the largest record.
 APPEND = SizeLimit(64 << 20, 'bytes of data and keys', 'write the records in several appends')
+
+AnyAppendRequest = AppendRecords.Request | AppendRecordsRequest
+AnyReadResponse = ReadRecords.Response | ReadRecordsResponse
 
 
 def parts_of(data: bytes, sizes: Sequence[int]) -> list[bytes]:
@@ -38,12 +55,12 @@ def parts_of(data: bytes, sizes: Sequence[int]) -> list[bytes]:
     return [data[end - size : end] for end, size in zip(ends, sizes, strict=True)]
 
 
-def append_bytes(request: AppendRecords.Request) -> int:
+def append_bytes(request: AnyAppendRequest) -> int:
     """Return the size of an append as a whole: the data and keys of all its records."""
     return len(request.data) + sum([len(key.encode()) for key in request.keys])
 
 
-def append_from_request(request: AppendRecords.Request) -> RecordAppend:
+def append_from_request(request: AnyAppendRequest) -> RecordAppend:
     """
     Convert an `AppendRecords` request to an append.
 
@@ -51,7 +68,7 @@ def append_from_request(request: AppendRecords.Request) -> RecordAppend:
     """
     if (size := append_bytes(request)) > APPEND.maximum:
         raise ValueError(APPEND.exceeded('the append', size))
-    parts = parts_of(request.data.tobytes(), request.sizes)
+    parts = parts_of(bytes(request.data), request.sizes)
     keys = request.keys or [''] * len(parts)
     if len(keys) != len(parts):
         raise ValueError(f'there are {len(keys)} keys for {len(parts)} records; give one for each')
@@ -76,36 +93,54 @@ def channel_of(topic: str, encoding: str, kind: str, qos: str = '') -> Channel:
         ) from None
 
 
-def fill_read_response(response: ReadRecords.Response, page: StreamPage) -> None:
-    """Write a page into a `ReadRecords` response."""
+def read_to_message(request: ReadRecordsRequest) -> ReadRecords.Request:
+    """Convert a read to the request of the service."""
+    sec, nanosec = divmod(request.time_ns, 1_000_000_000)
+    return to_message(ReadRecords.Request(), request, time=Time(sec=sec, nanosec=nanosec))
+
+
+def read_from_message(message: ReadRecords.Request) -> ReadRecordsRequest:
+    """Convert the request of the service to a read."""
+    return from_message(ReadRecordsRequest, message, time_ns=stamp_to_ns(message.time))
+
+
+def response_from_page(page: StreamPage) -> ReadRecordsResponse:
+    """Return the response that carries a page."""
     records = page.records
     channels = list(dict.fromkeys([record.channel for record in records]))
     places = {channel: place for place, channel in enumerate(channels)}
-    response.next, response.end = page.next, page.end
-    response.offsets = array('Q', [record.offset for record in records])
-    response.times = array('q', [record.time_ns for record in records])
-    response.published = array('q', [record.published_ns for record in records])
-    response.channels = array('H', [places[record.channel] for record in records])
-    response.sizes = array('I', [len(record.data) for record in records])
-    response.data = array('B', b''.join([record.data for record in records]))
-    if any(record.key for record in records):
-        response.keys = [record.key for record in records]
-    response.kinds = [
-        StreamChannel(
-            topic=channel.topic,
-            encoding=channel.encoding,
-            type=channel.schema_name,
-            definition=join_qos(channel).decode(errors='replace'),
-        )
-        for channel in channels
-    ]
-    response.missing = [
-        MissingRecords(reason=int(x.reason), first=x.first, end=x.end, count=x.count)
-        for x in page.missing
-    ]
+    keys = tuple([record.key for record in records])
+    return ReadRecordsResponse(
+        *(Status.DECIDED, '', page.next, page.end),
+        offsets=tuple([record.offset for record in records]),
+        times=tuple([record.time_ns for record in records]),
+        published=tuple([record.published_ns for record in records]),
+        channels=tuple([places[record.channel] for record in records]),
+        sizes=tuple([len(record.data) for record in records]),
+        keys=keys if any(keys) else (),
+        data=b''.join([record.data for record in records]),
+        kinds=tuple(
+            RecordKind(x.topic, x.encoding, x.schema_name, join_qos(x).decode(errors='replace'))
+            for x in channels
+        ),
+        missing=page.missing,
+    )
 
 
-def page_from_response(response: ReadRecords.Response) -> StreamPage:
+def fill_read_response(
+    message: ReadRecords.Response, response: ReadRecordsResponse
+) -> ReadRecords.Response:
+    """Write a response into the message of the service, and return the message."""
+    return to_message(
+        message,
+        response,
+        kinds=[to_message(StreamChannel(), each) for each in response.kinds],
+        missing=[to_message(MissingRecords(), each) for each in response.missing],
+        streams=[to_message(StreamState(), each) for each in response.streams],
+    )
+
+
+def page_from_response(response: AnyReadResponse) -> StreamPage:
     """
     Return the page in a response.
 
@@ -118,7 +153,7 @@ def page_from_response(response: ReadRecords.Response) -> StreamPage:
         )
         for x in response.kinds
     ]
-    parts = parts_of(response.data.tobytes(), response.sizes)
+    parts = parts_of(bytes(response.data), response.sizes)
     keys = response.keys or [''] * len(parts)
     fields = zip(
         *(response.offsets, response.times, response.published, parts, response.channels, keys),

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 import threading
 import time
@@ -22,7 +23,13 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.offered_qos import qos_text
 from swarm_consensus.core.ros.parking import YieldingFuture
+from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.core.runtime.driver import Driver
+from swarm_consensus.features.event_log.channel import (
+    AppendRecordsResponse,
+    ReadRecordsRequest,
+    ReadRecordsResponse,
+)
 from swarm_consensus.features.event_log.messages import (
     EvidenceNotification,
     StepsNotification,
@@ -32,6 +39,11 @@ from swarm_consensus.features.event_log.messages import (
     TrailRequest,
 )
 from swarm_consensus.features.event_log.node.capture import POLL_S, Capture
+from swarm_consensus.features.event_log.node.convert import (
+    AnyAppendRequest,
+    fill_read_response,
+    read_from_message,
+)
 from swarm_consensus.features.event_log.settings import (
     AUDIT,
     EventLogSettings,
@@ -265,33 +277,41 @@ class StreamServices(NodePart):
 
     # -- services ---------------------------------------------------------------------------------
 
+    def append(
+        self, request: AnyAppendRequest, done: Callable[[AppendRecordsResponse], object]
+    ) -> None:
+        """Append records; `done` gets the response in any thread."""
+        if self._is_audited and request.stream == AUDIT:
+            reason = f'only the robot itself writes the stream {AUDIT}'
+            done(AppendRecordsResponse(Status.REFUSED, reason))
+        elif (store := self._begun()) is None:
+            done(AppendRecordsResponse(Status.REFUSED, INACTIVE))
+        else:
+            store.append(request, done)
+
+    def read(
+        self, request: ReadRecordsRequest, done: Callable[[ReadRecordsResponse], object]
+    ) -> None:
+        """Read records; `done` gets the response in any thread."""
+        if (store := self._begun()) is None:
+            done(ReadRecordsResponse(Status.REFUSED, INACTIVE))
+        else:
+            store.read(request, done)
+
     async def on_append(
         self, request: AppendRecords.Request, response: AppendRecords.Response
     ) -> AppendRecords.Response:
         """Serve `append_records`."""
-        if self._is_audited and request.stream == AUDIT:
-            response.status = int(Status.REFUSED)
-            response.reason = f'only the robot itself writes the stream {AUDIT}'
-            return response
-        return await self._answer(response, lambda store, done: store.append(request, done))
+        return to_message(response, await self._response(self.append, request))
 
     async def on_read(
         self, request: ReadRecords.Request, response: ReadRecords.Response
     ) -> ReadRecords.Response:
         """Serve `read_records`."""
-        return await self._answer(response, lambda store, done: store.read(request, done))
+        found = await self._response(self.read, read_from_message(request))
+        return fill_read_response(response, found)
 
-    async def _answer(
-        self, response: Any, ask: Callable[[StreamStore, Callable[[Any], None]], None]
-    ) -> Any:
-        """Send a request to the stream store and return the filled-in response."""
-        store = self._begun()
-        if store is None:
-            response.status, response.reason = int(Status.REFUSED), INACTIVE
-            return response
-        answered: YieldingFuture[Callable[[Any], None]] = YieldingFuture()
-        ask(store, lambda fill: self._requests.in_turn(answered.set_result, fill))
-        fill = await answered
-        assert fill is not None
-        fill(response)
-        return response
+    async def _response(self, serve: Callable[[Any, Any], None], request: object) -> Any:
+        answered: YieldingFuture[Any] = YieldingFuture()
+        serve(request, partial(self._requests.in_turn, answered.set_result))
+        return await answered

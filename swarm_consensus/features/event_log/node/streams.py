@@ -19,6 +19,13 @@ from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.storage.journal import JOURNAL_FORMAT
+from swarm_consensus.features.event_log.channel import (
+    AppendRecordsResponse,
+    ListedStream,
+    ReadRecordsRequest,
+    ReadRecordsResponse,
+    ReadStart,
+)
 from swarm_consensus.features.event_log.messages import (
     EvidenceNotification,
     StepsNotification,
@@ -27,9 +34,10 @@ from swarm_consensus.features.event_log.messages import (
     SwarmSeen,
 )
 from swarm_consensus.features.event_log.node.convert import (
+    AnyAppendRequest,
     append_from_request,
     channel_of,
-    fill_read_response,
+    response_from_page,
 )
 from swarm_consensus.features.event_log.node.player import Player
 from swarm_consensus.features.event_log.node.robot_records import (
@@ -60,8 +68,7 @@ from swarm_consensus.features.event_log.store.worker import (
     StreamReport,
     StreamWorker,
 )
-from swarm_consensus.msg import Decision, MapObject, ObjectMap, StreamState, TaskState
-from swarm_consensus.srv import AppendRecords, ReadRecords
+from swarm_consensus.msg import Decision, MapObject, ObjectMap, TaskState
 
 OBJECTS = Channel('/objects', 'json')
 AUDIT_CHANNEL = Channel('/audit', 'json')
@@ -75,7 +82,6 @@ WAIT_S_MAX = 10.0
 # Timeout for peers to acknowledge that they have persisted an append.
 ACKS_S = 4.0
 
-Fill = Callable[[Any], None]
 # Returns the robots' reports on each object of a map, as further fields of its record.
 Sources = Callable[[], Mapping[str, Mapping[str, Any]]]
 
@@ -306,69 +312,54 @@ class StreamStore:
         record = NewRecord(data, self._channel(topic, kind, qos), published_ns=time_ns)
         return RecordAppend((record,), producer, number)
 
-    def append(self, request: AppendRecords.Request, done: Callable[[Fill], object]) -> None:
-        """Append records, then pass `done` a function that fills in the response."""
+    def append(
+        self, request: AnyAppendRequest, done: Callable[[AppendRecordsResponse], object]
+    ) -> None:
+        """Append records, then pass the response to `done`."""
         try:
             append = append_from_request(request)
         except ValueError as error:
-            done(_refused(str(error)))
+            done(AppendRecordsResponse(Status.REFUSED, str(error)))
             return
 
         def tell(result: Appended | StreamRefusal) -> None:
-            if isinstance(result, StreamRefusal):
-                done(_refused(result.reason, Status.REFUSED if result.certain else Status.UNKNOWN))
-                return
-            offset, repeated = result.offset, result.repeated
-
-            def fill(response: AppendRecords.Response) -> None:
-                response.status = int(Status.DECIDED)
-                response.offset, response.repeated = offset, repeated
-
-            done(fill)
+            if isinstance(result, Appended):
+                done(AppendRecordsResponse(Status.DECIDED, '', result.offset, result.repeated))
+            else:
+                done(AppendRecordsResponse(_status(result), result.reason))
 
         acks = self._acks.get(request.stream, 1)
         self._worker.append(request.stream, append, tell, acks, ACKS_S)
 
-    def read(self, request: ReadRecords.Request, done: Callable[[Fill], object]) -> None:
-        """Read records, then pass `done` a function that fills in the response."""
+    def read(
+        self, request: ReadRecordsRequest, done: Callable[[ReadRecordsResponse], object]
+    ) -> None:
+        """Read records, then pass the response to `done`."""
         if not request.stream:
             self._worker.reports(lambda reports: done(self._listed(reports)))
             return
         begin = _begin(request)
         if begin is None:
-            done(_refused(f'begin is {request.begin}, give one of the constants of ReadRecords'))
+            reason = f'begin is {request.begin}, give one of the constants of ReadRecords'
+            done(ReadRecordsResponse(Status.REFUSED, reason))
             return
 
         def tell(result: StreamPage | StreamRefusal) -> None:
-            if isinstance(result, StreamRefusal):
-                done(_refused(result.reason, Status.REFUSED if result.certain else Status.UNKNOWN))
-                return
-
-            def fill(response: ReadRecords.Response) -> None:
-                response.status = int(Status.DECIDED)
-                fill_read_response(response, result)
-
-            done(fill)
+            if isinstance(result, StreamPage):
+                done(response_from_page(result))
+            else:
+                done(ReadRecordsResponse(_status(result), result.reason))
 
         wait_s = min(request.wait, WAIT_S_MAX) if request.wait > 0 else 0.0
         count = min(request.count_max or COUNT_DEFAULT, COUNT_MAX)
         self._worker.read(request.stream, begin, count, tell, wait_s)
 
-    def _listed(self, reports: Sequence[StreamReport]) -> Fill:
-        def fill(response: ReadRecords.Response) -> None:
-            response.status = int(Status.DECIDED)
-            response.streams = [
-                StreamState(
-                    name=each.name,
-                    start=each.start,
-                    end=each.end,
-                    size=each.size_bytes,
-                    topic=self._captured.get(each.name, ''),
-                )
-                for each in reports
-            ]
-
-        return fill
+    def _listed(self, reports: Sequence[StreamReport]) -> ReadRecordsResponse:
+        streams = [
+            ListedStream(x.name, x.start, x.end, x.size_bytes, self._captured.get(x.name, ''))
+            for x in reports
+        ]
+        return ReadRecordsResponse(Status.DECIDED, '', streams=tuple(streams))
 
 
 def _teller(news: StreamMessageReceived | SwarmSeen) -> Callable[[Copies, int], object]:
@@ -377,22 +368,19 @@ def _teller(news: StreamMessageReceived | SwarmSeen) -> Callable[[Copies, int], 
     return lambda copies, now_ns: copies.receive(news.sender, news.message, now_ns)
 
 
-def _refused(reason: str, status: Status = Status.REFUSED) -> Fill:
-    def fill(response: Any) -> None:
-        response.status, response.reason = int(status), reason
-
-    return fill
+def _status(refusal: StreamRefusal) -> Status:
+    return Status.REFUSED if refusal.certain else Status.UNKNOWN
 
 
-def _begin(request: ReadRecords.Request) -> Callable[[Stream], int] | None:
+def _begin(request: ReadRecordsRequest) -> Callable[[Stream], int] | None:
     """Return a function that finds the start offset, or None if `begin` is invalid."""
-    time_ns = request.time.sec * 1_000_000_000 + request.time.nanosec
-    return {
-        ReadRecords.Request.OLDEST: lambda stream: stream.start,
-        ReadRecords.Request.OFFSET: lambda _: request.offset,
-        ReadRecords.Request.TIME: lambda stream: stream.find(time_ns),
-        ReadRecords.Request.END: lambda stream: stream.end,
-    }.get(request.begin)
+    starts: dict[int, Callable[[Stream], int]] = {
+        ReadStart.OLDEST: lambda stream: stream.start,
+        ReadStart.OFFSET: lambda _: request.offset,
+        ReadStart.TIME: lambda stream: stream.find(request.time_ns),
+        ReadStart.END: lambda stream: stream.end,
+    }
+    return starts.get(request.begin)
 
 
 def _channel(topic: str, kind: type, qos: str) -> Channel:
