@@ -8,6 +8,7 @@ import math
 
 import pytest
 from swarm_testing.client_attributes import attribute_classes
+from swarm_testing.client_paths import PATHS, only_path
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
@@ -31,6 +32,20 @@ def patient_clients() -> Iterator[None]:
                 finite = [name for name in LIMITS if math.isfinite(given.get(name, math.inf))]
                 longer = given | dict.fromkeys(finite, WAIT_S)
                 patch.setattr(method, '__kwdefaults__', longer or None)
+        yield
+
+
+@pytest.fixture(scope='module', params=PATHS)
+def client_path(request: pytest.FixtureRequest) -> str:
+    """Each path of the client. Robots that a module shares depend on it, to start anew."""
+    path: str = request.param
+    return path
+
+
+@pytest.fixture
+def each_path(client_path: str) -> Iterator[None]:
+    """Run a test on the local channel and on the services; test/long_tests.txt has the latter."""
+    with only_path(client_path):
         yield
 
 

@@ -29,6 +29,8 @@ from swarm_consensus.client import (
 )
 from swarm_consensus.msg import Belief
 
+pytestmark = pytest.mark.usefixtures('each_path')
+
 LABELS = ['stop', 'go', 'yield']
 YAML = f"""
 swarm: client_test
@@ -41,7 +43,7 @@ subjects:
 
 
 @pytest.fixture(scope='module')
-def swarm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SwarmProcesses]:
+def swarm(tmp_path_factory: pytest.TempPathFactory, client_path: str) -> Iterator[SwarmProcesses]:
     """Three robots shared by the tests of this module that do not kill them."""
     with shared_swarm(tmp_path_factory.mktemp('swarm'), YAML) as robots:
         yield robots

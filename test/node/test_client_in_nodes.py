@@ -25,6 +25,8 @@ from swarm_consensus.client import (
 from swarm_consensus.core.ros.context import make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 
+pytestmark = pytest.mark.usefixtures('each_path')
+
 YAML = """
 swarm: client_in_nodes_test
 robots: 3
@@ -34,7 +36,7 @@ subjects:
 
 
 @pytest.fixture(scope='module')
-def swarm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SwarmProcesses]:
+def swarm(tmp_path_factory: pytest.TempPathFactory, client_path: str) -> Iterator[SwarmProcesses]:
     """Three robots shared by the tests of this module that do not kill them."""
     with shared_swarm(tmp_path_factory.mktemp('swarm'), YAML) as robots:
         yield robots

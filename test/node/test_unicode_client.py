@@ -29,6 +29,8 @@ from swarm_consensus.client import NoAnswerError, Status, SwarmClient
 from swarm_consensus.client.reference import GROUPS
 from swarm_consensus.features.recall.store.sharing import stored_kind
 
+pytestmark = pytest.mark.usefixtures('each_path')
+
 NEW = object()  # Replaced by a name that no earlier call has used.
 NUMBERS = count()
 Check = Callable[[Any, SimpleNamespace, Any], Awaitable[None]]
@@ -253,7 +255,7 @@ def test_no_method_with_a_text_argument_is_left_out():
 
 
 @pytest.fixture(scope='module')
-def robot(tmp_path_factory):
+def robot(tmp_path_factory, client_path):
     with unicode_robot(tmp_path_factory.mktemp('unicode')) as process:
         yield process
 

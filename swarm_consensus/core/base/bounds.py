@@ -9,6 +9,8 @@ reads them.
 
 from __future__ import annotations
 
+from typing import Annotated
+
 from swarm_consensus.core.base.values import value
 
 # Size of a command, excluding its value: names, ids and voters.
@@ -47,3 +49,4 @@ class Kinds:
 
 SIGNED = Bounds(minimum=-(2**63), maximum=2**63 - 1)
 UNSIGNED_64 = Bounds(minimum=0, maximum=2**64 - 1)
+Uint32 = Annotated[int, Bounds(maximum=2**32 - 1)]

@@ -25,6 +25,9 @@ class ChannelEndpoint(Generic[RequestT, ResponseT]):
     :param service: name of the service, relative to the robot's namespace.
     :param check: raises ValueError for every request that the service would refuse before it
         reaches the runtime, or that ROS could not carry.
+    :param stamped: whether `response` is made of the runtime's output and the ROS time in ns.
+    :param movable: False keeps a request on the service when a channel opens, because a second
+        copy would get another response.
     """
 
     def __init__(
@@ -33,11 +36,16 @@ class ChannelEndpoint(Generic[RequestT, ResponseT]):
         request: type[RequestT],
         response: type[ResponseT],
         check: Callable[[RequestT], object] = lambda _: None,
+        *,
+        stamped: bool = False,
+        movable: bool = True,
     ) -> None:
         self.service = service
         self.number = endpoint_number(service)
         self.request = request
         self.response = response
+        self.stamped = stamped
+        self.movable = movable
         self._check = check
 
     @cached_property

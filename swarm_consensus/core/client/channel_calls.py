@@ -140,6 +140,9 @@ class ChannelCall(Call[T]):
     def resend(self, robot: RobotChannel) -> Step | None:
         """Send the request again, after the path to a robot has changed."""
         assert self._deadline is not None
+        if self._pending and not self._routes.endpoint.movable:
+            self._value = None
+            return None
         try:
             return self._send_to(robot, max(0.001, self._deadline - GRACE_S - time.monotonic()))
         except Exception as error:  # noqa: BLE001 -- handed to the caller of this request

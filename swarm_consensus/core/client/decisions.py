@@ -11,19 +11,21 @@ from rclpy.task import Future
 from swarm_consensus.action import Decide
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.size_limits import VALUE
+from swarm_consensus.core.channel.decisions import PROPOSE, READ
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
-from swarm_consensus.core.client.given import carried, octets
+from swarm_consensus.core.client.given import as_bytes, carried, octets
 from swarm_consensus.core.client.in_force import InForce, Reader, watch_chosen
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
-from swarm_consensus.core.client.twins import Twin, awaited, iterated
+from swarm_consensus.core.client.twins import Twin, asked, awaited, iterated
 from swarm_consensus.core.client.values import (
     Decision,
     Progress,
     Reading,
     decision_from,
     reading_from,
+    reading_of,
     with_stamp,
 )
 from swarm_consensus.core.client.watches import (
@@ -32,6 +34,7 @@ from swarm_consensus.core.client.watches import (
     WatchIterator,
     as_subscription,
 )
+from swarm_consensus.core.decisions.messages import DecisionReadRequest, ProposeRequest
 from swarm_consensus.core.decisions.types import ANY_REVISION, Level, Status, no_answer
 from swarm_consensus.core.ros.convert import status_from_message
 from swarm_consensus.core.ros.same_fields import from_message
@@ -126,15 +129,20 @@ class DecisionMethods(ClientMethods):
             generates a new id. After UNKNOWN, retry with the same id.
         :returns: the `Decision`; if REFUSED, the current decision with the reason.
         """
-        return self._connection.ask(
+        request_id = self._connection.request_id(request_id)
+        return self._connection.request(
+            PROPOSE,
             Propose,
-            'propose',
-            Propose.Request(
+            value=lambda timeout_ns: ProposeRequest(
+                0, subject, choice, as_bytes(value), expected_revision, request_id, timeout_ns
+            ),
+            result=lambda stamped: with_stamp(stamped.response.decision, stamped.stamp_ns),
+            message=lambda: Propose.Request(
                 subject=subject,
                 choice=choice,
                 value=octets(value),
                 expected_revision=expected_revision,
-                request_id=self._connection.request_id(request_id),
+                request_id=request_id,
             ),
             measure=_measure_proposal,
             convert=lambda response: decision_from(response.decision),
@@ -190,7 +198,7 @@ class DecisionMethods(ClientMethods):
         """
         if not subject:
             raise ValueError('the subject is empty; read_log() reads all subjects')
-        return self._read(Read.Request(subject=subject, linearizable=linearizable), timeout)
+        return self._read(subject, 1, 1000, linearizable, timeout)
 
     def read_log(
         self,
@@ -207,17 +215,24 @@ class DecisionMethods(ClientMethods):
             1.
         :returns: the `Reading`.
         """
-        request = Read.Request(
-            from_index=from_index, count_max=count_max, linearizable=linearizable
-        )
-        return self._read(request, timeout)
+        return self._read('', from_index, count_max, linearizable, timeout)
 
-    def _read(self, request: Read.Request, timeout: float) -> PollingFuture[Reading]:
-        subject = request.subject
-        return self._connection.ask(
+    def _read(
+        self, subject: str, from_index: int, count_max: int, linearizable: bool, timeout: float
+    ) -> PollingFuture[Reading]:
+        return self._connection.request(
+            READ,
             Read,
-            'read',
-            request,
+            value=lambda timeout_ns: DecisionReadRequest(
+                0, subject, from_index, count_max, linearizable, timeout_ns
+            ),
+            result=lambda stamped: reading_of(subject, stamped),
+            message=lambda: Read.Request(
+                subject=subject,
+                from_index=from_index,
+                count_max=count_max,
+                linearizable=linearizable,
+            ),
             convert=lambda response: reading_from(subject, response),
             otherwise=lambda why: Reading(subject, Status.UNKNOWN, why, 0, '', ()),
             timeout=timeout,
@@ -323,10 +338,10 @@ class DecisionMethods(ClientMethods):
 class AsyncioDecisionMethods(Twin):
     """`DecisionMethods` for asyncio programs."""
 
-    propose = awaited(DecisionMethods.propose)
+    propose = asked(DecisionMethods.propose)
     decide = awaited(DecisionMethods.decide)
-    read = awaited(DecisionMethods.read)
-    read_log = awaited(DecisionMethods.read_log)
+    read = asked(DecisionMethods.read)
+    read_log = asked(DecisionMethods.read_log)
     status = awaited(DecisionMethods.status)
     decisions = iterated(DecisionMethods.decisions)
     statuses = iterated(DecisionMethods.statuses)

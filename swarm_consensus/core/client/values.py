@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import fields
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.channel.decisions import StampedReading
 from swarm_consensus.core.client.answers import Answer
 from swarm_consensus.core.client.errors import NoAnswerError
 from swarm_consensus.core.decisions import types
@@ -103,6 +104,12 @@ def reading_from(subject: str, response: Read.Response) -> Reading:
     """
     decisions = tuple(map(decision_from, response.decisions))
     return from_message(Reading, response, subject=subject, decisions=decisions)
+
+
+def reading_of(subject: str, stamped: StampedReading) -> Reading:
+    """Convert a response of the local channel to a `Reading`."""
+    decisions = tuple([with_stamp(each, stamped.stamp_ns) for each in stamped.response.decisions])
+    return from_message(Reading, stamped.response, subject=subject, decisions=decisions)
 
 
 @value

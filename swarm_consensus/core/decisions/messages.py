@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
+from swarm_consensus.core.base.bounds import SIGNED, Uint32
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.subjects import RoundView
 from swarm_consensus.core.decisions.types import Decision, Status
@@ -57,7 +60,7 @@ class ProposeRequest(FeatureInput):
     subject: str
     choice: str
     value: bytes
-    expected_revision: int
+    expected_revision: Annotated[int, SIGNED]
     request_id: str
     timeout_ns: int
 
@@ -69,7 +72,7 @@ class DecisionReadRequest(FeatureInput):
     key: int
     subject: str
     from_index: int
-    count_max: int
+    count_max: Uint32
     linearizable: bool
     timeout_ns: int
 

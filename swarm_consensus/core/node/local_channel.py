@@ -99,7 +99,10 @@ class LocalChannel:
         """Queue a response of the runtime; return False if its request came from elsewhere."""
         found, server = self._waiting.pop(response.key, None), self._server
         if found is not None and server is not None:
-            self._respond(server, *found, response)
+            endpoint, call = found
+            if endpoint.stamped:
+                response = endpoint.response(response, self._node.get_clock().now().nanoseconds)
+            self._respond(server, endpoint, call, response)
         return found is not None
 
     def flush(self) -> None:
@@ -130,7 +133,9 @@ class LocalChannel:
             return
         key = next(self._keys)
         self._waiting[key] = endpoint, call
-        put(replace(request, key=key, timeout_ns=min(request.timeout_ns, _TIMEOUT_NS_MAX)))
+        if getattr(request, 'timeout_ns', 0) > _TIMEOUT_NS_MAX:
+            request = replace(request, timeout_ns=_TIMEOUT_NS_MAX)
+        put(replace(request, key=key))
 
     def _load(self, number: int) -> _Served | None:
         if number in self._declared:

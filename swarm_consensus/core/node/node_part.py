@@ -166,8 +166,8 @@ class NodePart:
         Also take the requests of a service from the local channel; call it in the constructor.
 
         :param endpoint: 'module:NAME' of its `ChannelEndpoint`, imported at the first call.
-        :param handler: None passes each request to the runtime. It must then have the fields `key`
-            and `timeout_ns`, and no part may take its response in `deliver`.
+        :param handler: None passes each request to the runtime. It must then have the field `key`,
+            and no part may take its response in `deliver`.
         """
         self._channel_services[service] = endpoint, handler
 

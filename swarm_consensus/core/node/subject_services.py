@@ -45,6 +45,8 @@ class SubjectServices(NodePart):
         )
         self._serve(Propose, 'propose', self._on_propose)
         self._serve(Read, 'read', self._on_read)
+        self._serve_on_channel('propose', 'swarm_consensus.core.channel.decisions:PROPOSE')
+        self._serve_on_channel('read', 'swarm_consensus.core.channel.decisions:READ')
         action = ActionServer(
             self._node,
             Decide,

@@ -10,7 +10,7 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import Annotated
 
-from swarm_consensus.core.base.bounds import SIGNED, Bounds
+from swarm_consensus.core.base.bounds import SIGNED, Bounds, Uint32
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.channel.endpoint import ChannelEndpoint, check_no_nul
 from swarm_consensus.core.channel.wire import REQUEST_BYTES_MAX
@@ -22,7 +22,6 @@ from swarm_consensus.features.event_log.protocol.records import (
 )
 
 _Key = Annotated[str, Bounds(length_max=KEY_BYTES_MAX)]
-_Uint32 = Annotated[int, Bounds(maximum=2**32 - 1)]
 
 
 @value
@@ -31,7 +30,7 @@ class AppendRecordsRequest:
 
     stream: str
     data: Annotated[bytes, Bounds(length_max=REQUEST_BYTES_MAX)]
-    sizes: tuple[_Uint32, ...]
+    sizes: tuple[Uint32, ...]
     keys: tuple[_Key, ...]
     topic: str
     encoding: str
@@ -68,7 +67,7 @@ class ReadRecordsRequest:
     offset: int = 0
     # The seconds of a ROS time have 32 bits.
     time_ns: Annotated[int, Bounds(maximum=2**31 * 10**9 - 1)] = 0
-    count_max: _Uint32 = 0
+    count_max: Uint32 = 0
     wait: float = 0.0
 
 
@@ -115,13 +114,13 @@ class ReadRecordsResponse:
 
 def _check_append(request: AppendRecordsRequest) -> None:
     check_no_nul(request.stream, request.topic, request.encoding, request.type, request.producer)
-    for key in request.keys:
-        check_no_nul(key)
-        if len(key.encode()) > KEY_BYTES_MAX:
-            raise ValueError(f'a key has more than {KEY_BYTES_MAX} bytes')
+    check_no_nul(*request.keys)
+    if any(len(key.encode()) > KEY_BYTES_MAX for key in request.keys):
+        raise ValueError(f'a key has more than {KEY_BYTES_MAX} bytes')
 
 
+# A second copy of an append is reported as `repeated`.
 APPEND_RECORDS = ChannelEndpoint(
-    'append_records', AppendRecordsRequest, AppendRecordsResponse, _check_append
+    'append_records', AppendRecordsRequest, AppendRecordsResponse, _check_append, movable=False
 )
 READ_RECORDS = ChannelEndpoint('read_records', ReadRecordsRequest, ReadRecordsResponse)

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
+from swarm_consensus.core.base.bounds import Kinds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
@@ -16,6 +19,7 @@ from swarm_consensus.features.missions.protocol.operations import (
 )
 
 UserOperation = BeginMission | Signal | CancelMission | ForgetMission
+_OPERATIONS = Kinds(((1, BeginMission), (2, Signal), (3, CancelMission), (4, ForgetMission)))
 
 
 @value
@@ -23,7 +27,7 @@ class MissionRequest(FeatureInput):
     """Local request to start, signal, cancel or forget a mission."""
 
     key: int
-    operation: UserOperation
+    operation: Annotated[UserOperation, _OPERATIONS]
     request_id: str
     timeout_ns: int
 

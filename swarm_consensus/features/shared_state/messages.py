@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.bounds import Uint32
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
@@ -34,7 +35,7 @@ class SharedReadRequest(FeatureInput):
     name: str
     prefix: str = ''
     after: str = ''
-    count_max: int = 1
+    count_max: Uint32 = 1
 
 
 @value

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
+from swarm_consensus.core.base.bounds import Kinds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
@@ -15,6 +18,8 @@ from swarm_consensus.features.tasks.protocol.operations import (
     TaskResult,
 )
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
+
+_OPERATIONS = Kinds(((1, AddTask), (2, AddTaskWithData), (3, CancelTask)))
 
 
 @value
@@ -59,7 +64,7 @@ class TaskRequest(FeatureInput):
     """Local request to add or cancel a task."""
 
     key: int
-    operation: AddTask | AddTaskWithData | CancelTask
+    operation: Annotated[AddTask | AddTaskWithData | CancelTask, _OPERATIONS]
     request_id: str
     timeout_ns: int
 

@@ -24,6 +24,7 @@ from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited, iterated, played
 from swarm_consensus.core.client.watches import WatchIterator
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.features.missions.channel import CHANGE_MISSION
 from swarm_consensus.features.missions.client.pages import MissionPages
 from swarm_consensus.features.missions.client.values import (
     MissionAnswer,
@@ -32,11 +33,14 @@ from swarm_consensus.features.missions.client.values import (
     MissionReport,
     MissionRun,
     change_from,
+    change_of,
     follows,
     list_from,
     report_from,
     run_from,
 )
+from swarm_consensus.features.missions.messages import MissionRequest
+from swarm_consensus.features.missions.node.convert import operation_from_request
 from swarm_consensus.features.missions.protocol import bounds
 from swarm_consensus.features.missions.protocol.operations import MissionResultStatus
 from swarm_consensus.msg import MissionState
@@ -176,16 +180,18 @@ class MissionMethods(ClientMethods):
     def _change_mission(
         self, operation: int, mission: str, name: str, payload: str, timeout: float, request_id: str
     ) -> PollingFuture[MissionChange]:
-        return self._connection.ask(
+        request_id = self._connection.request_id(request_id)
+        request = ChangeMission.Request(
+            operation=operation, mission=mission, name=name, payload=payload, request_id=request_id
+        )
+        return self._connection.request(
+            CHANGE_MISSION,
             ChangeMission,
-            'change_mission',
-            ChangeMission.Request(
-                operation=operation,
-                mission=mission,
-                name=name,
-                payload=payload,
-                request_id=self._connection.request_id(request_id),
+            value=lambda timeout_ns: MissionRequest(
+                0, operation_from_request(request), request_id, timeout_ns
             ),
+            result=change_of,
+            message=lambda: request,
             measure=_measure_mission_change,
             convert=change_from,
             otherwise=lambda why: MissionChange(Status.UNKNOWN, f'{why}; it may yet be done'),

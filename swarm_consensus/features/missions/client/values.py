@@ -9,6 +9,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.same_fields import from_message
+from swarm_consensus.features.missions.messages import MissionResponse
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.missions.protocol.operations import MissionResultStatus
 from swarm_consensus.msg import MissionState
@@ -132,6 +133,14 @@ def change_from(response: ChangeMission.Response) -> MissionChange:
     """Convert a `ChangeMission` response to a `MissionChange`."""
     result = MissionResultStatus(response.result) if response.result else None
     return MissionChange(Status(response.status), response.reason, response.index, result)
+
+
+def change_of(response: MissionResponse) -> MissionChange:
+    """Convert a response of the local channel to a `MissionChange`."""
+    result = response.result
+    if result is None:
+        return MissionChange(response.status, response.reason, 0, None)
+    return MissionChange(response.status, response.reason, result.index, result.status)
 
 
 def follows(new: MissionReport, old: MissionReport) -> bool:

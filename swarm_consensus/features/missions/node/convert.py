@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-import json
 
 from swarm_consensus.core.ros.same_fields import to_message
+from swarm_consensus.features.missions.channel import check_json
 from swarm_consensus.features.missions.engine.texts import describe
 from swarm_consensus.features.missions.messages import (
     MissionResponse,
@@ -32,10 +32,7 @@ def payload(text: str, what: str) -> bytes:
     """
     if not text:
         return b'null'
-    try:
-        json.loads(text)
-    except ValueError as error:
-        raise ValueError(f'{what} is no JSON: {error}') from None
+    check_json(text, what)
     return text.encode()
 
 

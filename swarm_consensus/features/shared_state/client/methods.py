@@ -7,13 +7,15 @@ from collections.abc import Callable, Iterator
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.core.base.size_limits import VALUE, SizeLimit
-from swarm_consensus.core.client.given import carried, octets
+from swarm_consensus.core.client.given import as_bytes, carried, octets
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
-from swarm_consensus.core.client.twins import Twin, awaited, iterated
+from swarm_consensus.core.client.twins import Twin, asked, awaited, iterated
 from swarm_consensus.core.client.watches import Watch, WatchIterator
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.ros.same_fields import to_message
+from swarm_consensus.features.shared_state.channel import SHARED_CHANGE, SHARED_READ
 from swarm_consensus.features.shared_state.client.values import (
     SharedEvent,
     SharedEventFilter,
@@ -22,7 +24,9 @@ from swarm_consensus.features.shared_state.client.values import (
     outcome_from,
     reading_from,
 )
+from swarm_consensus.features.shared_state.messages import SharedReadRequest, SharedRequest
 from swarm_consensus.features.shared_state.protocol import kinds
+from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
 from swarm_consensus.msg import SharedEvent as SharedEventMessage
 from swarm_consensus.srv import SharedChange, SharedRead
 
@@ -58,31 +62,31 @@ class SharedState(ClientMethods):
         :returns: the `SharedOutcome`.
         :raises ValueError: the key contains a NUL character.
         """
-        return self._change(SharedChange.Request.PUT, key, value, 0, timeout, request_id)
+        return self._change(Action.PUT, key, value, 0, timeout, request_id)
 
     def assign(
         self, key: str, value: bytes | str, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[SharedOutcome]:
         """Set a multi-value register, which keeps all concurrent values; see `put`."""
-        return self._change(SharedChange.Request.ASSIGN, key, value, 0, timeout, request_id)
+        return self._change(Action.ASSIGN, key, value, 0, timeout, request_id)
 
     def add(
         self, key: str, element: bytes | str, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[SharedOutcome]:
         """Add an element to an add-wins set; see `put`."""
-        return self._change(SharedChange.Request.ADD, key, element, 0, timeout, request_id)
+        return self._change(Action.ADD, key, element, 0, timeout, request_id)
 
     def discard(
         self, key: str, element: bytes | str, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[SharedOutcome]:
         """Remove an element from an add-wins set; a concurrent addition wins."""
-        return self._change(SharedChange.Request.DISCARD, key, element, 0, timeout, request_id)
+        return self._change(Action.DISCARD, key, element, 0, timeout, request_id)
 
     def grow(
         self, key: str, element: bytes | str, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[SharedOutcome]:
         """Add an element to a grow-only set; see `put`."""
-        return self._change(SharedChange.Request.GROW, key, element, 0, timeout, request_id)
+        return self._change(Action.GROW, key, element, 0, timeout, request_id)
 
     def increment(
         self, key: str, amount: int = 1, *, timeout: float = 2.0, request_id: str = ''
@@ -93,7 +97,7 @@ class SharedState(ClientMethods):
         :param request_id: the increment is applied once per id, even if it is retried on another
             robot.
         """
-        return self._change(SharedChange.Request.INCREMENT, key, b'', amount, timeout, request_id)
+        return self._change(Action.INCREMENT, key, b'', amount, timeout, request_id)
 
     def remove(
         self, key: str, *, timeout: float = 2.0, request_id: str = ''
@@ -101,26 +105,30 @@ class SharedState(ClientMethods):
         """
         Remove a key, or all keys known to this robot under a prefix that ends with '/'.
         """
-        return self._change(SharedChange.Request.REMOVE, key, b'', 0, timeout, request_id)
+        return self._change(Action.REMOVE, key, b'', 0, timeout, request_id)
 
     def _change(
         self,
-        operation: int,
+        action: Action,
         key: str,
         value: bytes | str,
         amount: int,
         timeout: float,
         request_id: str,
     ) -> PollingFuture[SharedOutcome]:
-        return self._connection.ask(
+        change = SharedOperation(action, carried(key), as_bytes(value), amount)
+        request_id = self._connection.request_id(request_id)
+        return self._connection.request(
+            SHARED_CHANGE,
             SharedChange,
-            'shared_change',
-            SharedChange.Request(
-                operation=operation,
-                key=carried(key),
-                value=octets(value),
+            value=lambda timeout_ns: SharedRequest(0, change, timeout_ns, request_id),
+            result=outcome_from,
+            message=lambda: SharedChange.Request(
+                operation=int(action),
+                key=key,
+                value=octets(change.content),
                 amount=amount,
-                request_id=self._connection.request_id(request_id),
+                request_id=request_id,
             ),
             measure=_measure_change,
             convert=outcome_from,
@@ -143,7 +151,7 @@ class SharedState(ClientMethods):
         """
         if not key:
             raise ValueError('the key is empty; list() reads all keys')
-        return self._read(SharedRead.Request(key=carried(key), count_max=1), timeout)
+        return self._read(SharedReadRequest(0, carried(key)), timeout)
 
     def list(
         self, prefix: str = '', *, after: str = '', count_max: int = 1000, timeout: float = 2.0
@@ -155,15 +163,16 @@ class SharedState(ClientMethods):
         :param count_max: maximum number of keys per page; a page is also limited to 1 MB of values.
         """
         return self._read(
-            SharedRead.Request(prefix=carried(prefix), after=carried(after), count_max=count_max),
-            timeout,
+            SharedReadRequest(0, '', carried(prefix), carried(after), count_max), timeout
         )
 
-    def _read(self, request: SharedRead.Request, timeout: float) -> PollingFuture[SharedReading]:
-        return self._connection.ask(
+    def _read(self, request: SharedReadRequest, timeout: float) -> PollingFuture[SharedReading]:
+        return self._connection.request(
+            SHARED_READ,
             SharedRead,
-            'shared_read',
-            request,
+            value=lambda _: request,
+            result=lambda found: SharedReading(Status.DECIDED, '', found.items, found.more),
+            message=lambda: to_message(SharedRead.Request(), request, key=request.name),
             convert=reading_from,
             otherwise=lambda why: SharedReading(Status.UNKNOWN, why),
             timeout=timeout,
@@ -222,8 +231,8 @@ class AsyncioSharedState(Twin):
     grow = awaited(SharedState.grow)
     increment = awaited(SharedState.increment)
     remove = awaited(SharedState.remove)
-    get = awaited(SharedState.get)
-    list = awaited(SharedState.list)
+    get = asked(SharedState.get)
+    list = asked(SharedState.list)
     changes = iterated(SharedState.changes)
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.features.shared_state.messages import SharedResponse
 from swarm_consensus.features.shared_state.node.convert import item_from_message
 from swarm_consensus.features.shared_state.protocol.kinds import SharedKind
 from swarm_consensus.features.shared_state.protocol.operations import SharedItem
@@ -30,7 +31,7 @@ class SharedOutcome(Outcome):
     found: bool = True
 
 
-def outcome_from(response: SharedChange.Response) -> SharedOutcome:
+def outcome_from(response: SharedChange.Response | SharedResponse) -> SharedOutcome:
     """
     Convert a `SharedChange` response to a `SharedOutcome`.
 

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from enum import IntEnum
+from typing import Annotated
 
+from swarm_consensus.core.base.bounds import SIGNED
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.shared_state.protocol.kinds import SharedKind
 
@@ -32,7 +34,7 @@ class SharedOperation:
     action: Action
     key: str
     content: bytes = b''
-    amount: int = 0
+    amount: Annotated[int, SIGNED] = 0
 
 
 @value
@@ -48,7 +50,7 @@ class SharedItem:
     key: str
     kind: SharedKind
     values: tuple[bytes, ...] = ()
-    count: int = 0
+    count: Annotated[int, SIGNED] = 0
 
     @property
     def size(self) -> int:

@@ -10,6 +10,7 @@ from rcl_interfaces.srv import GetParameters
 
 from swarm_consensus.core.base.size_limits import VALUE
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.channel.endpoint import ChannelEndpoint
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.client.follow import followed
 from swarm_consensus.core.client.given import carried, octets
@@ -27,7 +28,9 @@ from swarm_consensus.core.client.watches import WatchIterator
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.message_fields import fit
 from swarm_consensus.core.ros.same_fields import from_message
-from swarm_consensus.features.keyvalue.client.values import KeyRange, key_range_from
+from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
+from swarm_consensus.features.keyvalue.client.values import KeyRange
+from swarm_consensus.features.tasks.channel import ADD_TASK, ADD_TASK_WITH_DATA, CANCEL_TASK
 from swarm_consensus.features.tasks.client.worker import (
     AssignedTask,
     Handler,
@@ -35,19 +38,25 @@ from swarm_consensus.features.tasks.client.worker import (
     TaskWorker,
     WorkerCalls,
 )
-from swarm_consensus.features.tasks.node.convert import pause_to_message, worker_from_message
+from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse
+from swarm_consensus.features.tasks.node.convert import (
+    operation_from_request,
+    pause_to_message,
+    worker_from_message,
+)
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX
 from swarm_consensus.features.tasks.protocol.operations import (
     REASON_CHARACTERS_MAX,
     REASONS,
     REASONS_WITH_DATA,
+    AddTaskAtObject,
     TaskResultStatus,
 )
 from swarm_consensus.features.tasks.protocol.record import TaskStatus, data_key
 from swarm_consensus.msg import Task as TaskMessage
 from swarm_consensus.msg import TaskOrder, WorkerState
 from swarm_consensus.msg import TaskState as TaskStateMessage
-from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, Range, ReportTask
+from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, ReportTask
 
 # Matches the number of orders that consensus_node keeps.
 ORDERS_DEPTH = 20
@@ -187,9 +196,9 @@ class Tasks(ClientMethods):
                 attempts_max=attempts_max,
                 request_id=request_id,
             )
-            return self._ask(AddTaskWithData, 'add_task_with_data', with_data, timeout)
+            return self._ask(AddTaskWithData, ADD_TASK_WITH_DATA, with_data, timeout)
         request = AddTask.Request(task=message, attempts_max=attempts_max, request_id=request_id)
-        return self._ask(AddTask, 'add_task', request, timeout)
+        return self._ask(AddTask, ADD_TASK, request, timeout)
 
     def data(
         self, task: str, *, linearizable: bool = True, timeout: float = 2.0
@@ -201,14 +210,8 @@ class Tasks(ClientMethods):
             robot's local state.
         :returns: the `KeyRange`; its `value` is None if the task has no data or has ended.
         """
-        return self._connection.ask(
-            Range,
-            'range',
-            Range.Request(key=data_key(carried(task)), linearizable=linearizable),
-            convert=key_range_from,
-            otherwise=lambda why: KeyRange(Status.UNKNOWN, why),
-            timeout=timeout,
-        )
+        keys = KeyValueMethods(self._connection)
+        return keys.get(data_key(carried(task)), linearizable=linearizable, timeout=timeout)
 
     def cancel(
         self, task: str, why: str = '', *, timeout: float = 2.0, request_id: str = ''
@@ -221,21 +224,29 @@ class Tasks(ClientMethods):
         request = CancelTask.Request(
             task=carried(task), why=carried(why), request_id=self._connection.request_id(request_id)
         )
-        return self._ask(CancelTask, 'cancel_task', request, timeout)
+        return self._ask(CancelTask, CANCEL_TASK, request, timeout)
 
     def _ask(
         self,
         kind: type,
-        name: str,
+        endpoint: ChannelEndpoint[TaskRequest, TaskResponse],
         request: AddTask.Request | AddTaskWithData.Request | CancelTask.Request,
         timeout: float,
     ) -> PollingFuture[TaskOutcome]:
-        return self._connection.ask(
+        def task_request(timeout_ns: int) -> TaskRequest:
+            operation = operation_from_request(request)
+            if isinstance(operation, AddTaskAtObject):
+                raise ValueError('only the service checks that the robot has a map of objects')
+            return TaskRequest(0, operation, request.request_id, timeout_ns)
+
+        return self._connection.request(
+            endpoint,
             kind,
-            name,
-            request,
+            value=task_request,
+            result=lambda x: _outcome(x.status, x.reason, x.result.index if x.result else 0),
+            message=lambda: request,
             measure=_MEASURES[kind],
-            convert=_outcome_from,
+            convert=lambda x: _outcome(Status(x.status), x.reason, x.index),
             otherwise=lambda why: TaskOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
         )
@@ -432,13 +443,12 @@ class AsyncioTasks(Twin):
     _report = awaited(Tasks._report)
 
 
-def _outcome_from(response: AddTask.Response | CancelTask.Response) -> TaskOutcome:
-    status = Status(response.status)
-    # The response carries the result only as a reason string.
-    result = _RESULTS.get(response.reason)
+def _outcome(status: Status, reason: str, index: int) -> TaskOutcome:
+    # The service carries the result only as a reason string.
+    result = _RESULTS.get(reason)
     if status is Status.DECIDED:
         result = TaskResultStatus.DONE
-    return TaskOutcome(status, response.reason, response.index, result)
+    return TaskOutcome(status, reason, index, result)
 
 
 _RESULTS = {

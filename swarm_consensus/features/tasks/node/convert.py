@@ -6,6 +6,7 @@ import math
 
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.tasks.messages import TaskEnded, TaskRenewal, TaskStop
+from swarm_consensus.features.tasks.protocol import operations
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import ATTEMPTS_MAX, AddTask, ReportKind
@@ -13,7 +14,11 @@ from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.msg import Task as TaskMessage
 from swarm_consensus.msg import TaskOrder, TaskState, WorkerState
 from swarm_consensus.srv import AddTask as AddTaskService
-from swarm_consensus.srv import AddTaskWithData, ReportTask
+from swarm_consensus.srv import AddTaskWithData, CancelTask, ReportTask
+
+TaskChange = (
+    AddTask | operations.AddTaskWithData | operations.AddTaskAtObject | operations.CancelTask
+)
 
 _KINDS = {
     ReportTask.Request.DONE: ReportKind.DONE,
@@ -23,6 +28,28 @@ _KINDS = {
 
 # Marks a pause in WorkerState.capabilities, since a new field would change the released type.
 PAUSED = 'swarm_consensus/paused'
+
+
+def operation_from_request(
+    request: AddTaskService.Request | AddTaskWithData.Request | CancelTask.Request,
+) -> TaskChange:
+    """
+    Convert a request that adds or cancels a task to its operation.
+
+    :raises ValueError: the request is invalid; the message explains the fix.
+    """
+    if isinstance(request, CancelTask.Request):
+        if (length := len(request.why)) > operations.REASON_CHARACTERS_MAX:
+            raise ValueError(
+                f'why has {length} characters, at most {operations.REASON_CHARACTERS_MAX}'
+            )
+        return operations.CancelTask(request.task, request.why)
+    add = add_from_request(request)
+    if not isinstance(request, AddTaskWithData.Request):
+        return add
+    if request.object:
+        return operations.AddTaskAtObject(add, request.object, bytes(request.data))
+    return operations.AddTaskWithData(add, bytes(request.data))
 
 
 def add_from_request(request: AddTaskService.Request | AddTaskWithData.Request) -> AddTask:

@@ -32,13 +32,7 @@ from swarm_consensus.features.tasks.messages import (
 )
 from swarm_consensus.features.tasks.node import convert as task_convert
 from swarm_consensus.features.tasks.node.departure import DepartureDeadline
-from swarm_consensus.features.tasks.protocol.operations import (
-    REASON_CHARACTERS_MAX,
-    AddTaskAtObject,
-    Operation,
-)
-from swarm_consensus.features.tasks.protocol.operations import AddTaskWithData as AddWithData
-from swarm_consensus.features.tasks.protocol.operations import CancelTask as CancelOperation
+from swarm_consensus.features.tasks.protocol.operations import AddTaskAtObject
 from swarm_consensus.features.tasks.settings import TaskSettings
 from swarm_consensus.msg import WorkerState
 from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, ReportTask
@@ -116,42 +110,21 @@ class TaskServices(NodePart):
         for record in self._positions:
             record(None if worker is None else (message.x, message.y, message.z))
 
-    async def on_add(
-        self, request: AddTask.Request | AddTaskWithData.Request, response: Any
+    async def on_change(
+        self, request: AddTask.Request | AddTaskWithData.Request | CancelTask.Request, response: Any
     ) -> Any:
-        """Serve `add_task` and `add_task_with_data`."""
-        operation: Operation | AddWithData | AddTaskAtObject
+        """Serve `add_task`, `add_task_with_data` and `cancel_task`."""
         try:
-            operation = task_convert.add_from_request(request)
+            operation = task_convert.operation_from_request(request)
         except ValueError as error:
             return _fill(response, TaskResponse(0, Status.REFUSED, str(error)))
-        if isinstance(request, AddTaskWithData.Request):
-            if not request.object:
-                operation = AddWithData(operation, bytes(request.data))
-            elif not self._has_objects:
-                return _fill(response, TaskResponse(0, Status.REFUSED, NO_MAP))
-            else:
-                operation = AddTaskAtObject(operation, request.object, bytes(request.data))
-        return _fill(response, await self._do(operation, request.timeout, request.request_id))
-
-    async def on_cancel(
-        self, request: CancelTask.Request, response: CancelTask.Response
-    ) -> CancelTask.Response:
-        """Serve `cancel_task`."""
-        if len(request.why) > REASON_CHARACTERS_MAX:
-            reason = f'why has {len(request.why)} characters, at most {REASON_CHARACTERS_MAX}'
-            return _fill(response, TaskResponse(0, Status.REFUSED, reason))
-        operation = CancelOperation(request.task, request.why)
-        return _fill(response, await self._do(operation, request.timeout, request.request_id))
-
-    async def _do(
-        self, operation: Operation | AddWithData | AddTaskAtObject, timeout: float, request_id: str
-    ) -> TaskResponse:
-        timeout_ns = duration_ns(timeout)
         at_object = isinstance(operation, AddTaskAtObject)
-        request: Any = TaskAtObjectRequest if at_object else TaskRequest
-        answer = await self._ask(lambda key: request(key, operation, request_id, timeout_ns))
-        return answer or TaskResponse(0, Status.REFUSED, INACTIVE)
+        if at_object and not self._has_objects:
+            return _fill(response, TaskResponse(0, Status.REFUSED, NO_MAP))
+        kind: Any = TaskAtObjectRequest if at_object else TaskRequest
+        timeout_ns = duration_ns(request.timeout)
+        answer = await self._ask(lambda key: kind(key, operation, request.request_id, timeout_ns))
+        return _fill(response, answer or TaskResponse(0, Status.REFUSED, INACTIVE))
 
     async def on_list(
         self, request: ListTasks.Request, response: ListTasks.Response

@@ -6,12 +6,15 @@ import asyncio
 import io
 import sys
 
+import pytest
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.client import KeyEventKind, ResultStatus, Status, SwarmClient
 from swarm_consensus.srv import KeyValue
+
+pytestmark = pytest.mark.usefixtures('each_path')
 
 PUT, DELETED, EXPIRED = KeyEventKind.PUT, KeyEventKind.DELETED, KeyEventKind.EXPIRED
 

@@ -18,6 +18,8 @@ from swarm_consensus.client import (
     SwarmClient,
 )
 
+pytestmark = pytest.mark.usefixtures('each_path')
+
 
 @pytest.fixture
 def swarm(processes):

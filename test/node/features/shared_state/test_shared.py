@@ -19,6 +19,8 @@ from swarm_consensus.cli.main import main
 from swarm_consensus.client import SharedEvent, SharedItem, SharedKind, Status, SwarmClient
 from swarm_consensus.srv import SharedChange
 
+pytestmark = pytest.mark.usefixtures('each_path')
+
 CUT_S = 20.0
 # Time limit after the heal, including rediscovery by the bridge, DDS and the swarm.
 AGREE_S = 2.0

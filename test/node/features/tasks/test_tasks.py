@@ -21,6 +21,8 @@ from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.msg import TaskOrder, WorkerState
 from swarm_consensus.srv import ReportTask
 
+pytestmark = pytest.mark.usefixtures('each_path')
+
 RELIABLE = QoSProfile(depth=20, reliability=ReliabilityPolicy.RELIABLE)
 
 
