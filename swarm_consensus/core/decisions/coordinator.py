@@ -25,13 +25,14 @@ from swarm_consensus.core.decisions.electorate import (
     carried,
 )
 from swarm_consensus.core.decisions.policy import Policies, Policy
-from swarm_consensus.core.decisions.subjects import EvidenceResult, Fused, RoundView, Subjects
+from swarm_consensus.core.decisions.subjects import EvidenceResult, Fused, Subjects
 from swarm_consensus.core.decisions.types import (
     Command,
     Decision,
     Gossip,
     Level,
     RobotEvidence,
+    RoundView,
     Status,
     Verdict,
     Vote,

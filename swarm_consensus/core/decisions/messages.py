@@ -6,8 +6,7 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import SIGNED, Uint32
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.subjects import RoundView
-from swarm_consensus.core.decisions.types import Decision, Status
+from swarm_consensus.core.decisions.types import Decision, RoundView, Status
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
 
 

@@ -19,7 +19,14 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.absences import Absences
 from swarm_consensus.core.decisions.fusion import LOG_RATIO_MIN, Floats, fading, fuse, spread
 from swarm_consensus.core.decisions.policy import Policies, Policy
-from swarm_consensus.core.decisions.types import Gossip, Level, RobotEvidence, Status, Verdict
+from swarm_consensus.core.decisions.types import (
+    Gossip,
+    Level,
+    RobotEvidence,
+    RoundView,
+    Status,
+    Verdict,
+)
 
 WEIGHT_MAX = 1_000.0
 # Decaying evidence is fused again after at most this fraction of its half-life.
@@ -83,15 +90,6 @@ class Fused:
     oldest_ns: int
     spread: float
     doubt: str = ''
-
-
-@value
-class RoundView:
-    """Current fusion result of an open subject, whether or not it meets the policy."""
-
-    robots: tuple[str, ...]
-    leading: str
-    confidence: float
 
 
 class Subjects:

@@ -156,6 +156,15 @@ def no_answer(subject: str, level: Level, status: Status, reason: str) -> Decisi
 
 
 @value
+class RoundView:
+    """Current fusion result of an open subject, whether or not it meets the policy."""
+
+    robots: tuple[str, ...]
+    leading: str
+    confidence: float
+
+
+@value
 class Vote:
     """
     The evidence of one robot in a decision.

@@ -19,8 +19,7 @@ from swarm_consensus.core.decisions.messages import (
     DecisionReadRequest,
     DecisionReadResponse,
 )
-from swarm_consensus.core.decisions.subjects import RoundView
-from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
+from swarm_consensus.core.decisions.types import Decision, Level, RoundView, Status, no_answer
 from swarm_consensus.core.runtime.events import Output
 
 REQUESTS_MAX = 4096

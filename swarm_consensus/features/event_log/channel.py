@@ -72,7 +72,7 @@ class ReadRecordsRequest:
 
 
 @value
-class RecordKind:
+class ListedChannel:
     """The topic and type of records; see msg/StreamChannel.msg."""
 
     topic: str
@@ -107,7 +107,7 @@ class ReadRecordsResponse:
     sizes: tuple[int, ...] = ()
     keys: tuple[str, ...] = ()
     data: bytes = b''
-    kinds: tuple[RecordKind, ...] = ()
+    kinds: tuple[ListedChannel, ...] = ()
     missing: tuple[Missing, ...] = ()
     streams: tuple[ListedStream, ...] = ()
 

@@ -29,8 +29,8 @@ from swarm_consensus.core.decisions.messages import (
 )
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.rule_names import MIDDLES, is_entry_point
-from swarm_consensus.core.decisions.subjects import EvidenceResult, RoundView
-from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
+from swarm_consensus.core.decisions.subjects import EvidenceResult
+from swarm_consensus.core.decisions.types import Decision, Level, RoundView, Status, no_answer
 from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.transport.errors import MalformedError

@@ -18,9 +18,9 @@ from swarm_consensus.core.ros.definitions import definition
 from swarm_consensus.core.ros.same_fields import from_message, to_message
 from swarm_consensus.features.event_log.channel import (
     AppendRecordsRequest,
+    ListedChannel,
     ReadRecordsRequest,
     ReadRecordsResponse,
-    RecordKind,
 )
 from swarm_consensus.features.event_log.protocol.records import (
     Channel,
@@ -120,7 +120,7 @@ def response_from_page(page: StreamPage) -> ReadRecordsResponse:
         keys=keys if any(keys) else (),
         data=b''.join([record.data for record in records]),
         kinds=tuple(
-            RecordKind(x.topic, x.encoding, x.schema_name, join_qos(x).decode(errors='replace'))
+            ListedChannel(x.topic, x.encoding, x.schema_name, join_qos(x).decode(errors='replace'))
             for x in channels
         ),
         missing=page.missing,

@@ -24,7 +24,7 @@ from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited, iterated, played
 from swarm_consensus.core.client.watches import WatchIterator
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.features.missions.channel import CHANGE_MISSION
+from swarm_consensus.features.missions.channel import CHANGE_MISSION, operation_from_request
 from swarm_consensus.features.missions.client.pages import MissionPages
 from swarm_consensus.features.missions.client.values import (
     MissionAnswer,
@@ -40,7 +40,6 @@ from swarm_consensus.features.missions.client.values import (
     run_from,
 )
 from swarm_consensus.features.missions.messages import MissionRequest
-from swarm_consensus.features.missions.node.convert import operation_from_request
 from swarm_consensus.features.missions.protocol import bounds
 from swarm_consensus.features.missions.protocol.operations import MissionResultStatus
 from swarm_consensus.msg import MissionState

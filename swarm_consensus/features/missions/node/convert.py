@@ -5,52 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarm_consensus.core.ros.same_fields import to_message
-from swarm_consensus.features.missions.channel import check_json
 from swarm_consensus.features.missions.engine.texts import describe
 from swarm_consensus.features.missions.messages import (
     MissionResponse,
     MissionsResponse,
     MissionView,
-    UserOperation,
 )
 from swarm_consensus.features.missions.protocol.events import Recorded
-from swarm_consensus.features.missions.protocol.operations import (
-    BeginMission,
-    CancelMission,
-    ForgetMission,
-    Signal,
-)
 from swarm_consensus.msg import MissionEvent, MissionState
 from swarm_consensus.srv import ChangeMission, ListMissions
-
-
-def payload(text: str, what: str) -> bytes:
-    """
-    Validate JSON text and encode it as a mission payload; '' becomes null.
-
-    :raises ValueError: the text is not valid JSON.
-    """
-    if not text:
-        return b'null'
-    check_json(text, what)
-    return text.encode()
-
-
-def operation_from_request(request: ChangeMission.Request) -> UserOperation:
-    """
-    Convert a `ChangeMission` request to an operation.
-
-    :raises ValueError: the operation is unknown or the payload is not valid JSON.
-    """
-    if request.operation == request.BEGIN:
-        return BeginMission(request.mission, request.name, payload(request.payload, 'the input'))
-    if request.operation == request.SIGNAL:
-        return Signal(request.mission, request.name, payload(request.payload, 'the payload'))
-    if request.operation == request.CANCEL:
-        return CancelMission(request.mission, request.payload)
-    if request.operation == request.FORGET:
-        return ForgetMission(request.mission)
-    raise ValueError(f'operation {request.operation} is none: BEGIN, SIGNAL, CANCEL or FORGET')
 
 
 def fill_change_response(response: ChangeMission.Response, answer: MissionResponse) -> None:

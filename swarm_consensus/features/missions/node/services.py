@@ -23,6 +23,7 @@ from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.core.runtime.driver import Driver
+from swarm_consensus.features.missions.channel import operation_from_request, payload
 from swarm_consensus.features.missions.engine.registry import Registry, RegistryError, named_entry
 from swarm_consensus.features.missions.messages import (
     ActivityJob,
@@ -168,7 +169,7 @@ class MissionServices(NodePart):
     ) -> ChangeMission.Response:
         """Serve `change_mission`."""
         try:
-            operation = convert.operation_from_request(request)
+            operation = operation_from_request(request)
         except ValueError as error:
             answer = MissionResponse(0, Status.REFUSED, str(error))
         else:
@@ -185,7 +186,7 @@ class MissionServices(NodePart):
     ) -> QueryMission.Response:
         """Serve `query_mission`."""
         try:
-            argument = convert.payload(request.argument, 'the argument')
+            argument = payload(request.argument, 'the argument')
         except ValueError as error:
             answer = MissionQueryResponse(0, b'', str(error))
         else:
@@ -255,7 +256,7 @@ class MissionServices(NodePart):
         if reason := await self._node.refusal():
             return _not_begun(goal, Status.REFUSED, reason)
         try:
-            data = convert.payload(request.input, 'the input')
+            data = payload(request.input, 'the input')
         except ValueError as error:
             return _not_begun(goal, Status.REFUSED, str(error))
         if not await self._is_running(request.mission):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from swarm_consensus import msg, srv
+from swarm_consensus.features.missions.channel import operation_from_request
 from swarm_consensus.features.missions.engine.texts import describe
 from swarm_consensus.features.missions.messages import MissionsResponse, MissionView
 from swarm_consensus.features.missions.node import convert
@@ -32,15 +33,15 @@ def test_each_operation_is_read() -> None:
         (request.FORGET, ForgetMission('m')),
     ):
         request.operation = number
-        assert convert.operation_from_request(request) == expected
+        assert operation_from_request(request) == expected
     request.operation, request.payload = request.BEGIN, ''
-    assert convert.operation_from_request(request) == BeginMission('m', 'n', b'null')
+    assert operation_from_request(request) == BeginMission('m', 'n', b'null')
     request.payload = '{'
     with pytest.raises(ValueError, match='the input is no JSON'):
-        convert.operation_from_request(request)
+        operation_from_request(request)
     request.operation = 9
     with pytest.raises(ValueError, match='operation 9 is none'):
-        convert.operation_from_request(request)
+        operation_from_request(request)
 
 
 def test_a_mission_and_its_history_are_told() -> None:
