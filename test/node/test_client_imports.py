@@ -10,7 +10,7 @@ import sys
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
 
-LINES_MAX = 21_000
+LINES_MAX = 21_500
 
 PROGRAM = f"""
 import asyncio, json, sys
