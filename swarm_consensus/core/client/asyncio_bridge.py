@@ -12,6 +12,7 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Sequence
+from functools import partial
 import logging
 import threading
 from typing import Any, Generic, TypeVar
@@ -107,9 +108,9 @@ class Bridge:
 
         :param start: takes the client and returns the call's future.
         :param service: identifies the service if the call always uses the same one; once it has
-            answered, later calls start in the event loop.
+            answered, `client_for` lets later calls start in the event loop.
         """
-        waiter, cancel = self._begin(start, service)
+        waiter, cancel = self._begin(start)
         try:
             answer = await waiter
         except asyncio.CancelledError:
@@ -121,9 +122,28 @@ class Bridge:
             self._known.add(service)
         return answer
 
+    def client_for(self, service: object) -> Any:
+        """Return the client if a call of this service may start in the event loop, or else None."""
+        return self._running().client if service in self._known else None
+
+    async def result_of(self, call: PollingFuture[T]) -> T:
+        """Return the result of a call that was started in the event loop."""
+        thread, returns = self._thread, self._returns
+        assert thread is not None and returns is not None
+        waiter: asyncio.Future[T] = asyncio.get_running_loop().create_future()
+        call.add_done_callback(partial(returns.put, waiter))
+        self._waiters.add(waiter)
+        try:
+            return await waiter
+        except asyncio.CancelledError:
+            thread.run(partial(_cancel, call), lambda _: None)
+            raise
+        finally:
+            self._waiters.discard(waiter)
+
     def spawn(self, start: Callable[[Any], PollingFuture[T]]) -> asyncio.Future[T]:
         """Like `ask`, but start immediately, even if the event loop blocks afterwards."""
-        waiter, cancel = self._begin(start, None)
+        waiter, cancel = self._begin(start)
 
         def ended(_: object) -> None:
             self._waiters.discard(waiter)
@@ -134,7 +154,7 @@ class Bridge:
         return waiter
 
     def _begin(
-        self, start: Callable[[Any], PollingFuture[T]], service: object
+        self, start: Callable[[Any], PollingFuture[T]]
     ) -> tuple[asyncio.Future[T], Callable[[], None]]:
         """Start a call; return the future of its result, and a function that cancels it."""
         thread, returns = self._running(), self._returns
@@ -146,13 +166,7 @@ class Bridge:
         def begin(client: Any) -> None:
             call = start(client)
             begun.append(call)
-            call.add_done_callback(ended)
-
-        def ended(call: PollingFuture[T]) -> None:
-            if not call.cancelled():
-                # Retrieve the exception so rclpy does not log it; the caller may be gone.
-                call.exception()
-                returns.put(waiter, call)
+            call.add_done_callback(partial(returns.put, waiter))
 
         def failed(error: Exception) -> None:
             _in_loop(loop, _refuse, waiter, error)
@@ -161,10 +175,7 @@ class Bridge:
             for call in begun:
                 call.cancel()
 
-        if service in self._known:
-            begin(thread.client)
-        else:
-            thread.run(begin, failed)
+        thread.run(begin, failed)
         self._waiters.add(waiter)
         return waiter, lambda: thread.run(give_up, lambda _: None)
 
@@ -223,6 +234,10 @@ class _Returns:
         self._woken = False
 
     def put(self, waiter: asyncio.Future[T], call: PollingFuture[T]) -> None:
+        if call.cancelled():
+            return
+        # Retrieve the exception so rclpy does not log it; the caller may be gone.
+        call.exception()
         if threading.get_ident() == self._thread:
             _settle(waiter, call)
             return
@@ -377,6 +392,10 @@ def _settle(waiter: asyncio.Future[T], call: PollingFuture[T]) -> None:
         waiter.set_exception(error)
     else:
         waiter.set_result(call.result())
+
+
+def _cancel(call: PollingFuture[Any], _client: object) -> None:
+    call.cancel()
 
 
 def _refuse(waiter: asyncio.Future[T], error: Exception) -> None:

@@ -43,7 +43,10 @@ class Call(ABC, Generic[T]):
     :param timeout: time to wait for the response once the robot is found, s.
     :param discovery_timeout: time to wait for the robot to be found, s.
     :param missing: returns the error for a robot that was not found.
+    :ivar idle_until: time.monotonic() before which `advance` has nothing to do, if that is known.
     """
+
+    idle_until = 0.0
 
     def __init__(
         self, timeout: float, discovery_timeout: float, missing: Callable[[], RobotNotFoundError]

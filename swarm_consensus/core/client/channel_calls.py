@@ -122,6 +122,8 @@ class ChannelCall(Call[T]):
         return self._first_payload is not None or self._routes.is_ready(self._routes.choose(0))
 
     def send(self, left: float) -> None:
+        assert self._deadline is not None
+        self.idle_until = min(self._resend_at, self._deadline)
         routes = self._routes
         with routes.channels.lock:
             if self.ended:

@@ -20,7 +20,8 @@ def carried(text: str) -> str:
     :raises ValueError: the key would not arrive intact: ROS truncates strings at NUL and encodes
         them as UTF-8.
     """
-    check_text(text)
+    if not (type(text) is str and text.isascii() and '\0' not in text):
+        check_text(text)
     return text
 
 

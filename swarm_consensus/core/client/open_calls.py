@@ -69,7 +69,7 @@ class OpenCalls:
         self._before_tick = before_tick
         self._node = node
         self._lock = threading.RLock()
-        self._open: dict[Call[Any], None] = {}
+        self._open: dict[PollingFuture[Any], Call[Any]] = {}
         self._ticking = False
         self._closed = False
         # Use the steady clock, so that deadlines expire even when simulated time is paused.
@@ -94,13 +94,13 @@ class OpenCalls:
         """
         with self._lock:
             self.check_open()
-            self._open[call] = None
+            self._open[call.future] = call
             if not self._ticking:
                 # Resetting the timer costs a wake-up, so do it only once for consecutive calls.
                 self._ticking = True
                 self._timer.reset()
         call.future.node = self._node
-        call.future.add_done_callback(lambda _: self._ended(call))
+        call.future.add_done_callback(self._ended)
         call.attempt(call.advance, time.monotonic())
         return call.future
 
@@ -113,7 +113,7 @@ class OpenCalls:
             if self._closed:
                 # An executor may still run a timer that has just been destroyed.
                 return
-            calls = tuple(self._open)
+            calls = tuple(self._open.values())
             if not calls:
                 # Cancel the timer only here: if an executor finds it cancelled between the wait and
                 # the call, the callback group is blocked forever.
@@ -122,13 +122,15 @@ class OpenCalls:
         self._before_tick()
         now = time.monotonic()
         for call in calls:
-            call.attempt(call.advance, now)
+            if now >= call.idle_until:
+                call.attempt(call.advance, now)
 
-    def _ended(self, call: Call[Any]) -> None:
+    def _ended(self, future: PollingFuture[Any]) -> None:
         with self._lock:
-            self._open.pop(call, None)
+            call = self._open.pop(future, None)
         # If the caller cancelled, the pending requests have not been dropped yet.
-        call.drop()
+        if call is not None and future.cancelled():
+            call.drop()
 
     def close(self) -> None:
         """Fail all pending calls with ClientClosedError."""
@@ -136,7 +138,7 @@ class OpenCalls:
             if self._closed:
                 return
             self._closed = True
-            calls = tuple(self._open)
+            calls = tuple(self._open.values())
         for call in calls:
             call.fail(ClientClosedError('the client was closed before an answer came'))
             # Retrieve the exception so rclpy does not log it; the call may never be awaited.

@@ -12,7 +12,7 @@ The asyncio twins of methods: derived from the method that is written for rclpy,
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable, Coroutine
-from functools import update_wrapper
+from functools import partial, update_wrapper
 import inspect
 from typing import Any, Concatenate, ParamSpec, TypeVar, get_args
 
@@ -80,10 +80,15 @@ def asked(
 ) -> Callable[Concatenate[Twin, P], Coroutine[Any, Any, T]]:
     """Return the twin of a method that always calls the same service; see `awaited`."""
 
+    def start(self: Twin, arguments: Any, options: Any, client: Any) -> PollingFuture[T]:
+        return method(self._origin(client), *arguments, **options)
+
     async def twin(self: Twin, /, *arguments: P.args, **options: P.kwargs) -> T:
-        return await self._bridge.ask(
-            lambda client: method(self._origin(client), *arguments, **options), method
-        )
+        bridge = self._bridge
+        client = bridge.client_for(method)
+        if client is None:
+            return await bridge.ask(partial(start, self, arguments, options), method)
+        return await bridge.result_of(method(self._origin(client), *arguments, **options))
 
     _describe(twin, method, lambda value: value)
     return twin

@@ -2,29 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import Any
+from collections.abc import Callable, Iterable, Mapping
 
 from rclpy.callback_groups import CallbackGroup
 
-from swarm_consensus.core.base.bounds import COMMAND_OVERHEAD_BYTES
-from swarm_consensus.core.base.reasons import TOO_LARGE
-from swarm_consensus.core.base.size_limits import VALUE, SizeLimit
-from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.client.given import as_bytes, carried, octets
-from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
+from swarm_consensus.core.client.given import as_bytes, carried
 from swarm_consensus.core.client.loops import Job
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, asked, iterated, unchanged
 from swarm_consensus.core.client.watches import Watch, WatchIterator, as_subscription
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.features.keyvalue.channel import (
-    KEY_VALUE,
-    RANGE,
-    TRANSACTION,
-    key_bounds,
-    ttl_ms,
+from swarm_consensus.features.keyvalue.channel import RANGE, key_bounds
+from swarm_consensus.features.keyvalue.client.changes import (
+    AtomicChange,
+    KeyRequest,
+    LeaseGrant,
+    SingleChange,
+    measure_change,
 )
 from swarm_consensus.features.keyvalue.client.locks import HANG_TIMEOUT_S, Election, Lock, Renewal
 from swarm_consensus.features.keyvalue.client.values import (
@@ -32,38 +27,21 @@ from swarm_consensus.features.keyvalue.client.values import (
     KeyEvent,
     KeyEventFilter,
     KeyRange,
-    key_change_from,
-    key_change_of,
     key_range_from,
     key_range_of,
 )
-from swarm_consensus.features.keyvalue.messages import (
-    KeyValueRequest,
-    RangeRequest,
-    TransactionRequest,
-)
+from swarm_consensus.features.keyvalue.messages import RangeRequest
 from swarm_consensus.features.keyvalue.protocol.operations import (
     ANY,
-    KEY_CHARACTERS_MAX,
     Check,
     Delete,
     Expected,
-    Grant,
     KeepAlive,
-    Operation,
     Put,
     Revoke,
 )
-from swarm_consensus.features.keyvalue.protocol.operations import Transaction as KeyTransaction
 from swarm_consensus.msg import KeyEvent as KeyEventMessage
-from swarm_consensus.msg import KeyOperation
-from swarm_consensus.srv import KeyValue, Range, Transaction
-
-_CHANGE = SizeLimit(
-    VALUE.maximum + COMMAND_OVERHEAD_BYTES,
-    'bytes of keys and values',
-    described=f'about {COMMAND_OVERHEAD_BYTES:,} more than {VALUE.described}',
-)
+from swarm_consensus.srv import Range
 
 # Matches the number of changes that consensus_node keeps for late subscribers by default.
 KEY_EVENTS_DEPTH = 1000
@@ -108,7 +86,7 @@ class KeyValueMethods(ClientMethods):
         """
         key, expected = carried(key), _expected(expected_version, expected_index, expected_value)
         put = Put(key, as_bytes(value), lease, expected)
-        return self._change_keys(lambda: put, lambda: _key_request(put), timeout, request_id)
+        return self._change(SingleChange(put, self._connection.request_id(request_id)), timeout)
 
     def delete(
         self,
@@ -122,7 +100,7 @@ class KeyValueMethods(ClientMethods):
     ) -> PollingFuture[KeyChange]:
         """Delete a key, if it is as expected; the parameters are those of `put`."""
         delete = Delete(carried(key), _expected(expected_version, expected_index, expected_value))
-        return self._change_keys(lambda: delete, lambda: _key_request(delete), timeout, request_id)
+        return self._change(SingleChange(delete, self._connection.request_id(request_id)), timeout)
 
     def grant(
         self, ttl: float, *, lease: int = 0, timeout: float = 2.0, request_id: str = ''
@@ -134,34 +112,22 @@ class KeyValueMethods(ClientMethods):
         :param lease: lease id; 0 allocates a new one.
         :returns: the `KeyChange`.
         """
-        return self._change_keys(
-            lambda: Grant(ttl_ms(ttl), lease),
-            lambda: KeyValue.Request(operation=KeyValue.Request.GRANT, ttl=ttl, lease=lease),
-            timeout,
-            request_id,
-        )
+        request = LeaseGrant(ttl, lease, self._connection.request_id(request_id))
+        return self._change(request, timeout)
 
     def keep_alive(
         self, lease: int, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[KeyChange]:
         """Renew a lease for its full `ttl`; see `grant`."""
-        return self._change_keys(
-            lambda: KeepAlive(lease),
-            lambda: KeyValue.Request(operation=KeyValue.Request.KEEP_ALIVE, lease=lease),
-            timeout,
-            request_id,
-        )
+        request = SingleChange(KeepAlive(lease), self._connection.request_id(request_id))
+        return self._change(request, timeout)
 
     def revoke(
         self, lease: int, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[KeyChange]:
         """Revoke a lease and delete its keys; see `grant`."""
-        return self._change_keys(
-            lambda: Revoke(lease),
-            lambda: KeyValue.Request(operation=KeyValue.Request.REVOKE, lease=lease),
-            timeout,
-            request_id,
-        )
+        request = SingleChange(Revoke(lease), self._connection.request_id(request_id))
+        return self._change(request, timeout)
 
     def transaction(
         self,
@@ -200,47 +166,18 @@ class KeyValueMethods(ClientMethods):
             changes.setdefault(key, Check(key, expected(key)))
         for key in changes:
             carried(key)
-        operations = KeyTransaction(tuple(changes.values()))
-        request_id = self._connection.request_id(request_id)
+        request = AtomicChange(tuple(changes.values()), self._connection.request_id(request_id))
+        return self._change(request, timeout)
 
-        def message() -> Transaction.Request:
-            filled = [_filled(KeyOperation(), each) for each in operations.operations]
-            return Transaction.Request(operations=filled, request_id=request_id)
-
+    def _change(self, request: KeyRequest, timeout: float) -> PollingFuture[KeyChange]:
         return self._connection.request(
-            TRANSACTION,
-            Transaction,
-            value=lambda timeout_ns: TransactionRequest(0, operations, request_id, timeout_ns),
-            result=lambda response: _with_size(key_change_of(response), message),
-            message=message,
-            convert=lambda response: _with_size(key_change_from(response), message),
-            measure=_measure_operations,
-            otherwise=_unknown_change,
-            timeout=timeout,
-        )
-
-    def _change_keys(
-        self,
-        operation: Callable[[], Operation],
-        request: Callable[[], KeyValue.Request],
-        timeout: float,
-        request_id: str,
-    ) -> PollingFuture[KeyChange]:
-        request_id = self._connection.request_id(request_id)
-
-        def message() -> KeyValue.Request:
-            made = request()
-            made.request_id = request_id
-            return made
-
-        return self._connection.request(
-            KEY_VALUE,
-            KeyValue,
-            value=lambda timeout_ns: KeyValueRequest(0, operation(), request_id, timeout_ns),
-            result=lambda response: _with_size(key_change_of(response), message),
-            message=message,
-            convert=lambda response: _with_size(key_change_from(response), message),
-            measure=_measure_operations,
+            request.endpoint,
+            request.service,
+            value=request.value,
+            result=request.result,
+            message=request.message,
+            convert=request.convert,
+            measure=measure_change,
             otherwise=_unknown_change,
             timeout=timeout,
         )
@@ -437,49 +374,5 @@ def _expected(version: int, index: int, value: bytes | str | None) -> Expected:
     return Expected(version, index, None if value is None else as_bytes(value))
 
 
-def _key_request(operation: Put | Delete) -> KeyValue.Request:
-    return _filled(KeyValue.Request(), operation)
-
-
-def _filled(message: Any, operation: Put | Delete | Check) -> Any:
-    """Write an operation into a `KeyValue` request or a `KeyOperation`, which share fields."""
-    expected = operation.expected
-    message.operation = getattr(message, type(operation).__name__.upper())
-    message.key = operation.key
-    message.expected_version, message.expected_index = expected.version, expected.modified_index
-    if expected.value is not None:
-        message.expect_value, message.expected_value = True, octets(expected.value)
-    if isinstance(operation, Put):
-        message.value, message.lease = octets(operation.value), operation.lease
-    return message
-
-
 def _unknown_change(why: str) -> KeyChange:
     return KeyChange(Status.UNKNOWN, f'{why}; it may yet be done')
-
-
-def _with_size(change: KeyChange, message: Callable[[], Any]) -> KeyChange:
-    """Add the size and the limit if a robot reports only that a change of keys is too large."""
-    if change.reason != TOO_LARGE:
-        return change
-    what, size, limit = _measure_total(_operations(message()))
-    return replace(change, reason=limit.exceeded(what, size))
-
-
-def _operations(request: Any) -> Sequence[Any]:
-    """Return the operations of a transaction; a `KeyValue` request is a single one."""
-    return getattr(request, 'operations', [request])
-
-
-def _measure_operations(request: Any) -> Iterator[Measure]:
-    operations = _operations(request)
-    for each in operations:
-        yield measure_text('the key', each.key, KEY_CHARACTERS_MAX)
-        yield 'the value', len(each.value), VALUE
-    yield _measure_total(operations)
-    yield measure_request_id(request)
-
-
-def _measure_total(operations: Sequence[Any]) -> Measure:
-    sizes = [len(x.key.encode()) + len(x.value) + len(x.expected_value) for x in operations]
-    return 'the change', sum(sizes), _CHANGE
