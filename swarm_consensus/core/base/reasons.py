@@ -2,6 +2,7 @@
 
 TOO_LARGE = 'the value is too large'
 INACTIVE = 'the node is not active'
+INTERRUPTED = 'the node was deactivated before it answered'
 EXPIRED = (
     'the session of the request id has expired, or its outcome was given up: whether it was '
     'applied before is not known; now it was not'

@@ -17,6 +17,7 @@ from rclpy.client import Client
 from rclpy.task import Future
 
 from swarm_consensus.core.base.calls import CallStatus, duration_ns
+from swarm_consensus.core.base.reasons import INACTIVE, INTERRUPTED
 from swarm_consensus.core.channel.endpoint import ChannelEndpoint
 from swarm_consensus.core.client.calls import GRACE_S, Call
 from swarm_consensus.core.client.channels import Channels, RobotChannel, Step
@@ -105,6 +106,7 @@ class ChannelCall(Call[T]):
         self.in_loop = get_ident() == routes.channels.loop_thread
         self._make: Callable[[float], Any] | None = None
         self._first_payload: bytes | None = None
+        self._was_on_channel = False
         self._robots: list[RobotChannel] = []
         self._pending: list[tuple[Client, Future]] = []
 
@@ -158,6 +160,7 @@ class ChannelCall(Call[T]):
             assert robot.socket is not None
             gather = len(robot.calls) > 1 and get_ident() == routes.channels.loop_thread
             robot.socket.send(self._number, routes.endpoint.number, payload, gather=gather)
+            self._was_on_channel = True
             return None
         return self._send_to_service(robot, left)
 
@@ -196,7 +199,13 @@ class ChannelCall(Call[T]):
             step()
 
     def _answered(self, pending: Future) -> None:
-        self.finish(lambda: self._convert(pending.result()))
+        self.finish(lambda: self._converted(pending.result()))
+
+    def _converted(self, response: Any) -> T:
+        if self._was_on_channel and _reason(response) == INACTIVE:
+            # This refuses only the repetition. The robot may have executed the first request.
+            return self._otherwise(INTERRUPTED)
+        return self._convert(response)
 
     def unanswered(self) -> T:
         return self._otherwise(self._routes.unanswered(self._timeout))
@@ -210,3 +219,7 @@ class ChannelCall(Call[T]):
                 # Skip answered requests: rclpy has removed them and would scan all the others.
                 if not pending.done():
                     client.remove_pending_request(pending)
+
+
+def _reason(response: Any) -> str:
+    return str(getattr(getattr(response, 'decision', response), 'reason', ''))

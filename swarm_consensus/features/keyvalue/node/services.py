@@ -11,7 +11,7 @@ from collections.abc import Callable
 from typing import Any, ClassVar
 
 from swarm_consensus.core.base.calls import duration_ns
-from swarm_consensus.core.base.reasons import INACTIVE
+from swarm_consensus.core.base.reasons import INACTIVE, INTERRUPTED
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.runtime.driver import Driver
@@ -79,11 +79,13 @@ class KeyValueServices(NodePart):
             operation = operation_of(request)
         except ValueError as error:
             return KeyValueResponse(0, Status.REFUSED, str(error))
+        if self._driver is None:
+            return KeyValueResponse(0, Status.REFUSED, INACTIVE)
         timeout_ns = duration_ns(request.timeout)
         answer: KeyValueResponse | None = await self._ask(
             lambda key: kind(key, operation, request.request_id, timeout_ns), at_once=True
         )
-        return answer or KeyValueResponse(0, Status.REFUSED, INACTIVE)
+        return answer or KeyValueResponse(0, Status.UNKNOWN, f'{INTERRUPTED}; it may yet be done')
 
     async def _on_change(
         self, request: KeyValue.Request, response: KeyValue.Response

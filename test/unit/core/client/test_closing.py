@@ -13,6 +13,7 @@ from swarm_consensus.client import ClientClosedError, RobotNotFoundError, Shared
 from swarm_consensus.core.client import asyncio_bridge
 from swarm_consensus.core.client.asyncio_bridge import Bridge
 from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.client.twins import Twin, asked, awaited
 from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 
@@ -89,16 +90,23 @@ def test_what_was_answered_before_is_asked_in_the_event_loop_itself(
         answer.set_result('yes')
         return answer
 
+    def ask_another(client: SwarmClient) -> PollingFuture[str]:
+        return ask(client)
+
+    class Client(Twin):
+        a, b, any = asked(ask), asked(ask_another), awaited(ask)
+
     async def main() -> None:
         bridge = Bridge('asking', [], lambda node: SwarmClient(node, robot='robot_1'))
         await bridge.open()
-        for service in ('a', 'a', 'b', None, None):
-            assert await bridge.ask(ask, service) == 'yes'
+        client = Client(bridge, lambda client: client)
+        for method in (client.a, client.a, client.b, client.any, client.any):
+            assert await method() == 'yes'
         own = threading.get_ident()
         assert [each == own for each in threads] == [False, True, False, False, False]
         await bridge.close()
         with pytest.raises(ClientClosedError):
-            await bridge.ask(ask, 'a')
+            await client.a()
 
     asyncio.run(main())
 

@@ -1,0 +1,163 @@
+"""The robot's socket of the local channel, with clients that do not follow the rules."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from queue import SimpleQueue
+from random import Random
+import socket
+import time
+from typing import Any
+
+import pytest
+from swarm_testing.bare_channel import BareChannel
+from swarm_testing.patience import WAIT_S
+from swarm_testing.seeds import seeds
+
+from swarm_consensus.core.base.calls import HELD_BYTES_MAX, CallStatus
+from swarm_consensus.core.channel.server import CLIENTS_MAX, OPEN_CALLS_MAX, ChannelServer
+from swarm_consensus.core.channel.wire import (
+    HEADER,
+    REQUEST_BYTES_MAX,
+    SECRET_BYTES,
+    CallReader,
+    ChannelOffer,
+)
+from swarm_consensus.core.node.local_channel import is_offered
+from swarm_consensus.core.transport.errors import MalformedError
+
+ECHO, HOLD = 1, 2
+
+
+class Served:
+    """A server that echoes the calls of one endpoint, and holds those of another."""
+
+    def __init__(self, stack: ExitStack) -> None:
+        self.held: SimpleQueue[Any] = SimpleQueue()
+        self.warnings: list[str] = []
+        self.errors: list[Exception] = []
+        self.server = ChannelServer({}, self._handle, self.warnings.append, self.errors.append)
+        self._stack = stack
+        self.server.start()
+        stack.callback(self.server.close)
+
+    def _handle(self, call: Any, endpoint: int, payload: bytes) -> None:
+        if endpoint == HOLD:
+            self.held.put(call)
+        else:
+            self.respond(call, payload)
+
+    def respond(self, call: Any, payload: bytes) -> None:
+        self.server.respond(call, CallStatus.OK, payload)
+        self.server.flush()
+
+    def connect(self, secret: bytes | None = None) -> BareChannel:
+        return self._stack.enter_context(BareChannel(self.server.offer, secret))
+
+
+@pytest.fixture
+def served() -> Iterator[Served]:
+    with ExitStack() as stack:
+        yield (it := Served(stack))
+    assert it.errors == []
+
+
+def wait_for(condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + WAIT_S
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.005)
+
+
+def test_a_payload_larger_than_the_buffers_of_the_socket_arrives_whole(served: Served) -> None:
+    payload = Random(1).randbytes(REQUEST_BYTES_MAX)
+    assert served.connect().call(ECHO, payload) == (CallStatus.OK, payload)
+
+
+def test_a_wrong_secret_ends_the_connection_before_any_call_or_answer(served: Served) -> None:
+    client = served.connect(served.server.offer.robot_secret + HEADER.pack(0, 1, HOLD))
+    assert client.socket.recv(100) == b''
+    wait_for(lambda: served.warnings)
+    assert served.held.empty() and 'the secret is wrong' in served.warnings[0]
+
+
+def test_an_oversized_call_is_refused_by_its_header(served: Served) -> None:
+    client = served.connect()
+    client.socket.sendall(HEADER.pack(REQUEST_BYTES_MAX + 1, 1, ECHO))
+    assert list(client.responses()) == []
+    wait_for(lambda: served.warnings)
+    assert f'the limit is {REQUEST_BYTES_MAX}' in served.warnings[0]
+
+
+def test_a_client_with_too_many_open_calls_is_paused_and_loses_none(served: Served) -> None:
+    client, count = served.connect(), OPEN_CALLS_MAX + 100
+    client.socket.sendall(HEADER.pack(0, 1, HOLD) * OPEN_CALLS_MAX)
+    wait_for(lambda: served.held.qsize() == OPEN_CALLS_MAX)
+    client.socket.sendall(HEADER.pack(0, 1, HOLD) * 100)
+    other = served.connect()
+    assert [other.call(ECHO, b'')[0] for _ in range(3)] == [CallStatus.OK] * 3
+    assert served.held.qsize() == OPEN_CALLS_MAX
+    responses = client.responses()
+    for _ in range(count):
+        served.respond(served.held.get(timeout=WAIT_S), b'')
+        next(responses)
+
+
+def test_only_the_client_that_does_not_read_is_disconnected(served: Served) -> None:
+    reading, stuck = served.connect(), served.connect()
+    count = (HELD_BYTES_MAX >> 20) + 2
+    stuck.socket.sendall(HEADER.pack(0, 1, HOLD) * count)
+    for _ in range(count):
+        served.respond(served.held.get(timeout=WAIT_S), bytes(1 << 20))
+        assert reading.call(ECHO, b'x') == (CallStatus.OK, b'x')
+    assert list(stuck.responses()) == []
+    assert 'has not read' in served.warnings[0]
+
+
+def test_connections_without_the_secret_do_not_keep_a_client_out(served: Served) -> None:
+    for _ in range(CLIENTS_MAX):
+        served.connect(b'')
+    for _ in range(CLIENTS_MAX):
+        assert served.connect().call(ECHO, b'x') == (CallStatus.OK, b'x')
+    assert served.connect(b'').socket.recv(1) == b''
+
+
+def test_closing_ends_the_connections_and_frees_the_address() -> None:
+    with ExitStack() as stack:
+        served = Served(stack)
+        client = BareChannel(served.server.offer)
+        client.socket.sendall(HEADER.pack(0, 1, HOLD))
+        call = served.held.get(timeout=WAIT_S)
+    with client, socket.socket(socket.AF_UNIX) as late:
+        served.respond(call, b'too late')
+        assert list(client.responses()) == []
+        with pytest.raises(ConnectionRefusedError):
+            late.connect(f'\0{served.server.offer.address}')
+
+
+@seeds(200)
+def test_the_calls_do_not_depend_on_how_the_bytes_are_split(seed: int) -> None:
+    random = Random(seed)
+    secret = random.randbytes(SECRET_BYTES)
+    calls = [(n, n % 3, random.randbytes(random.choice((0, 1, 15, 16, 90)))) for n in range(20)]
+    data = secret + b''.join(HEADER.pack(len(x), n, code) + x for n, code, x in calls)
+    reader, found = CallReader(secret, 90), []
+    while data:
+        size = random.choice((1, 7, 16, 40, 500))
+        found += reader.feed(data[:size])
+        data = data[size:]
+    assert found == calls
+
+
+@pytest.mark.parametrize('address', ['other', '', f'swarm_consensus/{"0" * 32}\n'])
+def test_an_offer_cannot_name_the_socket_of_another_program(address: str) -> None:
+    text = ChannelOffer(address, bytes(SECRET_BYTES), bytes(SECRET_BYTES), {}).to_text()
+    with pytest.raises(MalformedError, match='address'):
+        ChannelOffer.from_text(text)
+
+
+def test_there_is_no_offer_under_dds_security(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert is_offered({'local_channel': True}) and not is_offered({'local_channel': False})
+    monkeypatch.setenv('ROS_SECURITY_ENABLE', 'true')
+    assert not is_offered({'local_channel': True})
