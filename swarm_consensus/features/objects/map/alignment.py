@@ -160,7 +160,9 @@ class _Pairs:
 
     def worths(self, moved: Floats) -> Floats:
         """Return the pairs' log-ratios [..., pairs] with `mine` at `moved`, at least 0."""
-        distances = ((moved - self.theirs) ** 2).sum(axis=-1) / self.variances
+        apart = moved - self.theirs
+        # This is much faster than a sum over an axis of length 2.
+        distances = (apart[..., 0] ** 2 + apart[..., 1] ** 2) / self.variances
         worths = np.maximum(self.worth - distances / 2.0, 0.0)
         return np.asarray(np.where(distances <= GATE, worths, 0.0))
 
@@ -205,7 +207,7 @@ def align(settings: AlignmentSettings, one: Landmarks, other: Landmarks) -> Alig
     rotations = np.stack(
         (np.cos(headings), -np.sin(headings), np.sin(headings), np.cos(headings)), axis=-1
     ).reshape(-1, 2, 2)
-    moved = np.einsum('hij,nj->hni', rotations, pairs.mine) + shifts[:, None]
+    moved = pairs.mine @ rotations.swapaxes(1, 2) + shifts[:, None]
     totals = pairs.totals(pairs.worths(moved))
     best = int(totals.argmax())
     whole = _pairs(settings, one, other)

@@ -132,20 +132,18 @@ def _displacement(
 
     :returns: the offset and its standard deviation.
     """
-    mine = np.flatnonzero(tracks.owners == owner)
-    rest = tracks.owners != owner
-    others = tracks.take(rest)
+    mine = tracks.owners == owner
+    # Only objects that two other robots agree on can outvote this robot.
+    agreed = np.bincount(groups, ~mine) >= 2
+    if agreed.sum() < SHARED_MIN:
+        return 0.0, 1.0
+    rest = agreed[groups] & ~mine
     known, numbers = np.unique(groups[rest], return_inverse=True)
-    found = fused(settings, others, numbers, len(known))
-    agreed = np.bincount(numbers) >= 2
+    found = fused(settings, tracks.take(rest), numbers, len(known))
     one = Landmarks(
         tracks.positions[mine, :2], tracks.beliefs[mine], deviations(tracks.covariances[mine])
     )
-    other = Landmarks(
-        found.positions[agreed, :2], found.beliefs[agreed], deviations(found.covariances[agreed])
-    )
-    if len(one.places) < SHARED_MIN or len(other.places) < SHARED_MIN:
-        return 0.0, 1.0
+    other = Landmarks(found.positions[:, :2], found.beliefs, deviations(found.covariances))
     way = align(AlignmentSettings(), one, other)
     if way is None:
         return 0.0, 1.0
