@@ -1,9 +1,9 @@
 """
 Scheduling of a robot's track pages within its bandwidth budget.
 
-New, removed and relabelled tracks are sent immediately. Moved tracks are sent on the first page
-once the peers' prediction would be wrong (send-on-delta). Refined estimates are sent occasionally.
-If the budget runs out, pages wait, and those with such changes go first.
+New tracks are sent immediately, removed and relabelled ones within `news_s`. Moved tracks are sent
+on the first page once the peers' prediction would be wrong (send-on-delta). Refined estimates are
+sent occasionally. If the budget runs out, pages wait, and those with significant changes go first.
 """
 
 from __future__ import annotations
@@ -31,6 +31,9 @@ TRACKS_MAX = (PAGES_MAX - 1) * TRACKS_PER_PAGE
 PAGE_BYTES, TRACK_BYTES, DENIAL_BYTES = 180, 32, 6
 # Minimum changes worth sending: track and denial log-odds in eighths, and deviation in steps.
 ODDS_CHANGE, DENIAL_CHANGE, DEVIATION_CHANGE = 3, 16, 5
+# New tracks bypass `news_s` only while this fraction of the budget is left, so that a flood of them
+# cannot crowd out moved tracks, poses and denials.
+RESERVE_SHARE = 0.5
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +42,8 @@ class PublisherSettings:
     Rate limits and thresholds for sending pages.
 
     :param bytes_per_s: average send budget of one robot; up to one second's worth accumulates.
-    :param news_s: minimum interval between versions of a page with significant changes.
+    :param news_s: minimum interval between versions of a page with significant changes, other than
+        new tracks.
     :param moving_s: minimum interval between first pages while objects move.
     :param steady_s: minimum interval between versions of a page whose estimates are only refined.
     :param repeated_s: maximum interval between versions of a page, since a silent robot counts as
@@ -102,17 +106,19 @@ class Publisher:
         self._credit = min(self._credit + passed * settings.bytes_per_s, settings.bytes_per_s)
         self._now_ns = now_ns
         pages = self._placed(tracks)
+        has_reserve = self._credit >= RESERVE_SHARE * settings.bytes_per_s
         due = []
         # Tracks that the peers expect elsewhere, on pages that are not yet due.
         moved: dict[int, list[TrackReport]] = {}
         for number in sorted(pages.keys() | (self._said.keys() - {0})):
             said = self._said.get(number)
-            news, better, away = _changes(
+            added, news, better, away = _changes(
                 said, stamp_ns, labels, pages.get(number, []), settings.tolerance
             )
             since = math.inf if said is None else (now_ns - said.sent_ns) / SECOND
             if (
-                (news and since >= settings.news_s)
+                (added and has_reserve)
+                or (news and since >= settings.news_s)
                 or ((better or away) and since >= settings.steady_s)
                 or (number in pages and since >= settings.repeated_s)
             ):
@@ -223,17 +229,17 @@ def _changes(
     labels: tuple[str, ...],
     tracks: list[TrackReport],
     tolerance: float,
-) -> tuple[bool, bool, list[TrackReport]]:
-    """Return whether a page changed significantly, whether it improved, and its moved tracks."""
+) -> tuple[bool, bool, bool, list[TrackReport]]:
+    """Return whether a page has new tracks, significant changes or refinements; and what moved."""
     if said is None:
-        return bool(tracks), False, []
+        return bool(tracks), bool(tracks), False, []
     before = {track.number: track for track in said.page.tracks}
     news = before.keys() != {track.number for track in tracks}
+    # Only tracks that were sent can move: on the first page, a new track would lack its object ID.
+    sent = [track for track in tracks if track.number in before]
     better = False
-    for track in tracks:
-        old = before.get(track.number)
-        if old is None:
-            continue
+    for track in sent:
+        old = before[track.number]
         news |= old.ids != track.ids
         news |= _name(said.page.labels, old) != _name(labels, track)
         # A drop in certainty is sent immediately, an increase later.
@@ -245,7 +251,7 @@ def _changes(
             abs(one - other) >= DEVIATION_CHANGE
             for one, other in zip(old.deviations, track.deviations, strict=True)
         )
-    return news, better, _astray(said.page, stamp_ns, tracks, tolerance)
+    return len(sent) < len(tracks), news, better, _astray(said.page, stamp_ns, sent, tolerance)
 
 
 def _certainty(track: TrackReport) -> float:

@@ -44,11 +44,17 @@ class ObjectFeature(Feature):
     def handle(self, request: ObjectPagesUpdate, now_ns: int, outputs: list[Output]) -> None:
         """Queue new pages for the peers."""
         self._held.update(request.pages)
+        # The relay sends before `step` runs, so pages released there wait for the next wake-up.
+        self._release(outputs)
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Forward incoming and outgoing pages."""
         outputs += self._came
         self._came.clear()
+        self._release(outputs)
+
+    def _release(self, outputs: list[Output]) -> None:
+        """Pass the pages whose format is in force to the relay."""
         if self._held and self._state.format >= FORMAT:
             for number, page in tuple(self._held.items()):
                 if self._state.format >= WIDE_PAGE_FORMAT or not page.startswith(WIDE_PREFIX):
