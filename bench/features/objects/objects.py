@@ -17,7 +17,7 @@ from typing import Any
 
 import numpy as np
 
-from bench.features.objects import objects_cost, objects_latency, objects_mates, objects_odometry
+from bench.features.objects import objects_cost, objects_mates, objects_odometry
 from bench.features.objects.objects_data import ROBOTS, Floats, Recording, read
 from bench.features.objects.objects_robots import CLASSES, NAMES, Moment, Radio, Robot, moments, run
 from bench.features.objects.objects_variations import EXAMINED, HELD_OUT
@@ -120,7 +120,7 @@ def rows() -> list[dict[str, Any]]:
     """Return the cost of the map and results for the recordings in DATA (comma-separated)."""
     archives = [Path(name) for name in os.environ.get('DATA', '').split(',') if name]
     recordings = [read(archive) for archive in archives]
-    found = objects_cost.rows() + objects_latency.rows()
+    found = objects_cost.rows()
     for archive, recording in zip(archives, recordings, strict=True):
         figures = _recorded(recording) if recording.truth else []
         figures += _by_odometry(recording)

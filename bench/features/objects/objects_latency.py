@@ -1,14 +1,16 @@
 """
 Latency from a detection at one robot to the new object in all maps, over DDS.
 
-The camera runs at 10 Hz, and objects are added one at a time up to fifty. A robot confirms an
-object after several images (`tracks_existence_min`), so latency is measured from both the first and
-the confirming image, excluding inference. In a second run, the first image confirms the object.
+The camera runs at 10 Hz, and an object is added every one to three images, up to fifty. A robot
+confirms an object after several images (`tracks_existence_min`), so latency is measured from both
+the first and the confirming image, excluding inference. Each round starts a new swarm. Percentiles
+are taken over all rounds together, because one round has too few objects for a p99.
 """
 
 from __future__ import annotations
 
 from functools import partial
+from random import Random
 import time
 from typing import Any
 
@@ -23,39 +25,39 @@ from swarm_consensus.inference.node.detection_messages import Things, things_to_
 ROBOTS, OBJECTS = 5, 50
 # The period is not a multiple of any robot timer period, so that all phases occur.
 PERIOD_S = 0.103
-PICTURES_BETWEEN = 3
+IMAGES_BETWEEN_MAX = 3
 DEVIATION_M = 0.03
 READY_S = 120.0
-GOALS_MS = {50: 60.0, 99: 150.0}
+P50_GOAL_MS, P99_GOAL_MS = 60.0, 150.0
 
 
-def rows() -> list[dict[str, Any]]:
+def rows(rounds: int = 6) -> list[dict[str, Any]]:
     """Measure and return the rows."""
-    first, confirming = _times({})
-    believed, _ = _times({'tracks_existence_min': '0.5'})
-    name = f'to the object on all {ROBOTS} robots'
+    times = [each for seed in range(rounds) for each in _round(Random(seed))]
+    first, confirming = (1e3 * np.array(times)).T.tolist()
+    name = f'image to the object on all {ROBOTS} robots'
     return [
-        row(f'{picture} {name}, p{share}', percentile(times, share), 'ms', goal=goal)
-        for picture, times in (
-            ('confirming picture', confirming),
-            ('first picture', first),
-            ('first picture, believed at once,', believed),
-        )
-        for share, goal in GOALS_MS.items()
+        row(f'confirming {name}, p50', percentile(confirming, 50), 'ms', goal=P50_GOAL_MS),
+        row(f'confirming {name}, p99', percentile(confirming, 99), 'ms', goal=P99_GOAL_MS),
+        row(f'confirming {name}, maximum', max(confirming), 'ms'),
+        row(f'first {name}, p50', percentile(first, 50), 'ms'),
     ]
 
 
-def _times(parameters: dict[str, str]) -> tuple[list[float], list[float]]:
-    """Return each object's latency in ms from the first and from the confirming image."""
-    with loopback(robots=ROBOTS), Robots(ROBOTS, {'objects': 'true', **parameters}) as swarm:
+def _round(random: Random) -> list[tuple[float, float]]:
+    """Return each object's latency in seconds from the first and from the confirming image."""
+    with loopback(robots=ROBOTS), Robots(ROBOTS, {'objects': 'true'}) as swarm:
         camera = Camera(swarm.names)
         try:
-            # Drop the first measurement, which includes robot startup.
-            times = [camera.measure(count) for count in range(1, OBJECTS + 1)][1:]
+            # The first object is not measured, because its latency includes robot startup.
+            camera.show_until_known(1)
+            for count in range(2, OBJECTS + 1):
+                for _ in range(random.randint(1, IMAGES_BETWEEN_MAX)):
+                    camera.show(count)
+            camera.show_until_known(OBJECTS)
         finally:
             camera.close()
-    first, confirming = (1e3 * np.array(times)).T.tolist()
-    return first, confirming
+    return [camera.latencies(count) for count in range(2, OBJECTS + 1)]
 
 
 def _stamp_and_count(data: bytes) -> tuple[float, int]:
@@ -64,6 +66,11 @@ def _stamp_and_count(data: bytes) -> tuple[float, int]:
     stamp_ns = reader.stamp_ns()
     reader.text()
     return stamp_ns / 1e9, reader.length()
+
+
+def _extend(times: list[float], count: int, time_s: float) -> None:
+    """Record a time for each of `count` objects that has none yet."""
+    times += [time_s] * (count - len(times))
 
 
 class Camera:
@@ -86,39 +93,42 @@ class Camera:
         self._transforms = TFMessage(transforms=[self._pose])
         self._tf = node.create_publisher(TFMessage, '/tf', 10)
         self._detections = node.create_publisher(Detection3DArray, f'/{names[0]}/detections_3d', 10)
-        # Time at which each robot first reached each object count.
-        self._known: dict[int, dict[str, float]] = {}
+        # Time at which each robot's map first had 1, 2, ... objects.
+        self._known: dict[str, list[float]] = {name: [] for name in names}
         for name in names:
             on_map = partial(self._on_map, name)
             node.create_subscription(Detection3DArray, f'/{name}/objects', on_map, 10, raw=True)
-        # Stamp of the image that first produced each track count.
-        self._confirmed: dict[int, float] = {}
+        # Stamps of the images that first showed, and that confirmed, 1, 2, ... objects.
+        self._shown: list[float] = []
+        self._confirmed: list[float] = []
         tracks = f'/{names[0]}/tracks'
         node.create_subscription(Detection3DArray, tracks, self._on_tracks, 10, raw=True)
 
     def _on_tracks(self, data: bytes) -> None:
         stamp, count = _stamp_and_count(data)
-        self._confirmed.setdefault(count, stamp)
+        _extend(self._confirmed, count, stamp)
 
     def _on_map(self, robot: str, data: bytes) -> None:
-        self._known.setdefault(_stamp_and_count(data)[1], {}).setdefault(robot, time.time())
+        _extend(self._known[robot], _stamp_and_count(data)[1], time.time())
 
-    def measure(self, count: int) -> tuple[float, float]:
-        """Show `count` objects; return seconds from the first and from the confirming image."""
-        begun = time.time()
-        while len(self._known.get(count, ())) < ROBOTS:
-            if time.time() - begun > READY_S:
+    def latencies(self, count: int) -> tuple[float, float]:
+        """Return the seconds from an object's first and confirming image to the last map."""
+        done = max(times[count - 1] for times in self._known.values())
+        return done - self._shown[count - 1], done - self._confirmed[count - 1]
+
+    def show_until_known(self, count: int) -> None:
+        """Show `count` objects until they are in all maps."""
+        begun = time.monotonic()
+        while min(map(len, (self._confirmed, *self._known.values()))) < count:
+            if time.monotonic() - begun > READY_S:
                 raise RuntimeError(f'not all robots have {count} objects after {READY_S:g} s')
-            self._picture(count)
-        for _ in range(PICTURES_BETWEEN):
-            self._picture(count)
-        done = max(self._known[count].values())
-        return done - begun, done - self._confirmed[count]
+            self.show(count)
 
-    def _picture(self, count: int) -> None:
+    def show(self, count: int) -> None:
         """Publish the detections of one image, and spin until the next is due."""
         due = time.monotonic() + PERIOD_S
         now = self._node.get_clock().now()
+        _extend(self._shown, count, now.nanoseconds / 1e9)
         self._pose.header.stamp = now.to_msg()
         self._tf.publish(self._transforms)
         things = Things(
