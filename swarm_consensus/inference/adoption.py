@@ -13,7 +13,6 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.architecture import Vector, digest
 from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.inference.errors import ModelError
-from swarm_consensus.inference.initializers import Blueprint
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.parameter_file import read_arrays
@@ -52,6 +51,9 @@ class Adoption:
     """
 
     def __init__(self, spec: Spec, held_out: str, margin: float) -> None:
+        # The package onnx takes 12 MB, and most nodes never adopt parameters.
+        from swarm_consensus.inference.initializers import Blueprint
+
         self._spec = spec
         self._blueprint = Blueprint(Path(spec.model).expanduser().absolute())
         self._margin = margin

@@ -16,7 +16,6 @@ from typing import Any, Protocol
 
 import numpy as np
 from numpy.typing import NDArray
-from PIL import Image
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.pixels import Geometry
@@ -118,6 +117,7 @@ class Antialiased:
     :param channels: a view of each channel, in the model's order.
     :param box: left, top, right and bottom of the region to resize, in fractional pixels.
     :param size: width and height of the result.
+    :param resample: name of Pillow's filter.
     :param channels_last: whether the planes have the shape (height, width * channels).
     """
 
@@ -126,13 +126,16 @@ class Antialiased:
         channels: Sequence[WindowSampler],
         box: tuple[float, float, float, float],
         size: tuple[int, int],
-        resample: Image.Resampling,
+        resample: str,
         channels_last: bool,
     ) -> None:
+        from PIL import Image
+
+        self._image_of = Image.fromarray
         self._channels = channels
         self._box = box
         self._size = size
-        self._resample = resample
+        self._resample = Image.Resampling[resample]
         self._channels_last = channels_last
 
     def planes(self, items: NDArray[Any]) -> NDArray[Any]:
@@ -141,7 +144,7 @@ class Antialiased:
         dtype = np.uint8 if items.dtype == np.uint8 else np.float32
         planes = []
         for channel in self._channels:
-            image = Image.fromarray(np.ascontiguousarray(channel.planes(items), dtype))
+            image = self._image_of(np.ascontiguousarray(channel.planes(items), dtype))
             planes.append(np.asarray(image.resize(self._size, self._resample, self._box)))
         if self._channels_last:
             return np.stack(planes, axis=2).reshape(self._size[1], -1)
@@ -150,10 +153,7 @@ class Antialiased:
 
 # Weights of red, green and blue in the brightness of a pixel (ITU-R BT.601, 2.5.1).
 LUMA = {Color.RGB: (0.299, 0.587, 0.114), Color.BGR: (0.114, 0.587, 0.299)}
-ANTIALIASED = {
-    Resize.BILINEAR_ANTIALIAS: Image.Resampling.BILINEAR,
-    Resize.BICUBIC_ANTIALIAS: Image.Resampling.BICUBIC,
-}
+ANTIALIASED = {Resize.BILINEAR_ANTIALIAS: 'BILINEAR', Resize.BICUBIC_ANTIALIAS: 'BICUBIC'}
 
 
 @value

@@ -8,6 +8,7 @@ scale - mean) / std with one multiplication and one addition.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from importlib import import_module
 import math
 from typing import Any
 
@@ -15,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.inference.errors import FrameError, ModelError
-from swarm_consensus.inference.gather import Gather, Placement, place, plan_gather
+from swarm_consensus.inference.gather import ANTIALIASED, Gather, Placement, place, plan_gather
 from swarm_consensus.inference.pixels import Geometry, Pixels
 from swarm_consensus.inference.shapes import Sides, picture_size
 from swarm_consensus.inference.spec import Resize, ScanFill, Spec
@@ -60,6 +61,9 @@ class ImagePreprocessor:
         self._height, self._width = picture_size(spec, shape)
         self._plans: dict[Geometry, _Plan] = {}
         self._last: _Plan | None = None
+        if spec.resize in ANTIALIASED:
+            # Only these filters need Pillow, and the first image must not wait for its import.
+            import_module('PIL.Image')
         if dtype == np.uint8 and (spec.scale not in (0.0, 1.0) or any(spec.mean) or _off(spec.std)):
             raise ModelError(
                 'the model takes uint8 pixels, which cannot be normalised: set scale to 1 and '

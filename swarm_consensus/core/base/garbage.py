@@ -13,6 +13,14 @@ import gc
 GARBAGE_THRESHOLDS = (50_000, 10, 1_000)
 
 
+def release_free_memory() -> None:
+    """Return the free pages of the C heap to the kernel; glibc keeps them after a peak."""
+    import ctypes
+
+    if (trim := getattr(ctypes.CDLL(None), 'malloc_trim', None)) is not None:
+        trim(0)
+
+
 @contextmanager
 def paused_garbage_collector() -> Iterator[None]:
     """Disable cycle collection during imports, whose objects are all long-lived."""

@@ -8,9 +8,9 @@ machine, or need a comparison, so the robot only reports them and `swarm doctor`
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+import os
 from pathlib import Path
 import re
-import shutil
 import time
 
 import msgspec
@@ -146,9 +146,10 @@ def kernel_limits(sysctl: Path = Path('/proc/sys/net')) -> KernelLimits | None:
 
 def _free_bytes(directory: Path) -> int | None:
     try:
-        return shutil.disk_usage(directory).free
+        disk = os.statvfs(directory)
     except OSError:
         return None
+    return disk.f_bavail * disk.f_frsize
 
 
 def _shown(path: Path) -> str:

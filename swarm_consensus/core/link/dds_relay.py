@@ -34,6 +34,7 @@ from swarm_consensus.core.link.relay_protocol import (
 from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.domains import link_domain
+from swarm_consensus.core.processes.interface_imports import import_type_support_alone
 from swarm_consensus.core.processes.parameter_file import tool_environment
 from swarm_consensus.core.ros.dds_writes import retry_writes
 from swarm_consensus.core.ros.host_addresses import (
@@ -148,6 +149,7 @@ def main() -> int:
         signal.signal(number, signal.SIG_IGN)
     settings = msgspec.json.decode(sys.stdin.buffer.read(), type=LinkSettings)
     outgoing, *queues = (socket.socket(fileno=int(each)) for each in sys.argv[1:])
+    import_type_support_alone()
     retry_writes()
     known, context = host_addresses(), Context()
     try:

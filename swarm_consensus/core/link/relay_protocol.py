@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.ros.serialized import TRAFFIC_CLASS_AT
-from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.transport.frame import TRAFFIC_CLASS_AT, TrafficClass
 
 READY = 'ready'
 EXIT_NEW_ADDRESS = 3

@@ -16,15 +16,12 @@ gossip and broadcast heartbeats are rate-limited, with an equal share for each r
 from __future__ import annotations
 
 from collections.abc import Collection
-from functools import lru_cache
-import hashlib
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
+from swarm_consensus.core.membership.ring import SIDE, ring_neighbours
 from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
 
-# Neighbours on each side of the ring.
-SIDE = 2
 SMALL_SWARM = 2 * SIDE + 1
 # With more robots in range, a searching robot picks a subset instead of broadcasting. Otherwise
 # congestion, which also silences neighbours, would cause more congestion.
@@ -52,20 +49,6 @@ class Reachability:
 
     searching: bool
     isolated: bool
-
-
-def ring_neighbours(robot: str, others: Collection[str]) -> tuple[str, ...]:
-    """Return a robot's sorted neighbours in the ring that it forms with `others`."""
-    ring = sorted({robot, *others}, key=_position)
-    place = ring.index(robot)
-    near = {ring[(place + step) % len(ring)] for step in range(-SIDE, SIDE + 1)}
-    return tuple(sorted(near - {robot}))
-
-
-@lru_cache(maxsize=1024)
-def _position(robot: str) -> bytes:
-    # Robots with similar names often fail together, so they should not watch each other.
-    return hashlib.blake2b(robot.encode(), digest_size=8).digest()
 
 
 class Overlay:

@@ -23,7 +23,7 @@ from rclpy.impl.implementation_singleton import rclpy_implementation as _rclpy
 from rclpy.node import Node
 from rclpy.qos import QoSProfile
 
-from swarm_consensus.core.membership.overlay import ring_neighbours
+from swarm_consensus.core.membership.ring import ring_neighbours
 from swarm_consensus.msg import Frame as FrameMessage
 
 # Part of the wire format.

@@ -14,7 +14,6 @@ import os
 from pathlib import Path
 import random
 import socket
-import tempfile
 import zlib
 
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
@@ -53,6 +52,9 @@ def domain_for(swarm: str) -> int:
 
 def lock_folder() -> Path:
     """Return the directory in which the processes of this user coordinate."""
+    # Nodes import this module too, and `tempfile` would load the compression libraries.
+    import tempfile
+
     folder = Path(tempfile.gettempdir()) / f'swarm_consensus_domains_{os.getuid()}'
     folder.mkdir(mode=0o700, exist_ok=True)
     return folder

@@ -2,6 +2,12 @@
 <profiles xmlns="http://www.eprosima.com/XMLSchemas/fastRTPS_Profiles">
   <participant profile_name="swarm" is_default_profile="true">
     <rtps>
+      <allocation>
+        <send_buffers>
+          <preallocated_number>1</preallocated_number>
+          <dynamic>true</dynamic>
+        </send_buffers>
+      </allocation>
       <propertiesPolicy>
         <properties>
           <property>
@@ -12,4 +18,14 @@
       </propertiesPolicy>
     </rtps>
   </participant>
+  <data_writer profile_name="swarm_data_writer" is_default_profile="true">
+    <topic>
+      <resourceLimitsQos><allocated_samples>1</allocated_samples></resourceLimitsQos>
+    </topic>
+  </data_writer>
+  <data_reader profile_name="swarm_data_reader" is_default_profile="true">
+    <topic>
+      <resourceLimitsQos><allocated_samples>1</allocated_samples></resourceLimitsQos>
+    </topic>
+  </data_reader>
 </profiles>

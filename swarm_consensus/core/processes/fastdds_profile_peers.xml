@@ -21,6 +21,12 @@
         <transport_id>swarm_shm</transport_id>
       </userTransports>
       <useBuiltinTransports>false</useBuiltinTransports>
+      <allocation>
+        <send_buffers>
+          <preallocated_number>1</preallocated_number>
+          <dynamic>true</dynamic>
+        </send_buffers>
+      </allocation>
       <propertiesPolicy>
         <properties>
           <property>
@@ -31,4 +37,14 @@
       </propertiesPolicy>
     </rtps>
   </participant>
+  <data_writer profile_name="swarm_data_writer" is_default_profile="true">
+    <topic>
+      <resourceLimitsQos><allocated_samples>1</allocated_samples></resourceLimitsQos>
+    </topic>
+  </data_writer>
+  <data_reader profile_name="swarm_data_reader" is_default_profile="true">
+    <topic>
+      <resourceLimitsQos><allocated_samples>1</allocated_samples></resourceLimitsQos>
+    </topic>
+  </data_reader>
 </profiles>

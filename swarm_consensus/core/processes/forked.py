@@ -21,13 +21,18 @@ import socket
 import sys
 from typing import Any, TextIO
 
-from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.processes.interface_imports import import_type_support_alone
 
 _PR_SET_PDEATHSIG = 1
 _REQUEST_BYTES = 1 << 20
 
 # Modules that nodes need and that load no ROS code other than generated Python.
 PRELOADED = (
+    # These come first, because `core.node` would make them lazy, and the forks would share nothing.
+    'swarm_consensus.msg',
+    'swarm_consensus.srv',
+    'swarm_consensus.action',
+    'std_msgs.msg',
     'swarm_consensus.core.runtime.robot',
     'swarm_consensus.core.runtime.driver',
     'swarm_consensus.core.recording',
@@ -37,9 +42,6 @@ PRELOADED = (
     'swarm_consensus.core.decisions.settings',
     'swarm_consensus.core.node.consensus_settings',
     'swarm_consensus.core.ros.convert',
-    'swarm_consensus.msg',
-    'swarm_consensus.srv',
-    'swarm_consensus.action',
     'ament_index_python',
     'diagnostic_msgs.msg',
     'lifecycle_msgs.msg',
@@ -47,10 +49,7 @@ PRELOADED = (
     'rcl_interfaces.msg',
     'rcl_interfaces.srv',
     'rosgraph_msgs.msg',
-    # Used to load message types; it also imports the interface generator.
-    'rosidl_generator_py',
     'service_msgs.msg',
-    'std_msgs.msg',
     'type_description_interfaces.msg',
     'type_description_interfaces.srv',
     'unique_identifier_msgs.msg',
@@ -68,8 +67,7 @@ def serve(descriptor: int) -> Callable[[], object]:
     gc.disable()
     for name in PRELOADED:
         importlib.import_module(name)
-    # Do this before forking, since it scans all installed packages once per process.
-    middleware.use_profile({})
+    import_type_support_alone()
     gc.freeze()
     with socket.socket(fileno=descriptor) as requests:
         while True:

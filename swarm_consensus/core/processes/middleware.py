@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping, MutableMapping
 from dataclasses import replace
-from html import escape
-from importlib.metadata import PackageNotFoundError, version
 import ipaddress
 import os
 from pathlib import Path
 
 from swarm_consensus.core.processes import cyclone
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
+from swarm_consensus.core.settings.version import KILTED_RCLPY, rclpy_major
 
 _RANGES = {
     'localhost': 'LOCALHOST',
@@ -34,13 +33,28 @@ _ASK_THIS_HOST = (
     f'          <locator><udpv4><address>{_LOOPBACK}</address></udpv4></locator>\n'
     '        </initialPeersList>\n'
 )
+# By default, Fast DDS allocates up to 100 samples for each endpoint in advance, and a send buffer
+# for each thread: 6 MB in consensus_node. These settings allocate on demand, with the same limits.
+_HISTORIES = ''.join(
+    f'  <{kind} profile_name="swarm_{kind}" is_default_profile="true">\n'
+    '    <topic>\n'
+    '      <resourceLimitsQos><allocated_samples>1</allocated_samples></resourceLimitsQos>\n'
+    '    </topic>\n'
+    f'  </{kind}>\n'
+    for kind in ('data_writer', 'data_reader')
+)
+_SEND_BUFFERS = (
+    '      <allocation>\n        <send_buffers>\n'
+    '          <preallocated_number>1</preallocated_number>\n'
+    '          <dynamic>true</dynamic>\n'
+    '        </send_buffers>\n      </allocation>\n'
+)
 # Profile files that Fast DDS 3 and 2 load automatically from the working directory.
 _FASTDDS_DEFAULTS = ('DEFAULT_FASTDDS_PROFILES.xml', 'DEFAULT_FASTRTPS_PROFILES.xml')
 # Profiles for processes started outside the composition: `swarm`, clients and `ros2 run` nodes. The
 # second applies if ROS_STATIC_PEERS is set.
 PROFILE = Path(__file__).with_name('fastdds_profile.xml')
 PEERS_PROFILE = Path(__file__).with_name('fastdds_profile_peers.xml')
-_KILTED_RCLPY = 9  # major version
 # While the kernel resolves the link address of an unreachable neighbour (about 3 s per attempt,
 # repeatedly), it queues datagrams for it (`unres_qlen_bytes`, the default send buffer size) and
 # charges them to the shared socket's buffer. With two robots out of range, DDS then blocks in
@@ -261,11 +275,10 @@ def _user_has_profile(environ: Mapping[str, str] = os.environ) -> bool:
 
 def _profile_variables() -> tuple[str, ...]:
     """Return the profile variable of the installed Fast DDS; both if ROS is not installed."""
-    try:
-        major = int(version('rclpy').partition('.')[0])
-    except PackageNotFoundError:
+    major = rclpy_major()
+    if major is None:
         return FASTDDS_PROFILES
-    return FASTDDS_PROFILES[:1] if major >= _KILTED_RCLPY else FASTDDS_PROFILES[1:]
+    return FASTDDS_PROFILES[:1] if major >= KILTED_RCLPY else FASTDDS_PROFILES[1:]
 
 
 def limits_participants(network: NetworkSettings) -> bool:
@@ -292,7 +305,7 @@ def _cyclone(network: NetworkSettings, robots: int) -> dict[str, str]:
     general = ''
     if network.interface:
         key = 'address' if _is_address(network.interface) else 'name'
-        interface = f'<NetworkInterface {key}="{escape(network.interface)}"/>'
+        interface = f'<NetworkInterface {key}="{_escape(network.interface)}"/>'
         if network.graph_interface:
             interface += cyclone.LOOPBACK_INTERFACE
         general = f'<General><Interfaces>{interface}</Interfaces></General>'
@@ -307,6 +320,13 @@ def _cyclone(network: NetworkSettings, robots: int) -> dict[str, str]:
         # This value was set by `use_profile`, because this program is also a client.
         users = ''
     return {'CYCLONEDDS_URI': f'{ours},{users}' if users else ours}
+
+
+def _escape(text: str) -> str:
+    # The module holds a large table, which nodes do not need.
+    from html import escape
+
+    return escape(text)
 
 
 def _is_address(interface: str) -> bool:
@@ -358,12 +378,13 @@ def _fastdds_profile(descriptors: str, used: str, hears_itself: bool, discovery:
         f'{descriptors}'
         '  <participant profile_name="swarm" is_default_profile="true">\n'
         '    <rtps>\n'
-        f'{used}{discovery}'
+        f'{used}{discovery}{_SEND_BUFFERS}'
         '      <propertiesPolicy>\n        <properties>\n'
         f'{properties}'
         '        </properties>\n      </propertiesPolicy>\n'
         '    </rtps>\n'
         '  </participant>\n'
+        f'{_HISTORIES}'
         '</profiles>\n'
     )
 
@@ -376,7 +397,7 @@ def _transports(network: NetworkSettings) -> tuple[str, str]:
         # Fast DDS accepts an interface list only for transports defined in a profile. Robots on one
         # machine still find each other, since the interface's own address loops back.
         key = 'address' if _is_address(interface) else 'interface'
-        allowed = f'<{key}>{escape(interface)}</{key}>'
+        allowed = f'<{key}>{_escape(interface)}</{key}>'
         if network.graph_interface:
             allowed += f'<address>{_LOOPBACK}</address>'
         details = f'      <interfaceWhiteList>{allowed}</interfaceWhiteList>\n'

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from importlib.metadata import version
 from typing import TYPE_CHECKING, Any
 
 import rclpy
@@ -13,6 +12,7 @@ from rclpy.signals import SignalHandlerOptions
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.ros_home import NoLogFolderError, use_home
 from swarm_consensus.core.ros.parking import parking_events_executor, parking_single_executor
+from swarm_consensus.core.settings.version import KILTED_RCLPY, rclpy_major
 
 if TYPE_CHECKING:
     from rclpy.executors import Executor
@@ -20,7 +20,6 @@ if TYPE_CHECKING:
 # Maximum wait of the loop. EventsExecutor needs a timeout; without one it busy-loops and its timers
 # never fire.
 SPIN_PERIOD = 1.0  # s
-KILTED_RCLPY = 9  # major version
 
 
 def init_ros(**options: Any) -> None:
@@ -66,8 +65,7 @@ def make_executor(context: Context | None = None) -> Executor:
 
     :param context: ROS context; None uses the default.
     """
-    major = int(version('rclpy').partition('.')[0])
-    if major < KILTED_RCLPY:
+    if (rclpy_major() or 0) < KILTED_RCLPY:
         return parking_single_executor(context)
     executor = parking_events_executor(rclpy.get_default_context() if context is None else context)
     # With exactly one node, EventsExecutor crashes in native code when a task raises, losing the

@@ -26,6 +26,7 @@ from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.signals import SignalHandlerOptions
 
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
+from swarm_consensus.core.processes.interface_imports import import_type_support_alone
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
 from swarm_consensus.core.ros.context import SPIN_PERIOD, init_ros, make_executor
 from swarm_consensus.core.ros.exit_deadline import ExitDeadline
@@ -51,6 +52,7 @@ def begin(**options: Any) -> None:
 
     :raises StartError: a parameter file cannot be read; the message says where and why.
     """
+    import_type_support_alone()
     try:
         init_ros(**options)
     except rclpy_implementation.RCLError as error:

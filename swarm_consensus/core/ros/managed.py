@@ -19,6 +19,7 @@ from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.lifecycle import LifecycleNode, LifecycleState, TransitionCallbackReturn
 from rosgraph_msgs.msg import Clock
 
+from swarm_consensus.core.base.garbage import release_free_memory
 from swarm_consensus.core.ros.dds_writes import retry_writes
 from swarm_consensus.core.ros.host_addresses import AddressWatch, host_addresses, reaches_out
 from swarm_consensus.core.ros.parking import park_service
@@ -147,6 +148,8 @@ class ManagedNode(LifecycleNode):
         if self.trigger_activate() != SUCCESS:
             self.exit_code = EXIT_CONFIGURATION if self._lasting else 1
             raise StartError(self.failure)
+        # Loading a model or a log needs much more memory than holding it.
+        release_free_memory()
 
     def give_up(self, reason: str) -> None:
         """Shut down with exit code 2 after an error that a restart does not fix."""

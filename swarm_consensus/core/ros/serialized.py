@@ -27,9 +27,6 @@ from swarm_consensus.core.runtime.events import FrameArrived, FrameUnreadable
 from swarm_consensus.core.transport.frame import FrameHeader
 from swarm_consensus.core.transport.hashes import labels_hash
 
-# Position of the traffic class in a serialized frame, in either byte order.
-TRAFFIC_CLASS_AT = slice(5, 6)
-
 
 class _Layout:
     """Structs for runs of adjacent fields, in one byte order."""

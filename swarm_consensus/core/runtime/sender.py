@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.membership.admission import NotNamed
-from swarm_consensus.core.membership.overlay import SMALL_SWARM, Overlay, ring_neighbours
+from swarm_consensus.core.membership.overlay import SMALL_SWARM, Overlay
 from swarm_consensus.core.membership.peer_tracker import PeerTracker, Presence
+from swarm_consensus.core.membership.ring import ring_neighbours
 from swarm_consensus.core.raft.effects import Send
 from swarm_consensus.core.raft.messages import AppendEntries, Heartbeat
 from swarm_consensus.core.runtime.config import RuntimeConfig

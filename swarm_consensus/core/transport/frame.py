@@ -23,6 +23,8 @@ DIRECT_FORMAT = 14
 DIRECT_BIT = 1 << 63
 # The incarnation in a station's frames. A station has no storage, and so no boot numbers.
 STATION_INCARNATION = 0
+# Position of the traffic class in a serialized frame, in either byte order.
+TRAFFIC_CLASS_AT = slice(5, 6)
 # Maximum size of an AGREEMENT batch: two contradictory frames of one robot are forwarded as proof,
 # which must fit in one frame of another class.
 AGREEMENT_BYTES_MAX = 20_000

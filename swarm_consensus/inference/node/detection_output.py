@@ -17,7 +17,6 @@ from vision_msgs.msg import Detection2DArray
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.inference.detection.boxes import Floats, Indices
 from swarm_consensus.inference.detection.detector import Boxes, Detector, Thresholds
-from swarm_consensus.inference.detection.drawing import draw
 from swarm_consensus.inference.node.detection_messages import boxes_to_serialized
 from swarm_consensus.inference.node.detector_status import RecentResults
 from swarm_consensus.inference.node.output import Arrival, Loaded
@@ -133,6 +132,9 @@ class DetectionOutput:
     def _publish_picture(
         self, arrival: Arrival, loaded: Loaded, boxes: Boxes, labels: Sequence[str]
     ) -> None:
+        # Only a viewer subscribes to these images, so most nodes never load Pillow for them.
+        from swarm_consensus.inference.detection.drawing import draw
+
         assert loaded.sensor.read is not None
         picture = draw(loaded.sensor.read(arrival.message), boxes, labels)
         height, width = picture.shape[:2]

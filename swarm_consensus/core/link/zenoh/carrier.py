@@ -21,9 +21,14 @@ from swarm_consensus.core.link.arrivals import Reaches, arrivals
 from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.link.zenoh.config import KEY_ROOT
 from swarm_consensus.core.link.zenoh.session import SessionKeeper
-from swarm_consensus.core.ros.serialized import TRAFFIC_CLASS_AT, frame_to_serialized
+from swarm_consensus.core.ros.serialized import frame_to_serialized
 from swarm_consensus.core.runtime.events import Arrival
-from swarm_consensus.core.transport.frame import Frame, TrafficClass, direct_receiver
+from swarm_consensus.core.transport.frame import (
+    TRAFFIC_CLASS_AT,
+    Frame,
+    TrafficClass,
+    direct_receiver,
+)
 
 PRIORITIES: dict[int, zenoh.Priority] = {
     TrafficClass.ELECTION: zenoh.Priority.REAL_TIME,

@@ -12,7 +12,7 @@ from swarm_consensus.core.node import name_conflicts
 from swarm_consensus.core.node.name_conflicts import NameConflicts, refuse
 from swarm_consensus.msg import SwarmStatus
 
-SERVICES = sorted(name for name in vars(srv) if name[0].isupper() and '_' not in name)
+SERVICES = sorted(name for name in dir(srv) if name[0].isupper() and '_' not in name)
 # This service belongs to a single node, not to the robot.
 SERVICES.remove('AdoptModel')
 

@@ -10,7 +10,7 @@ from swarm_testing.virtual_gates import run_gates
 from swarm_testing.virtual_swarm import Swarm, names, policy
 
 from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.membership.overlay import ring_neighbours
+from swarm_consensus.core.membership.ring import ring_neighbours
 from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.stop.messages import StopNotification, StopRequest, StopResponse

@@ -291,13 +291,8 @@ def test_the_file_and_not_an_old_variable_says_how_far_ros_reaches(
 
 def fake_rclpy(monkeypatch: pytest.MonkeyPatch, installed: str) -> None:
     """Fake the installed rclpy version; '' means that it is not installed."""
-
-    def version(name: str) -> str:
-        if not installed:
-            raise middleware.PackageNotFoundError(name)
-        return installed
-
-    monkeypatch.setattr(middleware, 'version', version)
+    major = int(installed.partition('.')[0]) if installed else None
+    monkeypatch.setattr(middleware, 'rclpy_major', lambda: major)
 
 
 @pytest.mark.parametrize(
