@@ -1,15 +1,19 @@
 """
-Idle CPU and memory use of both nodes of a robot, in a swarm of five.
+Idle CPU and memory use of both nodes of a robot, in a swarm of five, and the time to start.
 
 Every robot runs consensus_node and inference_node, with a stable leader and no sensor input. CPU
 time is read from the kernel over a fixed period. Memory is reported as resident size and its
-private part.
+private part. A bare rclpy node runs beside them, with the same middleware settings.
 """
 
 from __future__ import annotations
 
 import os
 from pathlib import Path
+import signal
+import subprocess
+import sys
+import threading
 import time
 from typing import Any
 
@@ -21,10 +25,19 @@ ROBOTS = 5
 SETTLE_S = 3.0
 SPAN_S = 20.0
 CPU_GOAL_PERCENT = 4.0
+# Resident size of consensus_node, in bare nodes.
+MEMORY_GOAL = 1.25
+STARTS = 3
+START_TIMEOUT_S = 30.0
+BARE = 'a bare rclpy node'
 
 
 def rows() -> list[dict[str, Any]]:
     """Measure and return the rows."""
+    return _idle_rows() + _start_rows()
+
+
+def _idle_rows() -> list[dict[str, Any]]:
     import rclpy
 
     parameters = {'subjects': '[sign]', 'subject.sign.labels': '[' + ','.join(LABELS) + ']'}
@@ -32,6 +45,7 @@ def rows() -> list[dict[str, Any]]:
         model = _save_model(folder / 'model.onnx')
         with Robots(ROBOTS, parameters) as swarm:
             seers = [_start_inference(swarm, name, model) for name in swarm.names]
+            bare = swarm.start('bench.bare_node', []).pid
             rclpy.init()
             try:
                 probe = Probe(swarm.names)
@@ -51,6 +65,7 @@ def rows() -> list[dict[str, Any]]:
             span = time.monotonic() - began
             after = [[cpu_seconds(pid) for pid in pids] for pids in robots]
             memory = [[memory_mb(pid) for pid in pids] for pids in robots]
+            bare_mb, _ = memory_mb(bare)
     shares = [
         [(b - a) / span * 100 for a, b in zip(first, last, strict=True)]
         for first, last in zip(before, after, strict=True)
@@ -66,12 +81,52 @@ def rows() -> list[dict[str, Any]]:
         cpu = percentile([pair[index] for pair in shares], 50)
         resident = percentile([pair[index][0] for pair in memory], 50)
         private = percentile([pair[index][1] for pair in memory], 50)
+        goal = MEMORY_GOAL * bare_mb if node == 'consensus_node' else None
         result += [
             row(f'{name}, CPU of {node}', cpu, '% of a core'),
-            row(f'{name}, resident size of {node}', resident, 'MB'),
-            row(f'{name}, of that not shared', private, 'MB'),
-        ]
+            row(f'{name}, resident size of {node}', resident, 'MB', goal=goal, peer=BARE,
+                peer_value=bare_mb),
+            row(f'{name}, private memory of {node}', private, 'MB'),
+        ]  # fmt: skip
     return result
+
+
+def _start_rows() -> list[dict[str, Any]]:
+    """Time a robot that is a swarm of one, so that it waits for no other robot."""
+    robot = [
+        'swarm_consensus.core.node.consensus_node', '--ros-args', '-r', '__ns:=/robot_1',
+        '-p', 'swarm:=bench', '-p', 'robot:=robot_1', '-p', 'robots:=[robot_1]',
+        '-p', 'name_probe:=0.0',
+    ]  # fmt: skip
+    ours, bare = [], []
+    for _ in range(STARTS):
+        with loopback(robots=1):
+            ours.append(_seconds_until('in contact with a quorum', robot))
+            bare.append(_seconds_until('ready', ['bench.bare_node']))
+    name = 'start of consensus_node until it is ready'
+    return [row(name, percentile(ours, 50), 's', peer=BARE, peer_value=percentile(bare, 50))]
+
+
+def _seconds_until(text: str, arguments: list[str]) -> float:
+    """Run a module until it prints `text`, and return how long that took."""
+    began = time.monotonic()
+    with subprocess.Popen(
+        [sys.executable, '-m', *arguments],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+    ) as process:
+        assert process.stdout is not None
+        timeout = threading.Timer(START_TIMEOUT_S, process.kill)
+        timeout.start()
+        printed = any(text in line for line in process.stdout)
+        elapsed = time.monotonic() - began
+        process.send_signal(signal.SIGINT)
+        process.communicate()
+        timeout.cancel()
+    if not printed:
+        raise RuntimeError(f'{arguments[0]} ended or timed out before it printed "{text}"')
+    return elapsed
 
 
 def _start_inference(swarm: Robots, robot: str, model: Path) -> int:

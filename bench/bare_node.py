@@ -1,0 +1,16 @@
+"""An rclpy node with default options and no code of this package; it prints `ready` and spins."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+import rclpy
+from rclpy.executors import ExternalShutdownException
+from rclpy.node import Node
+
+if __name__ == '__main__':
+    rclpy.init()
+    node = Node('bare')
+    print('ready', flush=True)
+    with suppress(KeyboardInterrupt, ExternalShutdownException):
+        rclpy.spin(node)
