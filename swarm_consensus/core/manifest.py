@@ -142,13 +142,14 @@ class RecordKind:
 @dataclass(frozen=True)
 class Executable:
     """
-    A node that runs in its own process.
+    A node besides consensus_node.
 
     :param validator: takes the node's parameter values and raises ValueError if the node would
         refuse them. It must not need ROS.
     :param publishes: the `Name.key` of each topic that it publishes; likewise `subscribes`.
     :param services: the keys of the services and actions that it serves or calls.
     :param shared_memory: whether it receives messages large enough to use shared memory.
+    :param hosted: the node class that may run in the process of consensus_node; '' if none may.
     """
 
     name: str
@@ -158,6 +159,7 @@ class Executable:
     subscribes: tuple[str, ...] = ()
     services: tuple[str, ...] = ()
     shared_memory: bool = False
+    hosted: str = ''
 
 
 @dataclass(frozen=True)

@@ -26,6 +26,7 @@ MANIFEST = Manifest(
             subscribes=('flow', 'model_version', 'model_candidate', 'tf', 'tf_static'),
             services=('adopt_model',),
             shared_memory=True,
+            hosted='node.hosted_node:HostedInferenceNode',
         ),
     ),
     names=(

@@ -142,7 +142,7 @@ class InferenceSettings(SettingsGroup):
     rate_max: Annotated[float, Option(0.0, 10_000.0, 'Hz', tunable=True)] = 30.0
     """Maximum inference rate. If frames arrive faster, the newest is used. 0: no limit."""
     input_timeout: Annotated[float, Option(0.0, 86_400.0, 's', tunable=True)] = 5.0
-    """Time without a frame after which diagnostics warn. 0: never."""
+    """Time without a frame, or spent on one frame, after which diagnostics warn. 0: never."""
 
 
 class PlaceSettings(SettingsGroup):

@@ -44,6 +44,13 @@ class InferenceWorker(Generic[Frame]):
         self._condition = threading.Condition()
         self._thread: threading.Thread | None = None
         self._running = False
+        self._busy_since: float | None = None
+
+    @property
+    def busy_s(self) -> float:
+        """Return how long the current frame has been processed; 0 if the worker is idle."""
+        since = self._busy_since
+        return 0.0 if since is None else time.monotonic() - since
 
     @property
     def superseded(self) -> int:
@@ -97,8 +104,9 @@ class InferenceWorker(Generic[Frame]):
         try:
             begun = -float('inf')
             while (frame := self._take(begun)) is not None:
-                begun = time.monotonic()
+                begun = self._busy_since = time.monotonic()
                 self._process(frame)
+                self._busy_since = None
                 # Release the frame now rather than when the next arrives; it may be megabytes.
                 del frame
         except Exception as error:  # noqa: BLE001 -- handed on, not swallowed

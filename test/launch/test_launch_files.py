@@ -13,6 +13,7 @@ import time
 from typing import Any
 
 import pytest
+from swarm_testing.onnx_models import mean_colour_model
 from swarm_testing.patience import WAIT_S
 
 REASON = 'comes only with a ROS 2 installation, which is not here'
@@ -179,6 +180,21 @@ def test_the_file_for_all_robots_starts_the_one_that_is_named(
     )
     assert recorder.until(lambda: bool(recorder.started)) == 0
     assert [name for name, _ in recorder.started] == ['/beta/consensus_node']
+
+
+def test_inference_can_share_the_process_of_consensus_node(
+    repository: Path, swarm_file: Path
+) -> None:
+    mean_colour_model(swarm_file.with_name('m.onnx'), [1, 3, 2, 2])
+    shared = 'processes: {shared: true}\ninference: [{subject: sign, model: m.onnx}]\n'
+    swarm_file.write_text(FILE.replace('stop, go', 'stop, go, wait') + shared)
+    recorder = Recorder(
+        repository / 'launch' / 'robot.launch.py', swarm_file=str(swarm_file), robot='beta'
+    )
+    name = '/beta/consensus_node'
+    loaded = '[beta.inference_node]: m.onnx'
+    assert recorder.until(lambda: loaded in recorder.output.get(name, '')) == 0
+    assert recorder.exited == [(name, 0)]
 
 
 def test_what_dies_is_respawned(repository: Path, swarm_file: Path) -> None:

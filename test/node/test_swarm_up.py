@@ -72,6 +72,8 @@ def test_swarm_gets_ready_restarts_what_is_killed_and_ends_on_ctrl_c(
     )
     first = pids(swarm)
     assert len(first) == 3
+    # Only short-lived children load ROS and the code that reads the file.
+    assert not re.search('librcl|numpy|yaml', Path(f'/proc/{swarm.pid}/maps').read_text())
     second = up(processes, swarm_file, '--robots', 'alpha,gamma')
     assert second.wait(WAIT_S) == 1
     assert f'alpha, gamma of swarm up run here already, started by process {swarm.pid} ' in (

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 import shutil
+import sys
 import tempfile
 
 from launch import LaunchContext
@@ -18,6 +19,7 @@ from launch_ros.actions import Node
 
 from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.processes.child_process import ProcessCommand
+from swarm_consensus.core.processes.node_commands import by_process, host_arguments, hosted_nodes
 from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.processes.parameter_file import (
     Prepared,
@@ -76,8 +78,11 @@ def actions_of(
         specs.append(compose_view(swarm, use_sim_time=use_sim_time))
         actions.append(_frame_of_markers(environment))
     actions += [LogInfo(msg=warning) for warning in start_warnings(swarm, len(specs))]
-    for spec in specs:
-        node = _node(prepare(spec, directory), argument(context, 'log_level'), respawn)
+    log_level = argument(context, 'log_level')
+    for spec, others in by_process(specs):
+        hosted = hosted_nodes(others, directory)
+        python = host_arguments(spec, hosted, directory, log_level, respawn) if hosted else []
+        node = _node(prepare(spec, directory), python, log_level, respawn)
         actions += [node, _on_exit(node, spec.full_name, respawn, spec.essential)]
     for program in programs:
         # No respawn: launch would also restart a program that has finished its work.
@@ -97,11 +102,14 @@ def _names(context: LaunchContext, *arguments: str) -> list[str]:
     return list(dict.fromkeys(name.strip() for name in joined.split(',') if name.strip()))
 
 
-def _node(prepared: Prepared, log_level: str, respawn: bool) -> Node:
+def _node(prepared: Prepared, python: list[str], log_level: str, respawn: bool) -> Node:
+    """Return the action for a node; `python` holds the arguments of a host of further nodes."""
     spec = prepared.spec
     return Node(
-        package=spec.package,
-        executable=spec.executable,
+        package=None if python else spec.package,
+        executable=sys.executable if python else spec.executable,
+        exec_name=spec.executable if python else None,
+        arguments=python or None,
         name=spec.name,
         namespace=spec.namespace,
         parameters=[str(prepared.parameter_file)],

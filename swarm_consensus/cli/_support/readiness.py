@@ -1,19 +1,27 @@
 """
-Waits until a swarm's nodes are ready: each robot reports this in `swarm_status`, and each inference
-node advertises its topic once its model is loaded.
+The readiness check of `swarm up`, a process that ends when the nodes are ready.
+
+Each robot reports its readiness in `swarm_status`, and each inference node advertises its topic
+once its model is loaded.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-import time
+import json
+from pathlib import Path
+import signal
+import sys
 
+import msgspec
 import rclpy
 from rclpy.executors import SingleThreadedExecutor
 from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
-from swarm_consensus.core.base.values import value
+from swarm_consensus.cli._support.run_plan import STATE_PREFIX, ReadinessState
+from swarm_consensus.core.processes.ros_home import NoLogFolderError
+from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION
 from swarm_consensus.core.ros.context import make_context
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.msg import SwarmStatus
@@ -21,54 +29,16 @@ from swarm_consensus.msg import SwarmStatus
 _STEP = 0.1  # s
 
 
-@value
-class ReadinessState:
+def watch(topics: Mapping[str, str], answers: Mapping[str, tuple[str, str]]) -> None:
     """
-    Readiness of the swarm according to the statuses received so far.
-
-    :param heard: robots that sent a status.
-    :param silent: robots that sent no status.
-    :param loading: inference nodes that do not advertise their topic yet.
-    :param leader: leader of all robots that reported; empty if there is none or they disagree.
-    :param elapsed: time spent waiting, s.
-    :param astray: robots without a leader while all others follow the same one.
-    :param guests: guest robots, which follow no leader, that are in contact with other robots.
-    """
-
-    heard: tuple[str, ...]
-    silent: tuple[str, ...]
-    loading: tuple[str, ...]
-    leader: str
-    elapsed: float
-    astray: tuple[str, ...] = ()
-    guests: tuple[str, ...] = ()
-
-    @property
-    def complete(self) -> bool:
-        """Whether all nodes are ready and all robots follow the same leader."""
-        guests_alone = bool(self.guests) and self.guests == self.heard
-        return not self.silent and not self.loading and (bool(self.leader) or guests_alone)
-
-
-def wait_until_ready(
-    topics: Mapping[str, str],
-    answers: Mapping[str, tuple[str, str]],
-    patience: float,
-    late: Callable[[ReadinessState], None],
-    give_up: Callable[[ReadinessState], bool],
-) -> ReadinessState:
-    """
-    Wait until all robots follow the same leader and every model is loaded.
+    Print each change of the readiness, until it is complete or a blocked signal is pending.
 
     The domain and middleware are read from the environment, which must match the swarm's.
 
     :param topics: full name of each robot's `swarm_status` topic, by robot.
     :param answers: full names of each inference node's output topic and of the node, by node label.
-    :param patience: interval at which `late` is called with the current state, s.
-    :param give_up: polled periodically; returning True aborts the wait.
     """
     heard: dict[str, SwarmStatus] = {}
-    begin = time.monotonic()
     context = make_context()
     try:
         node = Node(
@@ -87,22 +57,21 @@ def wait_until_ready(
         executor = SingleThreadedExecutor(context=context)
         executor.add_node(node)
         loading = dict(answers)
-        late_at = patience
-        while True:
+        printed = None
+        while not signal.sigpending():
             for label in [each for each, names in loading.items() if _offers(node, *names)]:
                 del loading[label]
-            standing = standing_of(topics, heard, tuple(loading), time.monotonic() - begin)
-            if standing.complete or give_up(standing):
+            standing = standing_of(topics, heard, tuple(loading))
+            if standing != printed:
+                printed = standing
+                sys.stdout.write(f'{STATE_PREFIX}{msgspec.json.encode(standing).decode()}\n')
+            if standing.complete:
                 break
-            if standing.elapsed > late_at:
-                late_at += patience
-                late(standing)
             executor.spin_once(timeout_sec=_STEP)
         executor.shutdown()
         destroy_last_node(node)
     finally:
         rclpy.shutdown(context=context)
-    return standing
 
 
 def _keep(heard: dict[str, SwarmStatus], robot: str) -> Callable[[SwarmStatus], None]:
@@ -121,10 +90,7 @@ def _offers(node: Node, topic: str, name: str) -> bool:
 
 
 def standing_of(
-    topics: Mapping[str, str],
-    heard: Mapping[str, SwarmStatus],
-    loading: tuple[str, ...],
-    elapsed: float,
+    topics: Mapping[str, str], heard: Mapping[str, SwarmStatus], loading: tuple[str, ...]
 ) -> ReadinessState:
     """Return the swarm's readiness from the latest status of each robot."""
     members = {robot: status for robot, status in heard.items() if not status.guest}
@@ -135,7 +101,6 @@ def standing_of(
         silent=tuple(robot for robot in topics if robot not in heard),
         loading=loading,
         leader=leaders.pop() if len(leaders) == 1 else '',
-        elapsed=elapsed,
         astray=tuple(robot for robot in members if parted and not heard[robot].leader)
         if len(heard) == len(topics)
         else (),
@@ -145,3 +110,17 @@ def standing_of(
             if robot in heard and heard[robot].guest and len(heard[robot].alive) > 1
         ),
     )
+
+
+def main() -> int:
+    """Watch the nodes that the file on the command line names."""
+    try:
+        watch(**json.loads(Path(sys.argv[1]).read_bytes()))
+    except NoLogFolderError as error:
+        print(f'cannot start: {error}', file=sys.stderr)
+        return EXIT_CONFIGURATION
+    return 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())

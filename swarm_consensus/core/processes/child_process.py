@@ -18,6 +18,7 @@ import sys
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.processes.fork_server import ForkedProcess, ForkServer, can_be_forked
+from swarm_consensus.core.processes.hosted import HostedNode
 
 _PR_SET_PDEATHSIG = 1
 _READ_BYTES = 65_536
@@ -38,6 +39,7 @@ class ProcessCommand:
         handle them. A signal during imports is then neither lost nor interrupts them.
     :param respawn: whether it may be restarted after a crash.
     :param essential: whether the whole run ends if the process exits and is not restarted.
+    :param hosted: further nodes that run in the process.
     """
 
     label: str
@@ -47,6 +49,12 @@ class ProcessCommand:
     signals_wait: bool = False
     respawn: bool = True
     essential: bool = False
+    hosted: tuple[HostedNode, ...] = ()
+
+    @property
+    def labels(self) -> tuple[str, ...]:
+        """The label of the command, and those of its hosted nodes."""
+        return (self.label, *(node.label for node in self.hosted))
 
 
 def _heed_interrupts() -> None:

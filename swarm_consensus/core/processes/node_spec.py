@@ -23,6 +23,7 @@ class NodeSpec:
     :param environment: variables added to the parent process's environment.
     :param files: variables that must point to a file, each with the file's content.
     :param essential: whether the whole run ends if this node exits and is not restarted.
+    :param host: label of the node in whose process it runs; '' if it has its own.
     """
 
     robot: str
@@ -35,6 +36,7 @@ class NodeSpec:
     environment: Mapping[str, str] = field(default_factory=dict)
     files: Mapping[str, str] = field(default_factory=dict)
     essential: bool = False
+    host: str = ''
 
     @property
     def full_name(self) -> str:

@@ -73,6 +73,10 @@ class ProcessEventKind(Enum):
     STUCK = 'stuck'
 
 
+# After these events a node is not running, and no restart is due.
+FINAL_EVENTS = (ProcessEventKind.DIED, ProcessEventKind.ENDED, ProcessEventKind.FAILED)
+
+
 @value
 class ProcessEvent:
     """A process event, with a human-readable description."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Collection, Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 import os
 import queue
 import selectors
@@ -19,8 +19,10 @@ import time
 
 from swarm_consensus.core.processes.child_process import ChildProcess, ProcessCommand
 from swarm_consensus.core.processes.fork_server import ForkServer, server_for
+from swarm_consensus.core.processes.hosted import HostedOutput, SharedOutput
 from swarm_consensus.core.processes.supervision import (
     EXIT_CONFIGURATION,
+    FINAL_EVENTS,
     Patience,
     Phase,
     ProcessEvent,
@@ -48,6 +50,8 @@ class _Slot:
     signals: deque[tuple[signal.Signals, float]] = field(default_factory=deque)
     exit_code: int | None = None
     last_lines: deque[str] = field(default_factory=lambda: deque(maxlen=_LAST_LINES))
+    shared_output: SharedOutput | None = None
+    ended_hosted: set[str] = field(default_factory=set)  # labels of hosted nodes that stay down
 
     def state(self) -> ProcessState:
         pid = 0 if self.process is None else self.process.pid
@@ -344,8 +348,14 @@ class Supervisor:
         slot.starts += 1
         slot.due = None
         slot.last_lines.clear()
+        slot.ended_hosted.clear()
+        command = slot.command
+        if command.hosted:
+            slot.shared_output = SharedOutput(command.label, command.hosted)
+            variables = slot.shared_output.variables({**os.environ, **command.environment})
+            command = replace(command, environment={**command.environment, **variables})
         try:
-            process = ChildProcess(slot.command, server)
+            process = ChildProcess(command, server)
         except OSError as error:
             slot.phase = Phase.FAILED
             self._say(ProcessEventKind.FAILED, slot, f'cannot be started: {error}')
@@ -368,9 +378,19 @@ class Supervisor:
             self._pass_on(slot, process.close_output())
 
     def _pass_on(self, slot: _Slot, lines: list[str]) -> None:
-        slot.last_lines.extend(lines)
+        host, shared = slot.command.label, slot.shared_output
         for line in lines:
-            self._on_line(slot.command.label, line)
+            for each in [HostedOutput(host, line)] if shared is None else shared.read(line):
+                if each.kind is None:
+                    if each.label == host:
+                        slot.last_lines.append(each.text)
+                    self._on_line(each.label, each.text)
+                    continue
+                if each.kind in FINAL_EVENTS:
+                    slot.ended_hosted.add(each.label)
+                else:
+                    slot.ended_hosted.discard(each.label)
+                self._on_event(ProcessEvent(each.kind, each.label, slot.command.robot, each.text))
 
     def _bury(self, slot: _Slot, code: int) -> None:
         """Read the remaining output of an exited process, and decide whether to restart it."""
@@ -413,7 +433,17 @@ class Supervisor:
             self._say(ProcessEventKind.RESTARTING, slot, f'died ({words}); restart in {delay:g} s')
 
     def _say(self, kind: ProcessEventKind, slot: _Slot, text: str) -> None:
-        self._on_event(ProcessEvent(kind, slot.command.label, slot.command.robot, text))
+        """Report an event of a process, and of the hosted nodes that end with it."""
+        command = slot.command
+        if kind is not ProcessEventKind.STARTED:
+            # The configuration at fault is that of the host.
+            shared = (kind, text)
+            if kind is ProcessEventKind.FAILED:
+                shared = (ProcessEventKind.DIED, f'ended with {command.label}; not restarted')
+            for node in command.hosted:
+                if node.label not in slot.ended_hosted:
+                    self._on_event(ProcessEvent(shared[0], node.label, command.robot, shared[1]))
+        self._on_event(ProcessEvent(kind, command.label, command.robot, text))
 
 
 def _in_words(code: int) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 import shlex
 from typing import cast
 
@@ -43,11 +44,19 @@ def compose(
     clock: dict[str, Value] = {'use_sim_time': True} if use_sim_time else {}
     specs = []
     for robot in robots:
+        nodes = list(_other_nodes(swarm, robot))
+        hosted = {
+            name
+            for section, name, _ in nodes
+            if robot.processes.get('shared') and executables()[section.executable][1].hosted
+        }
         parameters = clock | _consensus(swarm, robot)
-        specs.append(_node(swarm, robot, CONSENSUS_NODE, CONSENSUS_NODE, parameters))
-        for section, name, values in _other_nodes(swarm, robot):
+        host = _node(swarm, robot, CONSENSUS_NODE, CONSENSUS_NODE, parameters, hosts=bool(hosted))
+        specs.append(host)
+        for section, name, values in nodes:
             own: dict[str, Value] = {'robot': robot.name} if 'robot' in section.owned else {}
-            specs.append(_node(swarm, robot, section.executable, name, {**clock, **own, **values}))
+            spec = _node(swarm, robot, section.executable, name, {**clock, **own, **values})
+            specs.append(replace(spec, host=host.label) if name in hosted else spec)
     return specs
 
 
@@ -80,12 +89,21 @@ def _other_nodes(swarm: Swarm, robot: Robot) -> Iterator[tuple[Section, str, Val
 
 
 def _node(
-    swarm: Swarm, robot: Robot, executable: str, name: str, parameters: dict[str, Value]
+    swarm: Swarm,
+    robot: Robot,
+    executable: str,
+    name: str,
+    parameters: dict[str, Value],
+    *,
+    hosts: bool = False,
 ) -> NodeSpec:
     if executable == CONSENSUS_NODE:
-        # Only frames make it worthwhile to ignore the node's own endpoints.
-        hears_itself = swarm.network.link != 'shared' or any(
-            parameters.get(name) for each in schemas() for name in each.loopback
+        # Only frames make it worthwhile to ignore the node's own endpoints, and hosted nodes
+        # share its participant.
+        hears_itself = (
+            hosts
+            or swarm.network.link != 'shared'
+            or any(parameters.get(name) for each in schemas() for name in each.loopback)
         )
         robots, shared_memory = len(swarm.robots), False
     else:

@@ -7,6 +7,7 @@ from swarm_consensus.core.settings.parameter import Parameter
 from swarm_consensus.core.settings.schema import (
     KEYS,
     NETWORK,
+    PROCESSES,
     STORAGE,
     SUBJECT,
     TOPIC,
@@ -39,7 +40,10 @@ def parameter_tables() -> str:
             rank=30,
         ),
         *(table for schema in schemas() for table in schema.tables),
-        *(ParameterTable(f'Section `{s.key}`', s.parameters) for s in (NETWORK, STORAGE, KEYS)),
+        *(
+            ParameterTable(f'Section `{s.key}`', s.parameters)
+            for s in (NETWORK, STORAGE, KEYS, PROCESSES)
+        ),
         ParameterTable('Section `topics`, for each name', TOPIC.parameters),
     )
     return '\n'.join(map(_table, sorted(tables, key=lambda table: table.rank)))

@@ -31,6 +31,7 @@ from swarm_consensus.core.settings.network_parameters import (
 )
 from swarm_consensus.core.settings.parameter import Parameter, Value
 from swarm_consensus.core.settings.problems import Problem
+from swarm_consensus.core.settings.process_parameters import PROCESS_PARAMETERS
 from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
 from swarm_consensus.core.settings.yaml_tree import Fields
 
@@ -184,6 +185,9 @@ SUBJECT = NamedSection(
     names=NameKind.SUBJECT,
     rank=60,
 )
+PROCESSES = RobotSection(
+    'processes', 'How the nodes of a robot are divided into processes.', PROCESS_PARAMETERS, rank=4
+)
 _CONSENSUS = RobotSection(
     'consensus',
     'Parameters of consensus_node.',
@@ -213,7 +217,7 @@ def schemas() -> tuple[YamlSchema, ...]:
 @cache
 def sections() -> dict[str, Section]:
     """Return all sections by key, in the order of the default file."""
-    found = [NETWORK, STORAGE, KEYS, TOPIC, SUBJECT]
+    found = [NETWORK, STORAGE, KEYS, TOPIC, PROCESSES, SUBJECT]
     owned = dict(_CONSENSUS.owned)
     for schema in schemas():
         found += schema.sections

@@ -23,13 +23,14 @@ class InferenceReport:
     :param preprocess: time to convert a message to the model input.
     :param run: run time of the model.
     :param since_frame: seconds since the last frame or since activation.
-    :param input_timeout: warning threshold for `since_frame`, in seconds; 0 disables it.
+    :param input_timeout: warning threshold for `since_frame` and `busy_s`, in s; 0 disables it.
     :param unit: name of the output published per frame.
     :param trouble: output omitted since the last report, with the reason; '' if none.
     :param output: statistics of the published output.
     :param rate_max: the node's own rate limit in Hz; 0 disables it.
     :param flow_rate: rate limit requested by consensus_node in Hz; 0 means no limit.
     :param last_error: error of the last unusable frame.
+    :param busy_s: time spent on the current frame so far.
     """
 
     info: ModelInfo
@@ -47,6 +48,7 @@ class InferenceReport:
     rate_max: float
     flow_rate: float
     last_error: str
+    busy_s: float
 
 
 class Diagnostics:
@@ -92,6 +94,8 @@ def judge(report: InferenceReport, new: dict[str, int]) -> tuple[bytes, str]:
         return DiagnosticStatus.ERROR, f'no frame could be used: {report.last_error}'
     if unusable:
         return DiagnosticStatus.WARN, f'{unusable} frames not used: {report.last_error}'
+    if report.input_timeout and report.busy_s > report.input_timeout:
+        return DiagnosticStatus.WARN, f'the model has worked on one frame for {report.busy_s:.0f} s'
     if new['lost'] > new['received']:
         return (
             DiagnosticStatus.WARN,

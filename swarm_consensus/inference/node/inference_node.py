@@ -330,6 +330,7 @@ class InferenceNode(ManagedNode):
             rate_max=values['rate_max'],
             flow_rate=self._rate.flow_hz,
             last_error=self._last_error,
+            busy_s=self._worker.busy_s,
         )
         status = self._diagnostics.status(report)
         if self._diagnostics_publisher.get_subscription_count():

@@ -71,7 +71,7 @@ def test_up_starts_no_node_if_one_would_refuse_its_settings(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(os, 'environ', dict(os.environ))
-    monkeypatch.setattr(up, 'Supervisor', lambda *_, **__: pytest.fail('nodes are started'))
+    monkeypatch.setattr(up, 'SwarmRun', lambda *_, **__: pytest.fail('nodes are started'))
     file = swarm_file(tmp_path, 'consensus: {memory: true}\nmemories: {a: {private_area: [0, 1]}}')
     assert main(['up', file, '--robots', 'robot_2']) == 2
     assert capsys.readouterr().err.startswith(f'{file}:6: robot_2/consensus_node: memory.a.priv')

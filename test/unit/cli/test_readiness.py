@@ -13,14 +13,14 @@ def test_robots_that_follow_nobody_are_named_where_the_others_follow_one() -> No
     A robot added to the file but not yet admitted is not reported as `the others run elsewhere`.
     """
     heard = {name: SwarmStatus(leader='a') for name in TOPICS}
-    assert standing_of(TOPICS, heard, (), 1.0).complete
+    assert standing_of(TOPICS, heard, ()).complete
     heard['c'] = SwarmStatus()
-    standing = standing_of(TOPICS, heard, (), 1.0)
+    standing = standing_of(TOPICS, heard, ())
     assert (standing.leader, standing.astray) == ('', ('c',))
-    assert not standing_of(TOPICS, {'a': heard['a'], 'c': heard['c']}, (), 1.0).astray
+    assert not standing_of(TOPICS, {'a': heard['a'], 'c': heard['c']}, ()).astray
     # With no leader or two leaders, no single robot is reported as astray.
     heard['b'] = SwarmStatus(leader='b')
-    assert not standing_of(TOPICS, heard, (), 1.0).astray
+    assert not standing_of(TOPICS, heard, ()).astray
 
 
 def test_guests_are_ready_when_they_hear_others() -> None:
@@ -28,9 +28,9 @@ def test_guests_are_ready_when_they_hear_others() -> None:
     alone = SwarmStatus(guest=True, alive=['a'])
     among = SwarmStatus(guest=True, alive=['a', 'b', 'r'])
     topics = {'a': '/a/swarm_status', 'b': '/b/swarm_status'}
-    assert not standing_of(topics, {'a': alone, 'b': among}, (), 1.0).complete
-    standing = standing_of(topics, {'a': among, 'b': among}, (), 1.0)
+    assert not standing_of(topics, {'a': alone, 'b': among}, ()).complete
+    standing = standing_of(topics, {'a': among, 'b': among}, ())
     assert standing.complete and standing.guests == ('a', 'b') and not standing.leader
     with_one = {'a': among, 'b': SwarmStatus(leader='r')}
-    assert standing_of(topics, with_one, (), 1.0).leader == 'r'
-    assert not standing_of(topics, with_one, (), 1.0).astray
+    assert standing_of(topics, with_one, ()).leader == 'r'
+    assert not standing_of(topics, with_one, ()).astray
