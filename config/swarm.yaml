@@ -241,6 +241,13 @@ topics:
   # Action. Begin a mission and wait for its end.
   #run_mission: run_mission
 
+# How the nodes of a robot are divided into processes.
+processes:
+  # Run the inference nodes in the process of consensus_node. This saves memory, but a crash in the
+  # native code of a model also ends consensus_node, and images do not use shared memory. All other
+  # nodes keep their own processes.
+  #shared: false
+
 # Parameters of consensus_node.
 consensus:
   # Record the robot's events in the streams `decisions`, `evidence`, `objects`, `tasks`,
@@ -681,8 +688,8 @@ inference:
   # Maximum inference rate. If frames arrive faster, the newest is used. 0: no limit. Between 0 and
   # 10000 Hz. Can be changed while the node runs.
   #rate_max: 30.0
-  # Time without a frame after which diagnostics warn. 0: never. Between 0 and 86400 s. Can be
-  # changed while the node runs.
+  # Time without a frame, or spent on one frame, after which diagnostics warn. 0: never. Between 0
+  # and 86400 s. Can be changed while the node runs.
   #input_timeout: 5.0
   # How detected objects are located for `detections_3d`. `depth`: by a depth image; `scan`: by a
   # laser scan; `cloud`: by a point cloud; `ground`: the objects stand on the ground; `size`: their

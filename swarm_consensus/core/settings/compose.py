@@ -46,8 +46,8 @@ def compose(
     for robot in robots:
         nodes = list(_other_nodes(swarm, robot))
         hosted = {
-            name
-            for section, name, _ in nodes
+            section.executable
+            for section, _, _ in nodes
             if robot.processes.get('shared') and executables()[section.executable][1].hosted
         }
         parameters = clock | _consensus(swarm, robot)
@@ -56,7 +56,7 @@ def compose(
         for section, name, values in nodes:
             own: dict[str, Value] = {'robot': robot.name} if 'robot' in section.owned else {}
             spec = _node(swarm, robot, section.executable, name, {**clock, **own, **values})
-            specs.append(replace(spec, host=host.label) if name in hosted else spec)
+            specs.append(replace(spec, host=host.label) if spec.executable in hosted else spec)
     return specs
 
 

@@ -29,10 +29,10 @@ def test_only_inference_shares_the_process_and_only_where_the_file_says_so(tmp_p
     (tmp_path / 'swarm.yaml').write_text(FILE)
     specs = compose(load_swarm(tmp_path / 'swarm.yaml'))
     assert [command.labels for command in node_commands(specs, tmp_path)] == [
-        ('small/consensus_node', 'small/inference_node', 'small/second'),
+        ('small/consensus_node', 'small/inference_sign', 'small/second'),
         ('small/velocity_gate',),
         ('large/consensus_node',),
-        ('large/inference_node',),
+        ('large/inference_sign',),
         ('large/second',),
         ('large/velocity_gate',),
     ]
