@@ -97,7 +97,7 @@ def test_both_nodes_keep_their_names_parameters_logs_and_restarts(
     swarm.wait_for_output('ready after')
     started = dict(re.findall(r'a/(\w+) started, process (\d+)', swarm.output))
     assert started['consensus_node'] == started['inference_node']
-    assert re.search(r'a/inference_node \| \[INFO\] model.onnx .* a run$', swarm.output, re.M)
+    assert swarm.wait_for_output('a/inference_node | [INFO] model.onnx').endswith(' a run')
     swarm.wait_for_output('a/consensus_node | [INFO] a leads')
     assert camera.get_parameter('inference_node', 'topic') == 'eye'
     assert camera.get_parameter('consensus_node', 'swarm') == 'small'

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 import os
 from pathlib import Path
 import re
@@ -54,6 +55,15 @@ def alive(pid: int) -> bool:
     return stat.rpartition(')')[2].split()[0] not in 'ZX'
 
 
+def children(parent: int) -> set[int]:
+    found = set()
+    for stat in Path('/proc').glob('[0-9]*/stat'):
+        with suppress(FileNotFoundError, ProcessLookupError):
+            if int(stat.read_text().rpartition(')')[2].split()[1]) == parent:
+                found.add(int(stat.parent.name))
+    return found
+
+
 def until(holds: Callable[[], bool]) -> bool:
     end = time.monotonic() + WAIT_S
     while not holds():
@@ -72,8 +82,6 @@ def test_swarm_gets_ready_restarts_what_is_killed_and_ends_on_ctrl_c(
     )
     first = pids(swarm)
     assert len(first) == 3
-    # Only short-lived children load ROS and the code that reads the file.
-    assert not re.search('librcl|numpy|yaml', Path(f'/proc/{swarm.pid}/maps').read_text())
     second = up(processes, swarm_file, '--robots', 'alpha,gamma')
     assert second.wait(WAIT_S) == 1
     assert f'alpha, gamma of swarm up run here already, started by process {swarm.pid} ' in (
@@ -127,6 +135,17 @@ def test_prefix_names_the_node_and_the_log_needs_no_name_of_its_own(
         r'(alpha|beta|gamma)/consensus_node +\| \[INFO\] in contact with a quorum',
         line,
     )
+
+
+def test_only_short_lived_children_load_ros_and_the_settings(
+    processes: ProcessGroup, swarm_file: Path
+) -> None:
+    # With `-m`, the test would fork it from a process that has imported them.
+    program = 'import sys; from swarm_consensus.cli.main import main; sys.exit(main())'
+    swarm = processes.start([sys.executable, '-c', program, 'up', str(swarm_file)], name='swarm up')
+    swarm.wait_for_output('ready after')
+    assert not re.findall('librcl|numpy|yaml', Path(f'/proc/{swarm.pid}/maps').read_text())
+    assert until(lambda: children(swarm.pid) == set(pids(swarm)))
 
 
 def test_sigterm_ends_it_just_as_well(processes: ProcessGroup, swarm_file: Path) -> None:
