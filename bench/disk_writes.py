@@ -6,12 +6,14 @@ differ in what else they keep, which splits the total into log, built-in streams
 
 The count is the kernel's `write_bytes` of the process: the pages that it dirtied. It includes one
 snapshot and the shutdown, so deferred work is counted. It omits the file system's own journal and
-the write amplification of the device. `python -m bench.disk_writes 10` runs for 10 s.
+the write amplification of the device. It is too high if the kernel caches a file in units larger
+than a page, as it can for the log of release 0.2. `python -m bench.disk_writes 10` runs for 10 s.
 """
 
 from __future__ import annotations
 
 import asyncio
+import itertools
 import os
 from pathlib import Path
 import signal
@@ -30,6 +32,10 @@ SPAN_S = 90.0
 WARM_UP_ENTRIES = 21
 GOAL_KB_PER_S = 40.0
 SETTINGS = {'robot_1': {'event_streams': 'false'}, 'robot_2': {}, 'robot_3': {'memory': 'true'}}
+_FILES = (
+    *(f'robot_2/streams/{name}/*.mcap' for name in ('decisions', 'evidence', 'tasks')),
+    'robot_3/memories.db',
+)
 
 
 def rows(span_s: float = SPAN_S) -> list[dict[str, Any]]:
@@ -50,7 +56,7 @@ def _measure(entries: int) -> list[float]:
     """Return the kB/s of each robot."""
     import rclpy
 
-    with loopback(), Robots(0, {}) as swarm:
+    with loopback() as folder, Robots(0, {}) as swarm:
         for robot in SETTINGS:
             swarm.start('swarm_consensus.core.node.consensus_node', _arguments(robot, entries))
         rclpy.init()
@@ -67,6 +73,9 @@ def _measure(entries: int) -> list[float]:
             os.kill(pid, signal.SIGINT)
         # The counter of an ended process is in its resource usage, in units of 512 bytes.
         after = [os.wait4(pid, 0)[2].ru_oublock * 512 for pid in swarm.pids]
+        for pattern in _FILES:
+            if not any(folder.rglob(pattern)):
+                raise RuntimeError(f'{pattern} was not written, so the figure would be too low')
     return [(b - a) / entries * ENTRIES_PER_S / 1e3 for a, b in zip(before, after, strict=True)]
 
 
@@ -93,24 +102,31 @@ async def _load(probe: Probe, pids: list[int], entries: int) -> list[int]:
     """Commit the entries, and return what each process had written after the warm-up."""
     from swarm_consensus.client.swarm_client import SwarmClient
 
+    numbers = itertools.count()
     async with SwarmClient.connect('robot_1', timeout=60.0) as swarm:
 
-        async def commit(numbers: range) -> None:
-            began = time.monotonic()
-            for place, number in enumerate(numbers, start=1):
+        async def commit(count: int) -> None:
+            began, first, done = time.monotonic(), 0, 0
+            while done < count:
+                number = next(numbers)
+                done += 1
                 if number % 3 == 0:
-                    await asyncio.to_thread(probe.measure, number)
+                    change = await swarm.put(f'load/{number % KEYS}', VALUE, timeout=10.0)
+                    _require(change)
+                    # The leader adds entries of its own, which advance the time for the tasks.
+                    first = first or change.index - done
+                    done = change.index - first
                 elif number % 3 == 1:
-                    _require(await swarm.put(f'load/{number % KEYS}', VALUE, timeout=10.0))
+                    await asyncio.to_thread(probe.measure, number)
                 elif number % 6 == 2:
                     _require(await swarm.tasks.add(f'task_{number}', 1.0, 2.0, timeout=10.0))
                 else:
                     _require(await swarm.tasks.cancel(f'task_{number - 3}', timeout=10.0))
-                await asyncio.sleep(began + place / ENTRIES_PER_S - time.monotonic())
+                await asyncio.sleep(began + done / ENTRIES_PER_S - time.monotonic())
 
-        await commit(range(WARM_UP_ENTRIES))
+        await commit(WARM_UP_ENTRIES)
         before = [_written(pid) for pid in pids]
-        await commit(range(WARM_UP_ENTRIES, WARM_UP_ENTRIES + entries))
+        await commit(entries)
     return before
 
 

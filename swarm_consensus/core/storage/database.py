@@ -158,6 +158,8 @@ def connect(path: Path) -> sqlite3.Connection:
         connection.execute(f'PRAGMA page_size = {PAGE_BYTES}')
         connection.execute('PRAGMA synchronous = FULL')
         connection.execute(f'PRAGMA wal_autocheckpoint = {CHECKPOINT_PAGES}')
+        # Some builds overwrite the pages of deleted rows, which writes every entry once more.
+        connection.execute('PRAGMA secure_delete = FAST')
         # Limit the harm that a damaged page can do.
         connection.execute('PRAGMA trusted_schema = OFF')
         connection.execute('PRAGMA cell_size_check = ON')
