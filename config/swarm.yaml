@@ -385,7 +385,8 @@ consensus:
   # Every robot can read compressed batches. Between 0 and 1000000 bytes.
   #compress_min_bytes: 500
   # Batching delay of frames with evidence or bulk data, except the first after an idle period.
-  # Elections and the log are never delayed. Between 0 and 1 s.
+  # Elections and log entries are never delayed. In a series of key-value changes at the leader, the
+  # other robots learn of the last commit this much later. Between 0 and 1 s.
   #linger: 0.002
   # Maximum number of undecided subjects on a robot. Evidence on further subjects is refused.
   # Between 1 and 1000000.

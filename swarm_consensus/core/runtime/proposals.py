@@ -138,6 +138,7 @@ class Proposals:
     :param refusal_reason: returns why this robot currently refuses commands, or '' if it accepts
         them.
     :param commands: codec for the commands in the log.
+    :param admits_repeats: whether a duplicate gets the original's outcome even under overload.
     :ivar made: number of commands proposed since boot.
     """
 
@@ -149,6 +150,7 @@ class Proposals:
         request_ids: RequestIds,
         refusal_reason: Callable[[], str],
         commands: Codec[AnyCommand],
+        admits_repeats: bool = True,
     ) -> None:
         self._config = config
         self._raft = raft
@@ -156,6 +158,7 @@ class Proposals:
         self._request_ids = request_ids
         self._refusal_reason = refusal_reason
         self._codec = commands
+        self._admits_repeats = admits_repeats
         self._waiting: dict[str, _Waiting] = {}
         # Number of pending user requests, by kind.
         self._users: defaultdict[CommandKind, int] = defaultdict(int)
@@ -196,16 +199,19 @@ class Proposals:
 
         :param refusal_reason: why the feature refuses the request; '' if it accepts it.
         """
-        refusal_reason = refusal_reason or self._refusal_reason()
+        request_id = request.request_id
         if not refusal_reason:
-            if request.timeout_ns <= 0:
+            refusal_reason = self._refusal_reason()
+            if not refusal_reason and request.timeout_ns <= 0:
                 refusal_reason = TIMEOUT_NEEDED
-            elif self._users[kind] >= WAITING_MAX:
+            elif not refusal_reason and self._users[kind] >= WAITING_MAX:
                 refusal_reason = TOO_MANY_WAIT
+            # A refusal would tell the caller that the original was not applied.
+            if refusal_reason and self._admits_repeats and self._is_repeated(request_id):
+                refusal_reason = ''
         if refusal_reason:
             outputs.append(kind.refuse(request.key, Status.REFUSED, refusal_reason, now_ns))
             return
-        request_id = request.request_id
         if request_id:
             # The log would not apply a duplicate, so return the stored outcome.
             before = self._state.outcome(request_id)
@@ -227,6 +233,11 @@ class Proposals:
             outputs.append(kind.refuse(request.key, Status.REFUSED, str(error), now_ns))
             return
         self._users[kind] += 1
+
+    def _is_repeated(self, request_id: str) -> bool:
+        return bool(request_id) and (
+            request_id in self._waiting or self._state.outcome(request_id) is not None
+        )
 
     def propose(
         self, kind: CommandKind, operation: object, ended: Ended, timeout_ns: int = 0

@@ -44,6 +44,8 @@ from swarm_consensus.core.transport.frame import TrafficClass
 _COMMAND = EntryKind.COMMAND
 _COMMITTED = ProposalOutcome.COMMITTED
 _LEADER = Role.LEADER
+# Local changes are a series if their commits are at most this many batching delays apart.
+_SERIES_LINGERS = 5
 
 REFUSALS = {
     Refusal.OVERLOADED: 'OVERLOADED: too many proposals are under way; try again later',
@@ -60,7 +62,9 @@ class RaftDriver:
     Drives the Raft log of one robot.
 
     :param features: this robot's features, which are notified of log events.
+    :param linger_ns: how long a commit notice may wait during a series of local key-value changes.
     :ivar outdated: why this release cannot apply further entries; '' while it can.
+    :ivar notice_due_ns: until then, the commit notice may wait for the next append to carry it.
     """
 
     def __init__(
@@ -71,6 +75,7 @@ class RaftDriver:
         transfers: LeadershipTransfers,
         voter_changes: VoterChanges,
         features: FeatureSet,
+        linger_ns: int,
     ) -> None:
         self._config = core.config
         self._raft = core.raft
@@ -114,6 +119,8 @@ class RaftDriver:
         self._lease_ticks_max = 10 * core.config.election_ticks
         # Bytes applied since the latest snapshot.
         self._applied_bytes = 0
+        self._linger_ns = linger_ns
+        self._series_until_ns = self.notice_due_ns = 0
 
     @property
     def held(self) -> bool:
@@ -313,12 +320,14 @@ class RaftDriver:
         every, bytes_max = self._config.snapshot_entries, self._config.snapshot_log_bytes
         state, known = self._state, self._commands
         changed: list[Event] = []
+        all_local = bool(known)
         for entry in entries:
             data, in_force = entry.data, state.format
             self._applied_bytes += len(data)
             command = None
             if entry.kind is _COMMAND:
                 command = (known and known.get(data)) or self._read(entry, in_force, outputs)
+            all_local = all_local and type(command) is KeyValueCommand and data in known
             applied = state.apply(entry.index, entry.term, data, command)
             if applied is not None:
                 changed += applied.events
@@ -332,6 +341,11 @@ class RaftDriver:
                 break
             if entry.index % every == 0 or self._applied_bytes >= bytes_max:
                 self._take_snapshot(outputs)
+        # A program that changes keys one after another sends the next change in a moment. A notice
+        # of its own would cost each follower a step just when that change needs the CPU.
+        in_series = all_local and now_ns < self._series_until_ns
+        self.notice_due_ns = now_ns + self._linger_ns if in_series else 0
+        self._series_until_ns = now_ns + _SERIES_LINGERS * self._linger_ns if all_local else 0
         return changed
 
     def _tell(self, entry: Entry, applied: Applied, now_ns: int, outputs: list[Output]) -> None:

@@ -86,6 +86,9 @@ FeatureT = TypeVar('FeatureT', bound=Feature)
 _AGREEMENT = TrafficClass.AGREEMENT
 # Places of the core's own features in the step order (`RuntimePart.order`).
 SUBJECTS_ORDER, MEMBERSHIP_ORDER = 0, 20
+# Releases before this format never delayed a commit notice, and could refuse a repeated request.
+# Their recordings must replay.
+SERIES_FORMAT = 17
 
 
 def input_types() -> list[type[Any]]:
@@ -232,8 +235,15 @@ class RobotRuntime:
         self._touched: set[str] = set()
         self._requests = Requests()
         self._log_members = LogMembers(config, self._raft)
+        is_current = release_format >= SERIES_FORMAT
         self._proposals = Proposals(
-            config, self._raft, self._state, self._request_ids, self._refusal_reason, commands
+            config,
+            self._raft,
+            self._state,
+            self._request_ids,
+            self._refusal_reason,
+            commands,
+            is_current,
         )
         self._lease_clock = LeaseClock(config.time_period_ns, self._state.keyvalue.leases.time_ms)
         core = Core(
@@ -290,6 +300,7 @@ class RobotRuntime:
             transfers=self._transfers,
             voter_changes=voter_changes,
             features=features,
+            linger_ns=config.linger_ns if is_current else 0,
         )
         self._handovers = release_format >= HANDOVER_FORMAT
         self._reporter = Reporter(
@@ -393,7 +404,7 @@ class RobotRuntime:
                 self._work.carry_out(now_ns, outputs)
             self._step_features(ticked, now_ns, outputs)
         self._touched.clear()
-        if notice is not None and notice is self._sender.notice:
+        if notice is not None and notice is self._sender.notice and not self._notice_waits():
             # The loop stays busy and no append has carried the commit notice, so send it now.
             self._sender.send_notice()
         self._sender.send(acks=True)
@@ -435,7 +446,16 @@ class RobotRuntime:
         for due_ns in (self._agreed.due_ns if self._agreed else None, self._sender.due_ns):
             if due_ns is not None and due_ns < wake_ns:
                 wake_ns = due_ns
-        return wake_ns
+        return min(wake_ns, self._work.notice_due_ns) if self._notice_waits() else wake_ns
+
+    def _notice_waits(self) -> bool:
+        """Return whether a commit notice waits for the next append; not among many learners."""
+        sender = self._sender
+        return (
+            sender.now_ns < self._work.notice_due_ns
+            and sender.notice is not None
+            and not sender.overlay.large
+        )
 
     def _idle_ticks(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until a timer may be due."""
@@ -457,7 +477,7 @@ class RobotRuntime:
 
     def flush(self) -> None:
         """Send the messages held back for batching; call before the thread sleeps."""
-        if not self._stopped and self._sender.send_notice():
+        if not self._stopped and not self._notice_waits() and self._sender.send_notice():
             self._wake_ns = None
 
     def stand_in(self) -> None:

@@ -150,7 +150,8 @@ class ConsensusSettings(SettingsGroup):
     Every robot can read compressed batches."""
     linger_ns: Annotated[int, Option(0.0, 1.0, 's')] = 2 * MILLISECOND
     """Batching delay of frames with evidence or bulk data, except the first after an idle period.
-    Elections and the log are never delayed."""
+    Elections and log entries are never delayed. In a series of key-value changes at the leader, the
+    other robots learn of the last commit this much later."""
     subjects_open_max: Annotated[int, Option(1, 1_000_000)] = 1024
     """Maximum number of undecided subjects on a robot. Evidence on further subjects is refused."""
     status_period_ns: Annotated[int, Option(0.1, 60.0, 's', tunable=True)] = SECOND
