@@ -11,6 +11,7 @@ import rclpy
 from rclpy.context import Context
 from rclpy.executors import Executor, MultiThreadedExecutor, SingleThreadedExecutor
 from rclpy.node import Node
+from swarm_testing.client_paths import CHANNEL
 from swarm_testing.executors import shut_down
 from swarm_testing.patience import WAIT_S
 from swarm_testing.swarm_processes import SwarmProcesses, shared_swarm
@@ -101,7 +102,9 @@ def test_a_robot_without_a_map_of_objects_says_how_to_get_one(home: Home) -> Non
     client.close()
 
 
-def test_what_ends_while_a_node_spins_has_no_handlers_of_events(home: Home) -> None:
+def test_what_ends_while_a_node_spins_has_no_handlers_of_events(
+    home: Home, client_path: str
+) -> None:
     """Subscriptions have no event handlers, whose destruction can make spin() raise."""
     client = SwarmClient(home.node)
     status = client.status()
@@ -109,8 +112,8 @@ def test_what_ends_while_a_node_spins_has_no_handlers_of_events(home: Home) -> N
         watch('any', lambda _: None)
     subscriptions = list(home.node.subscriptions)
     # There is one for each of the four calls, plus one with which on_decision detects a lagging
-    # robot, and one for refused topics.
-    assert len(subscriptions) == 6
+    # robot, one for refused topics, and one for the offer of the local channel.
+    assert len(subscriptions) == (7 if client_path == CHANNEL else 6)
     assert not [each.topic_name for each in subscriptions if each.event_handlers]
     home.turn(status.done)
     client.close()

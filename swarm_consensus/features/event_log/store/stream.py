@@ -108,6 +108,8 @@ class Stream(StreamReader):
         # Before the first sync, the last segment may end with unsynced chunks of a killed process.
         self._has_synced = False
         self._producers = Producers()
+        # The last write of a stream with copies, if it is small: other robots fetch it next.
+        self._newest_batch: RecordBatch | None = None
         try:
             self._clean_up()
             if self._segments:
@@ -291,6 +293,17 @@ class Stream(StreamReader):
         assert chunk is not None
         contents.add(chunk)
         contents.channels.update({numbers[channel]: channel for channel in new})
+        self._newest_batch = None
+        # The batch of a segment's first chunk also has the earlier producers.
+        if self.settings.copies > 1 and len(data) <= _CHUNK_BYTES and len(contents.at) > 1:
+            self._newest_batch = RecordBatch(chunk.first, chunk.last + 1, (*records,), (*runs,))
+
+    def batch(self, offset: int, bytes_max: int) -> RecordBatch | None:
+        """Return complete writes starting at an offset; the newest one is not read from disk."""
+        newest = self._newest_batch
+        if newest is not None and newest.first == offset >= self.start:
+            return newest
+        return super().batch(offset, bytes_max)
 
     def _put(self, segment: Segment, at: int, data: bytes, defer: Defer | None = None) -> None:
         """Durably write the end of a segment; roll back if the disk is full."""

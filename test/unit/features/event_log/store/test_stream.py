@@ -26,6 +26,7 @@ from swarm_consensus.features.event_log.protocol.records import (
 )
 from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store.errors import NoSuchOffsetError, RefusedError
+from swarm_consensus.features.event_log.store.reading import StreamReader
 from swarm_consensus.features.event_log.store.stream import Stream
 
 SECOND = 1_000_000_000
@@ -232,3 +233,13 @@ def test_a_new_channel_gets_an_unused_number_beside_duplicates(disk: FragileFold
         stream.close()
     records = Stream(disk, 'notes', StreamSettings()).read(0).records
     assert [each.channel for each in records] == [NOTES, NOTES, WORDS]
+
+
+def test_the_newest_batch_from_memory_equals_the_one_on_disk(disk: FragileFolder) -> None:
+    stream = opened(disk, copies=2, bytes_max=8_000)
+    for number in range(1, 60):
+        offset = stream.end
+        # The first record is a duplicate, except in the first append.
+        add(stream, 'a' * number, 'b', key='key', producer='robot', number=number)
+        assert stream.batch(offset, 1) == StreamReader(disk).batch(offset, 1) is not None
+    assert stream.start > 0
