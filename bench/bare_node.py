@@ -1,4 +1,4 @@
-"""An rclpy node with default options and no code of this package; it prints `ready` and spins."""
+"""An rclpy node with default options and no code of this package; it logs `ready` and spins."""
 
 from __future__ import annotations
 
@@ -11,6 +11,6 @@ from rclpy.node import Node
 if __name__ == '__main__':
     rclpy.init()
     node = Node('bare')
-    print('ready', flush=True)
+    node.get_logger().info('ready')
     with suppress(KeyboardInterrupt, ExternalShutdownException):
         rclpy.spin(node)

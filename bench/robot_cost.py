@@ -45,7 +45,7 @@ def _idle_rows() -> list[dict[str, Any]]:
         model = _save_model(folder / 'model.onnx')
         with Robots(ROBOTS, parameters) as swarm:
             seers = [_start_inference(swarm, name, model) for name in swarm.names]
-            bare = swarm.start('bench.bare_node', []).pid
+            bare = swarm.start('bench.bare_node', ['--ros-args', '--log-level', 'warn']).pid
             rclpy.init()
             try:
                 probe = Probe(swarm.names)
@@ -92,7 +92,7 @@ def _idle_rows() -> list[dict[str, Any]]:
 
 
 def _start_rows() -> list[dict[str, Any]]:
-    """Time a robot that is a swarm of one, so that it waits for no other robot."""
+    """Time a robot that is a swarm of one, until it leads; this includes an election timeout."""
     robot = [
         'swarm_consensus.core.node.consensus_node', '--ros-args', '-r', '__ns:=/robot_1',
         '-p', 'swarm:=bench', '-p', 'robot:=robot_1', '-p', 'robots:=[robot_1]',

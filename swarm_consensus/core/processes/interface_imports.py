@@ -7,6 +7,7 @@ imports the code generator with its parser and template engine. This module load
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import partial
 from importlib import import_module
 from importlib.util import find_spec, module_from_spec
@@ -66,7 +67,7 @@ def import_type_support_alone() -> None:
         return
     # With None in its place, importing a module raises ImportError.
     sys.modules[_GENERATOR] = None  # type: ignore[assignment]
-    try:
+    # If a release requires the generator, the first use of a type imports the package as usual.
+    with suppress(ImportError):
         import_module('rosidl_generator_py')
-    finally:
-        del sys.modules[_GENERATOR]
+    del sys.modules[_GENERATOR]
