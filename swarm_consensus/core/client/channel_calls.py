@@ -7,7 +7,7 @@ the same on both paths.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from threading import get_ident
 import time
@@ -24,11 +24,14 @@ from swarm_consensus.core.client.channels import Channels, RobotChannel, Step
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import Robots
 from swarm_consensus.core.client.given import maker
+from swarm_consensus.core.client.limits import Measure, refusal
 from swarm_consensus.core.transport.errors import EncodeError, MalformedError
 
 T = TypeVar('T')
 
 _OK = int(CallStatus.OK)
+# A smaller request that is valid on the channel is within every size limit of the client.
+_MEASURED_BYTES = 16_384
 
 
 class ServiceRoutes:
@@ -94,6 +97,9 @@ class ChannelCall(Call[T]):
         discovery_timeout: float,
         missing: Callable[[], RobotNotFoundError],
     ) -> None:
+        if type(timeout) not in (float, int):
+            # This raises the usual error, unless the type is another kind of number.
+            maker(message(), timeout)
         super().__init__(timeout, discovery_timeout, missing)
         self._routes = routes
         self._value: Callable[[int], Any] | None = value
@@ -110,15 +116,19 @@ class ChannelCall(Call[T]):
         self._robots: list[RobotChannel] = []
         self._pending: list[tuple[Client, Future]] = []
 
-    def prepare_payload(self) -> bytes | None:
-        """Encode the request; return None if it cannot take a channel now."""
-        if self._routes.has_channel(self._routes.choose(0)):
-            self._first_payload = self._payload(self._timeout)
-        return self._first_payload
+    def prepare(self, kind: Any, measure: Callable[[Any], Iterable[Measure]] | None) -> Any:
+        """
+        Validate the request; return the service's response if it is past a limit, or else None.
 
-    def use_message(self, make: Callable[[float], Any]) -> None:
-        """Use a `maker` of the ROS request that the caller has already validated."""
-        self._make = make
+        :raises ValueError: a field of the request has an invalid value.
+        """
+        if self._routes.has_channel(self._routes.choose(0)):
+            payload = self._first_payload = self._payload(self._timeout)
+            if payload is not None and len(payload) <= _MEASURED_BYTES:
+                return None
+        request = self._message()
+        self._make = maker(request, self._timeout)
+        return None if measure is None else refusal(kind, request, measure(request))
 
     def is_ready(self) -> bool:
         return self._first_payload is not None or self._routes.is_ready(self._routes.choose(0))

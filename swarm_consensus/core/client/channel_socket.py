@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable
 import socket
 
-from swarm_consensus.core.base.calls import ITEM_BYTES_MAX
+from swarm_consensus.core.base.calls import HELD_BYTES_MAX, ITEM_BYTES_MAX
 from swarm_consensus.core.channel.wire import HEADER, CallReader, ChannelOffer
 
 # Calls in one write at most, so that the robot starts on a burst while the rest is encoded.
@@ -54,7 +54,11 @@ class ChannelSocket:
         """
         self._unsent += HEADER.pack(len(payload), number, endpoint) + payload
         self._queued += 1
-        if not gather or self._queued >= _CALLS_TOGETHER:
+        if len(self._unsent) > HELD_BYTES_MAX:
+            # The robot does not read. End the connection, so that the calls go to its services.
+            self._unsent.clear()
+            self._socket.shutdown(socket.SHUT_RDWR)
+        elif not gather or self._queued >= _CALLS_TOGETHER:
             self.flush()
         elif self._queued == 1:
             self._loop.call_soon(self._ready)

@@ -20,12 +20,14 @@ import threading
 import time
 from typing import Protocol
 
+from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
 from rclpy.subscription import Subscription
 from std_msgs.msg import String
 
-from swarm_consensus.core.channel.wire import ChannelOffer
+from swarm_consensus.core.channel.wire import OFFER_TOPIC, ChannelOffer
 from swarm_consensus.core.client.channel_socket import ChannelSocket
+from swarm_consensus.core.client.robot_topics import RobotTopics
 from swarm_consensus.core.transport.errors import MalformedError
 
 RECONNECT_S = 1.0
@@ -69,23 +71,19 @@ class Channels:
     """
     The channels of one client.
 
-    :param subscribe: subscribes a callback to the offers of the robot at an index.
+    :param count: number of robots.
+    :param group: the client's own callback group.
     :ivar lock: guards the channels and the routes of calls. No callback of a user runs under it.
     :ivar loop_thread: identifier of the thread of the program's event loop; 0 if it has none.
     """
 
-    def __init__(
-        self,
-        node: Node,
-        count: int,
-        subscribe: Callable[[int, Callable[[String], None]], Subscription],
-    ) -> None:
+    def __init__(self, node: Node, count: int, topics: RobotTopics, group: CallbackGroup) -> None:
         self.robots = [RobotChannel(place) for place in range(count)]
         self.lock = threading.RLock()
         self.numbers = itertools.count(1)
         self.loop_thread = 0
         self._node = node
-        self._subscribe = subscribe
+        self._subscribe = partial(topics.subscribe_at, group=group, depth=1, past=True)
         self._subscriptions: list[Subscription] = []
         self._loop: asyncio.AbstractEventLoop | None = None
         self._own_thread: threading.Thread | None = None
@@ -101,7 +99,9 @@ class Channels:
         with self.lock:
             if not self._subscriptions:
                 self._subscriptions = [
-                    self._subscribe(robot.place, partial(self._on_offer, robot))
+                    self._subscribe(
+                        robot.place, String, OFFER_TOPIC, partial(self._on_offer, robot)
+                    )
                     for robot in self.robots
                 ]
 

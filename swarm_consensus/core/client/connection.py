@@ -19,10 +19,8 @@ from rclpy.node import Node
 from rclpy.publisher import Publisher
 from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.subscription import Subscription
-from std_msgs.msg import String
 
 from swarm_consensus.core.channel.endpoint import ChannelEndpoint
-from swarm_consensus.core.channel.wire import OFFER_TOPIC
 from swarm_consensus.core.client.calls import FirstMessageCall, FoundCall, GoalCall, ServiceCall
 from swarm_consensus.core.client.channel_calls import ChannelCall, ServiceRoutes
 from swarm_consensus.core.client.channels import Channels
@@ -45,9 +43,6 @@ from swarm_consensus.srv import Read
 T = TypeVar('T')
 RequestT = TypeVar('RequestT')
 ResponseT = TypeVar('ResponseT')
-
-# A smaller request that is valid on the channel is within every size limit of the client.
-_MEASURED_BYTES = 16_384
 
 
 class RobotConnection:
@@ -80,7 +75,7 @@ class RobotConnection:
         self._prefixes = [f'{each.rstrip("/")}/' for each in found] or ['']
         self.topics = RobotTopics(node, self.robots, self._prefixes, self.group)
         self._discovery_timeout = discovery_timeout
-        self.channels = Channels(node, len(self._prefixes), self._subscribe_to_offers)
+        self.channels = Channels(node, len(self._prefixes), self.topics, self.group)
         self._routes: dict[str, ServiceRoutes] = {}
         self._calls = OpenCalls(node, self.group, self.channels.tick)
         self.loop = NodeLoop(node, self._calls)
@@ -179,20 +174,13 @@ class RobotConnection:
         :param message: builds the request for the service.
         """
         self.check_open()
-        if not isinstance(timeout, (int, float)) or isinstance(timeout, bool):
-            # This raises the usual error, unless the type is another kind of number.
-            maker(message(), timeout)
         routes = self._routes.get(endpoint.service) or self._add_routes(endpoint, kind)
         call = ChannelCall(
             *(routes, value, result, message, convert, otherwise, anywhere),
             *(timeout, self._discovery_timeout, self._missing),
         )
-        payload = call.prepare_payload()
-        if payload is None or len(payload) > _MEASURED_BYTES:
-            request = message()
-            call.use_message(maker(request, timeout))
-            if measure is not None and (refused := refusal(kind, request, measure(request))):
-                return self._completed(convert(refused))
+        if (refused := call.prepare(kind, measure)) is not None:
+            return self._completed(convert(refused))
         return self._calls.start(call)
 
     def _add_routes(self, endpoint: ChannelEndpoint[Any, Any], kind: Any) -> ServiceRoutes:
@@ -203,11 +191,6 @@ class RobotConnection:
             endpoint, self.clients(kind, name), names, self.channels, self.robots, self._unanswered
         )
         return routes
-
-    def _subscribe_to_offers(self, place: int, callback: Callable[[String], None]) -> Subscription:
-        return self.topics.subscribe_at(
-            place, String, OFFER_TOPIC, callback, self.group, depth=1, past=True
-        )
 
     def run(
         self,

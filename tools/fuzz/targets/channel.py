@@ -1,16 +1,19 @@
 """
 The bytes that a client sends on the local channel after its secret, and the robot's offer.
 
-The calls are the same however the bytes are split. A request is refused, or survives a round trip
-and can be encoded for the log. The first byte is the size of the pieces; 0 selects an offer.
+The calls are the same however the bytes are split. A request is refused, or survives a round trip.
+A change of keys can also be encoded for the log. The first byte is the size of the pieces; 0
+selects an offer.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Any
+from importlib import import_module
+from importlib.util import find_spec
 
+from fuzz.examples import examples
 from swarm_consensus.core.channel.endpoint import ChannelEndpoint
 from swarm_consensus.core.channel.wire import (
     HEADER,
@@ -19,37 +22,33 @@ from swarm_consensus.core.channel.wire import (
     CallReader,
     ChannelOffer,
 )
+from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.state.commands import COMMANDS, TransactionCommand, keyvalue_command
+from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.features.keyvalue import channel as keys
-from swarm_consensus.features.keyvalue.messages import (
-    KeyValueRequest,
-    RangeRequest,
-    TransactionRequest,
-)
-from swarm_consensus.features.keyvalue.protocol import operations as op
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest, TransactionRequest
 
 _SECRET = bytes(range(SECRET_BYTES))
-_PUT = op.Put('k', b'v', 3, op.Expected(1, 2, b'old'))
-_CHANGES = (_PUT, op.Delete('k'), op.Grant(1000), op.KeepAlive(3), op.Revoke(3))
-_TRANSACTION = op.Transaction((_PUT, op.Delete('d'), op.Check('c', op.Expected(0))))
-_EXAMPLES: list[tuple[ChannelEndpoint[Any, Any], Any]] = [
-    *((keys.KEY_VALUE, KeyValueRequest(0, each, 'id', 10**9)) for each in _CHANGES),
-    (keys.TRANSACTION, TransactionRequest(0, _TRANSACTION, 'id', 10**9)),
-    (keys.RANGE, RangeRequest(0, 'a', 'b', 10, True, 10**9)),
-]
-_ENDPOINTS = {endpoint.number: endpoint for endpoint, _ in _EXAMPLES}
+_MODULES = (
+    'swarm_consensus.core.channel.decisions',
+    *(x.module_name('channel') for x in manifests() if find_spec(x.module_name('channel'))),
+)
+_ENDPOINTS = {
+    each.number: each
+    for module in _MODULES
+    for each in vars(import_module(module)).values()
+    if isinstance(each, ChannelEndpoint)
+}
 
 
 def seeds() -> Iterator[bytes]:
-    """Yield an offer, each kind of request, and all of them together."""
+    """Yield an offer, and the requests of each endpoint, alone and together."""
     offer = ChannelOffer(f'swarm_consensus/{"0" * 32}', _SECRET, _SECRET, {'range': '/r/range'})
     yield b'\0' + offer.to_text().encode()
-    calls = []
-    for number, (endpoint, request) in enumerate(_EXAMPLES):
-        payload = endpoint.encode_request(request)
-        calls.append(HEADER.pack(len(payload), number, endpoint.number) + payload)
-    yield from (b'\7' + each for each in (*calls, b''.join(calls)))
+    for number, endpoint in _ENDPOINTS.items():
+        payloads = examples(Codec({0: endpoint.request}), endpoint.request, 6)
+        calls = [HEADER.pack(len(each), 1, number) + each for each in payloads]
+        yield from (b'\7' + each for each in (*calls, b''.join(calls)))
 
 
 def _calls(data: bytes, step: int) -> list[tuple[int, int, bytes]]:

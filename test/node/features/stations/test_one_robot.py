@@ -77,6 +77,12 @@ async def look():
         return await cameras_of(client).look('', '', 60.0)
 
 
+async def put_without_a_channel():
+    async with AsyncioSwarmClient('r1') as client:
+        assert (await client.put('k', b'v')).done and (await client.get('k')).value == b'v'
+        assert not client._bridge._running().client.node.count_publishers('/r1/local_channel')
+
+
 def test_a_camera_a_stop_a_release_alone_and_their_audit(tmp_path):
     with shared_processes(tmp_path) as group, camera(), ExitStack() as stack:
         text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)
@@ -88,6 +94,7 @@ def test_a_camera_a_stop_a_release_alone_and_their_audit(tmp_path):
 
         shot = asyncio.run(look())
         assert shot.camera == 'front/image' and IMAGE.data.tobytes() in shot.data
+        asyncio.run(put_without_a_channel())
 
         robots.kill('r2')
         code, out, _ = swarm('stop', '--robot', 'r1', '--timeout', '3')
@@ -101,7 +108,12 @@ def test_a_camera_a_stop_a_release_alone_and_their_audit(tmp_path):
         records = [json.loads(line)['value'] for line in out.splitlines()]
         assert {each['station'] for each in records} == {OPERATOR}
         rights = [right for each in records for right in each.get('rights', ())]
-        assert [*dict.fromkeys(rights)] == ['stop_robots', 'release_stop', 'release_alone']
+        assert [*dict.fromkeys(rights)] == [
+            'write_keys:k',
+            'stop_robots',
+            'release_stop',
+            'release_alone',
+        ]
 
         assert robots.consensus('r1').interrupt() == 0
         (recording,) = (tmp_path / 'recordings').glob('r1-*')

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from queue import SimpleQueue
 from random import Random
 import socket
@@ -24,6 +25,7 @@ from swarm_consensus.core.channel.wire import (
     CallReader,
     ChannelOffer,
 )
+from swarm_consensus.core.client.channel_socket import ChannelSocket
 from swarm_consensus.core.node.local_channel import is_offered
 from swarm_consensus.core.transport.errors import MalformedError
 
@@ -134,6 +136,17 @@ def test_closing_ends_the_connections_and_frees_the_address() -> None:
         assert list(client.responses()) == []
         with pytest.raises(ConnectionRefusedError):
             late.connect(f'\0{served.server.offer.address}')
+
+
+def test_a_client_gives_up_a_robot_that_does_not_read(served: Served) -> None:
+    with closing(asyncio.new_event_loop()) as loop:
+        client = ChannelSocket(served.server.offer, lambda: loop, lambda: None)
+        for number in range(2 * HELD_BYTES_MAX >> 20):
+            client.send(number, HOLD, bytes(1 << 20), gather=False)
+        with pytest.raises(ConnectionResetError):
+            for _ in range(2):
+                client.receive()
+    client.close()
 
 
 @seeds(200)
