@@ -8,8 +8,6 @@ from __future__ import annotations
 from typing import ClassVar
 
 from swarm_consensus.core.base.calls import duration_ns
-from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.messages import (
     MemberChanged,
     TransferRequest,
@@ -47,16 +45,18 @@ class MembershipServices(NodePart):
     async def _on_transfer(
         self, request: TransferLeadership.Request, response: TransferLeadership.Response
     ) -> TransferLeadership.Response:
-        answer = await self._ask(
-            lambda key: TransferRequest(key, request.target, duration_ns(request.timeout))
-        ) or TransferResponse(0, Status.REFUSED, INACTIVE, '')
+        answer = await self._requests.change(
+            lambda key: TransferRequest(key, request.target, duration_ns(request.timeout)),
+            lambda status, reason: TransferResponse(0, status, reason, ''),
+        )
         return to_message(response, answer)
 
     async def _on_change(
         self, request: ChangeMembership.Request, response: ChangeMembership.Response
     ) -> ChangeMembership.Response:
         timeout_ns = duration_ns(request.timeout)
-        answer = await self._ask(
-            lambda key: from_message(VoterChangeRequest, request, key=key, timeout_ns=timeout_ns)
-        ) or VoterChangeResponse(0, Status.REFUSED, INACTIVE, (), ())
+        answer = await self._requests.change(
+            lambda key: from_message(VoterChangeRequest, request, key=key, timeout_ns=timeout_ns),
+            lambda status, reason: VoterChangeResponse(0, status, reason, (), ()),
+        )
         return to_message(response, answer)

@@ -13,6 +13,8 @@ from collections.abc import Callable
 import itertools
 from typing import Any
 
+from swarm_consensus.core.base.reasons import INACTIVE, INTERRUPTED
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.parking import ImmediateFuture, YieldingFuture
 from swarm_consensus.core.runtime.driver import Driver
@@ -55,6 +57,23 @@ class RuntimeRequests:
         future = self._waiting[key] = ImmediateFuture() if at_once else YieldingFuture()
         driver.put(request(key))
         return await future
+
+    async def change(
+        self,
+        request: Callable[[int], Input],
+        failure: Callable[[Status, str], Any],
+        *,
+        at_once: bool = False,
+    ) -> Any:
+        """
+        Like `ask`, for a request that changes something. It may still apply after deactivation.
+
+        :param failure: builds the response from a status and a reason if the runtime gives none.
+        """
+        if self._driver is None:
+            return failure(Status.REFUSED, INACTIVE)
+        response = await self.ask(request, at_once=at_once)
+        return response or failure(Status.UNKNOWN, f'{INTERRUPTED}; it may yet be done')
 
     def cancel(self, key: int) -> None:
         """Complete a pending request with None."""

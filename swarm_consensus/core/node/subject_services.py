@@ -22,6 +22,7 @@ from swarm_consensus.core.decisions.messages import (
     DecisionReadRequest,
     DecisionReadResponse,
     ProposeRequest,
+    ProposeResponse,
 )
 from swarm_consensus.core.decisions.types import Level, Status, no_answer
 from swarm_consensus.core.node.node_part import NodePart, PartContext
@@ -84,7 +85,7 @@ class SubjectServices(NodePart):
     async def _on_propose(
         self, request: Propose.Request, response: Propose.Response
     ) -> Propose.Response:
-        answer = await self._ask(
+        answer = await self._requests.change(
             lambda key: ProposeRequest(
                 key=key,
                 subject=request.subject,
@@ -93,14 +94,10 @@ class SubjectServices(NodePart):
                 expected_revision=request.expected_revision,
                 request_id=request.request_id,
                 timeout_ns=duration_ns(request.timeout),
-            )
+            ),
+            lambda *why: ProposeResponse(0, no_answer(request.subject, Level.COMMITTED, *why)),
         )
-        decision = (
-            no_answer(request.subject, Level.COMMITTED, Status.REFUSED, INACTIVE)
-            if answer is None
-            else answer.decision
-        )
-        response.decision = convert.decision_to_message(decision, self._stamp())
+        response.decision = convert.decision_to_message(answer.decision, self._stamp())
         response.request_id = request.request_id
         return response
 

@@ -6,6 +6,8 @@ They carry encoded values in the types of the key-value store; docs/wire.md desc
 
 from __future__ import annotations
 
+from functools import partial
+
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
@@ -42,9 +44,9 @@ class KeyServices(NodePart):
             answer = KeyChangeResponse(0, Status.REFUSED, f'value is no change of keys: {error}')
         else:
             timeout_ns = duration_ns(request.timeout)
-            answer = await self._ask(
-                lambda key: KeyChangeRequest(key, change, timeout_ns)
-            ) or KeyChangeResponse(0, Status.REFUSED, INACTIVE)
+            answer = await self._requests.change(
+                lambda key: KeyChangeRequest(key, change, timeout_ns), partial(KeyChangeResponse, 0)
+            )
         response.status, response.reason = int(answer.status), answer.reason
         return response
 

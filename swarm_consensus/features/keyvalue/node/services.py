@@ -8,10 +8,11 @@ To feed the topic, the active node watches all keys as a client of the runtime.
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any, ClassVar
 
 from swarm_consensus.core.base.calls import duration_ns
-from swarm_consensus.core.base.reasons import INACTIVE, INTERRUPTED
+from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.runtime.driver import Driver
@@ -79,13 +80,13 @@ class KeyValueServices(NodePart):
             operation = operation_of(request)
         except ValueError as error:
             return KeyValueResponse(0, Status.REFUSED, str(error))
-        if self._driver is None:
-            return KeyValueResponse(0, Status.REFUSED, INACTIVE)
         timeout_ns = duration_ns(request.timeout)
-        answer: KeyValueResponse | None = await self._ask(
-            lambda key: kind(key, operation, request.request_id, timeout_ns), at_once=True
+        answer: KeyValueResponse = await self._requests.change(
+            lambda key: kind(key, operation, request.request_id, timeout_ns),
+            partial(KeyValueResponse, 0),
+            at_once=True,
         )
-        return answer or KeyValueResponse(0, Status.UNKNOWN, f'{INTERRUPTED}; it may yet be done')
+        return answer
 
     async def _on_change(
         self, request: KeyValue.Request, response: KeyValue.Response

@@ -6,6 +6,7 @@ action `run_mission`, the topic `mission_events`, and the threads in which activ
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 import itertools
 from pathlib import Path
 import time
@@ -174,9 +175,10 @@ class MissionServices(NodePart):
             answer = MissionResponse(0, Status.REFUSED, str(error))
         else:
             timeout_ns = duration_ns(request.timeout)
-            answer = await self._ask(
-                lambda key: MissionRequest(key, operation, request.request_id, timeout_ns)
-            ) or MissionResponse(0, Status.REFUSED, INACTIVE)
+            answer = await self._requests.change(
+                lambda key: MissionRequest(key, operation, request.request_id, timeout_ns),
+                partial(MissionResponse, 0),
+            )
         convert.fill_change_response(response, answer)
         response.request_id = request.request_id
         return response
@@ -261,9 +263,10 @@ class MissionServices(NodePart):
             return _not_begun(goal, Status.REFUSED, str(error))
         if not await self._is_running(request.mission):
             begin = BeginMission(request.mission, request.name, data)
-            answer = await self._ask(
-                lambda key: MissionRequest(key, begin, '', duration_ns(request.timeout))
-            ) or MissionResponse(0, Status.REFUSED, INACTIVE)
+            answer = await self._requests.change(
+                lambda key: MissionRequest(key, begin, '', duration_ns(request.timeout)),
+                partial(MissionResponse, 0),
+            )
             refused = None if answer.result is None else answer.result.status
             if answer.status is not Status.DECIDED and refused is not ResultStatus.EXISTS:
                 return _not_begun(goal, answer.status, answer.reason, refused)

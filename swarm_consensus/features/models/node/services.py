@@ -18,7 +18,7 @@ from rclpy.task import Future
 
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.decisions.messages import ProposeRequest
+from swarm_consensus.core.decisions.messages import ProposeRequest, ProposeResponse
 from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros import convert
@@ -332,7 +332,7 @@ class ModelServices(NodePart):
         objection = await self._try(candidate, timeout)
         if objection:
             return _refused(subject, objection)
-        answer = await self._ask(
+        answer: ProposeResponse = await self._requests.change(
             lambda key: ProposeRequest(
                 key=key,
                 subject=subject,
@@ -341,9 +341,10 @@ class ModelServices(NodePart):
                 expected_revision=candidate.revision,
                 request_id='',
                 timeout_ns=duration_ns(timeout),
-            )
+            ),
+            lambda *why: ProposeResponse(0, no_answer(subject, Level.COMMITTED, *why)),
         )
-        return _refused(subject, INACTIVE) if answer is None else answer.decision
+        return answer.decision
 
     async def _try(self, candidate: Candidate, timeout: float) -> str:
         """Test a version on the local inference nodes; return the rejection reason or ''."""

@@ -63,9 +63,10 @@ class SharedServices(NodePart):
             answer = SharedResponse(0, Status.REFUSED, str(error), found=False)
         else:
             timeout_ns = duration_ns(request.timeout)
-            answer = await self._ask(
-                lambda key: SharedRequest(key, operation, timeout_ns, request.request_id)
-            ) or SharedResponse(0, Status.REFUSED, INACTIVE, found=False)
+            answer = await self._requests.change(
+                lambda key: SharedRequest(key, operation, timeout_ns, request.request_id),
+                lambda status, reason: SharedResponse(0, status, reason, found=False),
+            )
         return to_message(response, answer)
 
     async def on_read(

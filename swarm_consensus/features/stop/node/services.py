@@ -7,13 +7,13 @@ reports its own holds on `gate_hold`.
 
 from __future__ import annotations
 
+from functools import partial
 from typing import ClassVar
 
 from rclpy.clock import Clock, ClockType
 from std_msgs.msg import Bool, String
 
 from swarm_consensus.core.base.calls import duration_ns
-from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
@@ -166,11 +166,12 @@ class StopServices(NodePart):
 
     async def _on_stop(self, request: Stop.Request, response: Stop.Response) -> Stop.Response:
         timeout_ns = duration_ns(request.timeout)
-        answer = await self._ask(
-            lambda key: StopRequest(key, request.stop, timeout_ns, request.request_id)
+        answer = await self._requests.change(
+            lambda key: StopRequest(key, request.stop, timeout_ns, request.request_id),
+            lambda _, reason: reason,
         )
-        if answer is None:
-            response.reason = INACTIVE
+        if isinstance(answer, str):
+            response.reason = answer
             return response
         response.at_rest = answer.all_at_rest
         response.stops = [stop.name for stop in answer.stops]
@@ -189,9 +190,10 @@ class StopServices(NodePart):
             response.status, response.reason = int(Status.REFUSED), str(error)
             return response
         timeout_ns = duration_ns(request.timeout)
-        answer = await self._ask(
-            lambda key: ReleaseRequest(key, stops, request.request_id, timeout_ns, request.alone)
-        ) or ReleaseResponse(NO_KEY, Status.REFUSED, INACTIVE)
+        answer = await self._requests.change(
+            lambda key: ReleaseRequest(key, stops, request.request_id, timeout_ns, request.alone),
+            partial(ReleaseResponse, NO_KEY),
+        )
         response.status, response.reason = int(answer.status), answer.reason
         if answer.outcome is not None:
             response.stops = [stop.name for stop in answer.outcome.stops]

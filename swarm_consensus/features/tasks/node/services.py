@@ -8,6 +8,7 @@ The user's node publishes the robot's availability on `worker` and receives its 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 import threading
 from typing import Any, ClassVar, get_args
 
@@ -123,8 +124,11 @@ class TaskServices(NodePart):
             return _fill(response, TaskResponse(0, Status.REFUSED, NO_MAP))
         kind: Any = TaskAtObjectRequest if at_object else TaskRequest
         timeout_ns = duration_ns(request.timeout)
-        answer = await self._ask(lambda key: kind(key, operation, request.request_id, timeout_ns))
-        return _fill(response, answer or TaskResponse(0, Status.REFUSED, INACTIVE))
+        answer = await self._requests.change(
+            lambda key: kind(key, operation, request.request_id, timeout_ns),
+            partial(TaskResponse, 0),
+        )
+        return _fill(response, answer)
 
     async def on_list(
         self, request: ListTasks.Request, response: ListTasks.Response

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from swarm_consensus.core.base.calls import duration_ns
-from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.features.tally.messages import TallyRequest, TallyResponse
 from swarm_consensus.srv import SharedChange
@@ -21,9 +21,10 @@ class TallyServices(NodePart):
         self, request: SharedChange.Request, response: SharedChange.Response
     ) -> SharedChange.Response:
         timeout_ns = duration_ns(request.timeout)
-        answer = await self._ask(
-            lambda key: TallyRequest(key, request.amount, request.request_id, timeout_ns)
-        ) or TallyResponse(0, Status.REFUSED, INACTIVE)
+        answer = await self._requests.change(
+            lambda key: TallyRequest(key, request.amount, request.request_id, timeout_ns),
+            partial(TallyResponse, 0),
+        )
         response.status = int(answer.status)
         # The borrowed service type has no field for the total.
         response.reason = answer.reason or f'the tally is {answer.outcome.total}'

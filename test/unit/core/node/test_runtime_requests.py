@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from swarm_consensus.core.base.calls import duration_ns
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.runtime_requests import RuntimeRequests
 
 
@@ -120,6 +121,18 @@ def test_without_a_runtime_nobody_waits(requests: RuntimeRequests, executor: Exe
     waiting.go_on()
     assert answered.response.text == 'in time', 'what was there already is handed over'
     assert waiting.response is None
+
+
+def test_an_interrupted_change_is_unknown_and_a_later_one_refused(requests: RuntimeRequests):
+    def change() -> Waiter:
+        return Waiter(requests.change(lambda key: key, lambda status, _: status))
+
+    driver: Any = Driver()
+    requests.begin(driver)
+    interrupted = change()
+    requests.end()
+    interrupted.go_on()
+    assert (interrupted.response, change().response) == (Status.UNKNOWN, Status.REFUSED)
 
 
 @pytest.mark.parametrize(

@@ -158,6 +158,17 @@ def test_the_first_leaves_at_once_and_those_that_follow_go_together() -> None:
     assert CODEC.decode_batch(frame.batch) == (Data(2), Data(3)) and box.due_ns is None
 
 
+def test_the_linger_time_can_be_skipped_for_one_frame() -> None:
+    box = outbox(linger_ns={TrafficClass.BULK: 100})
+    sent = []
+    for now_ns in (1_000, 1_001, 1_002):
+        box.offer(Data(1), traffic_class=TrafficClass.BULK)
+        if now_ns == 1_001:
+            box.skip_linger(TrafficClass.BULK)
+        sent.append(len(box.flush(now_ns)))
+    assert sent == [1, 1, 0]
+
+
 def test_a_full_frame_does_not_linger() -> None:
     box = outbox(linger_ns={TrafficClass.BELIEF: 100})
     box.offer(Data(1), traffic_class=TrafficClass.BELIEF)
