@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import accumulate
+from typing import TypeAlias
 
 from builtin_interfaces.msg import Time
 
@@ -39,8 +40,8 @@ from swarm_consensus.srv import AppendRecords, ReadRecords
 # As much as a stream keeps by default, and four times the largest record.
 APPEND = SizeLimit(64 << 20, 'bytes of data and keys', 'write the records in several appends')
 
-AnyAppendRequest = AppendRecords.Request | AppendRecordsRequest
-AnyReadResponse = ReadRecords.Response | ReadRecordsResponse
+AnyAppendRequest: TypeAlias = AppendRecords.Request | AppendRecordsRequest
+AnyReadResponse: TypeAlias = ReadRecords.Response | ReadRecordsResponse
 
 
 def parts_of(data: bytes, sizes: Sequence[int]) -> list[bytes]:
