@@ -91,7 +91,8 @@ def _value(row: Row | None) -> str:
         return MISSING
     text = _amount(row['value'], row['unit'])
     if 'peer' in row:
-        text += f' ({row["peer"]}: {_amount(row["peer_value"], row["unit"])})'
+        peer = _amount(row['peer_value'], row['unit'])
+        text += f', {number(row["ratio"])} times the {peer} of {row["peer"]}'
     return text
 
 
@@ -101,17 +102,19 @@ def _judged(results: Results, figure: Figure) -> list[str]:
         return [figure.text, _value(row), '', '']
     bound = 'at most' if row['better'] == 'lower' else 'at least'
     goal = f'{bound} {_amount(row["goal"], row["unit"])}'
-    if 'peer' in row:
-        goal += f' ({number(row["goal"] / row["peer_value"])} times)'
     return [figure.text, _value(row), goal, 'yes' if row['holds'] else '**no**']
 
 
-def _goals(results: Results) -> Iterator[str]:
+def _judged_table(results: Results, figures: Iterable[Figure]) -> str:
     head = ('figure', 'measured', 'goal', 'holds')
+    return _table(head, (_judged(results, each) for each in figures))
+
+
+def _goals(results: Results) -> Iterator[str]:
     yield '## Goals'
-    yield _table(head, (_judged(results, each) for each in GOALS))
+    yield _judged_table(results, GOALS)
     yield 'Absolute values of the same runs:'
-    yield _table(head, (_judged(results, each) for each in ABSOLUTE))
+    yield _judged_table(results, ABSOLUTE)
     yield 'All robots are real processes. Both sides of a ratio are measured in the same run.'
     yield '\n'.join(_text(f'- {each}', indent='  ') for each in METHODS)
     yield _sources(results, (each.part for each in GOALS))
@@ -121,13 +124,14 @@ def _peers(results: Results) -> Iterator[str]:
     yield '## Beside etcd and PySyncObj'
     yield '![Latency and throughput beside etcd and PySyncObj](performance/peers.png)'
     figures = (*LATENCIES, *RATES)
-    yield _table(('figure', 'measured'), ((x.text, _value(results.row(x))) for x in figures))
+    yield _judged_table(results, figures)
     yield _text("""
         Each cluster has three real processes, and values have 100 bytes. Latencies are p50, and
-        each figure is the median of three rounds. A "program" uses `SwarmClient` or aetcd. The
-        "log" rows favour this package over etcd: its load starts inside the leader's process,
-        while etcd is called over gRPC by the hand-built client. PySyncObj is loaded in its own
-        process too, and shown in the better of its two batching modes.""")
+        each figure is the median of three rounds. The goals of the "log" rows are multiples of the
+        peer's value. A "program" uses `SwarmClient` or aetcd. The "log" rows favour this package
+        over etcd: its load starts inside the leader's process, while etcd is called over gRPC by
+        the hand-built client. The load of PySyncObj starts inside its leader too, and the better
+        of its two batching modes counts.""")
     yield _sources(results, (each.part for each in figures))
 
 

@@ -68,7 +68,7 @@ GOALS = (
            'make demo: decisions over 100 ms after the leader is killed'),
     Figure('confirming image to the object on all of 5 robots, p99', 'objects_latency',
            'confirming image to the object on all 5 robots, p99'),
-    Figure('idle `consensus_node`, resident size', 'robot_cost',
+    Figure('idle `consensus_node`, resident; the goal is 1.25 times a bare node', 'robot_cost',
            'idle robot of 5, resident size of consensus_node'),
     *(
         Figure(f'memory of a whole robot against commit 84d5733, {mode}', 'robot_memory',
