@@ -78,7 +78,13 @@ def _fleet(figure: Figure, results: Results) -> None:
         for curves, (kind, color) in zip((real, simulated), KINDS, strict=True):
             _plot(axes, curves[series], 'o-', color=color, label=kind)
         sizes = sorted({*real[series], *simulated[series]})
-        axes.set(xscale='log', xlabel='robots', ylim=0, title=series)
+        axes.set(xscale='log', xlabel='robots', title=series)
+        if series == 'traffic of the swarm':
+            # On a linear axis, growth in proportion to the fleet would look exponential.
+            axes.set_yscale('log')
+            _plain_ticks(axes.yaxis)
+        else:
+            axes.set_ylim(0, axes.get_ylim()[1] * 1.05)
         axes.set_ylabel(next(iter(real[series].values()))['unit'])
         axes.set_xticks(sizes, map(str, sizes))
         axes.set_xticks([], minor=True)
