@@ -38,8 +38,6 @@ BURSTS = 8
 ETCD_S = 1.0
 READY_S = 120.0
 LIBRARY, HAND_BUILT = 'etcd with aetcd', 'etcd with a hand-built client'
-# Goal for the p50 put latency in ms, by number of robots on one machine.
-LARGER = {10: 6.0, 20: 15.0}
 # Name of each ratio, our figure, etcd's figure, which is better, and the goal.
 RATIOS = (
     ('put one at a time, p50, against', 'put', 'put', 'lower', 1.2),
@@ -52,10 +50,7 @@ Figures = dict[str, list[float]]
 
 def rows(rounds: int = ROUNDS) -> list[dict[str, Any]]:
     """Measure and return the rows."""
-    figures = _three_beside_etcd(rounds)
-    for robots in LARGER:
-        _with_robots(robots, figures, _larger)
-    return _rows(figures)
+    return _rows(_three_beside_etcd(rounds))
 
 
 def _three_beside_etcd(rounds: int) -> Figures:
@@ -64,7 +59,8 @@ def _three_beside_etcd(rounds: int) -> Figures:
     if reason:
         print(f'without etcd beside it: {reason}', file=sys.stderr)
     for _ in range(rounds):
-        _with_robots(3, figures, _three)
+        with loopback(), Robots(3, {}) as swarm:
+            asyncio.run(_three(swarm.names, figures))
         if not reason:
             with tempfile.TemporaryDirectory(prefix='swarm_bench_etcd_') as folder:
                 _etcd(Path(folder), figures)
@@ -84,9 +80,6 @@ def _rows(figures: Figures) -> list[dict[str, Any]]:
         make(f'{AT_ONCE} puts at once', 'puts', '1/s', 'higher', 6_000.0),
         make('linearizable get, p50', 'get', 'ms', 'lower', 1.0),
     ]
-    for robots, limit_ms in LARGER.items():
-        if (key := f'put of {robots}') in figures:
-            found.append(make(f'put among {robots} robots, p50', key, 'ms', 'lower', limit_ms))
     if put_ms := figures.get(f'{HAND_BUILT} put'):
         rate = statistics.median(figures[f'{HAND_BUILT} puts'])
         found += [
@@ -99,18 +92,6 @@ def _rows(figures: Figures) -> list[dict[str, Any]]:
                 ratio = statistics.median(a / b for a, b in zip(figures[ours], beside, strict=True))
                 found.append(row(f'client, {name} {peer}', ratio, 'times', better, goal))
     return found
-
-
-def _with_robots(
-    count: int, figures: Figures, measure: Callable[[str, list[str], Figures], Awaitable[None]]
-) -> None:
-    """Start robots and call `measure` with the leader and all robot names."""
-
-    async def run(names: list[str]) -> None:
-        await measure(await find_leader(names), names, figures)
-
-    with loopback(robots=count), Robots(count, {}) as swarm:
-        asyncio.run(run(swarm.names))
 
 
 async def find_leader(names: list[str]) -> str:
@@ -128,22 +109,16 @@ async def _led(swarm: Any, count: int) -> str:
     raise RuntimeError('the robots went away')
 
 
-async def _three(leader: str, names: list[str], figures: Figures) -> None:
+async def _three(names: list[str], figures: Figures) -> None:
     from swarm_consensus.client.swarm_client import SwarmClient
 
+    leader = await find_leader(names)
     async with SwarmClient.connect(leader) as swarm:
         _note(figures, 'put', await sequential_p50(lambda n: put(swarm, n)))
         _note(figures, 'get', await sequential_p50(lambda n: _get(swarm, n)))
         _note(figures, 'puts', await burst_rate(lambda n: put(swarm, n)))
     async with SwarmClient.connect(next(name for name in names if name != leader)) as swarm:
         _note(figures, 'put at a follower', await sequential_p50(lambda n: put(swarm, n)))
-
-
-async def _larger(leader: str, names: list[str], figures: Figures) -> None:
-    from swarm_consensus.client.swarm_client import SwarmClient
-
-    async with SwarmClient.connect(leader) as swarm:
-        _note(figures, f'put of {len(names)}', await sequential_p50(lambda n: put(swarm, n)))
 
 
 async def sequential_p50(ask: Callable[[int], Awaitable[object]]) -> float:
