@@ -8,7 +8,6 @@ end when consensus_node ends.
 
 from __future__ import annotations
 
-import argparse
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
@@ -179,18 +178,14 @@ def _build(node: HostedNode) -> ManagedNode:
 
 
 def main() -> int:
-    """Run the nodes; return the exit code of consensus_node."""
-    parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
-    parser.add_argument('file', type=Path, help='JSON file that lists the hosted nodes')
-    parser.add_argument('--no-respawn', action='store_true', help='do not restart hosted nodes')
-    arguments, _ = parser.parse_known_args()
-    nodes = msgspec.json.decode(arguments.file.read_bytes(), type=list[HostedNode])
+    """Run the command line of `host_arguments`; return the exit code of consensus_node."""
+    nodes = msgspec.json.decode(Path(sys.argv[1]).read_bytes(), type=list[HostedNode])
     for node in nodes:
         # Loading a native library holds the global lock, so do it before there are heartbeats.
         # The node's thread repeats a failed import and reports it.
-        with suppress(ImportError):
+        with suppress(Exception):
             _node_class(node)
-    respawn = None if arguments.no_respawn else Respawn()
+    respawn = None if '--no-respawn' in sys.argv else Respawn()
     threads = [NodeThread(node.label, partial(_build, node), respawn) for node in nodes]
     sys.setswitchinterval(SWITCH_INTERVAL_S)
     code = run(partial(_Host, threads))
