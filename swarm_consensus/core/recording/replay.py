@@ -199,7 +199,7 @@ class _World:
         if self._writes - 1 in self._full:
             raise StorageFull(Path('recording'), 'it was full')
 
-    def note_committed(self, index: int, format_in_force: int = 1) -> None:
+    def note_committed(self, index: int, term: int, format_in_force: int) -> None:
         pass
 
     def write_records(self, records: Sequence[Record]) -> None:

@@ -210,7 +210,8 @@ class RaftDriver:
             changed: Sequence[Event] = ()
             if committed:
                 # Before the write, the stored log could still have other entries at these places.
-                self._storage.note_committed(committed[-1].index, self._state.format)
+                last = committed[-1]
+                self._storage.note_committed(last.index, last.term, self._state.format)
                 changed = self._apply_all(committed, now_ns, outputs)
             if self.outdated:
                 return

@@ -453,7 +453,7 @@ class MemoryStorage:
         require_joined(persist, image.mark, image.last_index, image.term_at)
         self._disk.commit(_Batch(persist, tuple(records), self._committed))
 
-    def note_committed(self, index: int, format_in_force: int = 1) -> None:
+    def note_committed(self, index: int, term: int, format_in_force: int) -> None:
         """Record the commit index; see `Storage`."""
         self._committed = index
 

@@ -173,16 +173,18 @@ class SqliteStorage:
 
         return checked
 
-    def note_committed(self, index: int, format_in_force: int = 1) -> None:
+    def note_committed(self, index: int, term: int, format_in_force: int) -> None:
         """Record the commit index; see `Storage`."""
         self._may_use_tail = format_in_force >= JOURNAL_FORMAT
         if index <= self._committed:
             return
         self._committed = index
-        # A full disk must not stop the commit; the next write reports it.
-        with suppress(StorageFull), self._typed_errors():
-            if (term := self._term_of(index)) is not None:
-                self._commit_file.write(index, term)
+        try:
+            self._commit_file.write(index, term)
+        except OSError:
+            # A full disk must not stop the commit; the next write reports it.
+            with suppress(StorageFull), self._typed_errors():
+                raise
 
     def write_records(self, records: Sequence[Record]) -> None:
         """Write and remove records only; see `Storage`."""

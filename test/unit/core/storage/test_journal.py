@@ -42,7 +42,7 @@ print(len(SqliteStorage(pathlib.Path(sys.argv[1]), swarm='team', robot='r1').loa
 def started(folder: Path, format_in_force: int = JOURNAL_FORMAT) -> SqliteStorage:
     storage = SqliteStorage(folder, swarm='team', robot='r1')
     storage.boot(0)
-    storage.note_committed(0, format_in_force)
+    storage.note_committed(0, 0, format_in_force)
     return storage
 
 
@@ -193,7 +193,7 @@ def test_the_commit_index_survives_a_kill(tmp_path: Path, format_in_force: int) 
     folder = tmp_path / 'r'
     with closing(started(folder, format_in_force)) as storage:
         append(storage, range(1, 4))
-        storage.note_committed(2, format_in_force)
+        storage.note_committed(2, 1, format_in_force)
         assert loaded(killed(folder)).committed == 2
     # The file says nothing about a log that has another entry there.
     with closing(started(tmp_path / 'other')) as other:
@@ -213,9 +213,9 @@ def test_the_last_release_reads_all_entries_or_refuses(tmp_path: Path, repositor
     folder = tmp_path / 'r'
     with closing(started(folder, 12)) as storage:
         append(storage, range(1, 4))
-        storage.note_committed(3, 12)
+        storage.note_committed(3, 1, 12)
         assert read(killed(folder)) == '3\n'
-        storage.note_committed(3, JOURNAL_FORMAT)
+        storage.note_committed(3, 1, JOURNAL_FORMAT)
         append(storage, range(4, 6))
         assert 'StorageVersionError' in read(killed(folder))
     assert read(folder) == '5\n'
