@@ -206,9 +206,8 @@ class SqliteStorage:
         if change is not None:
             state = replace(state, records=change.checksum)
         with self._transaction() as connection:
-            if moved:
-                state = self._put_entries(connection, state, moved)
             if empties_tail:
+                state = self._put_entries(connection, state, moved)
                 tail.invalidate(connection)
             stays = require_joined(persist, mark, state.last_index, partial(self._term_at, state))
             if change is not None:
@@ -216,8 +215,7 @@ class SqliteStorage:
             if persist.snapshot is not None:
                 state = self._put_snapshot(connection, state, persist.snapshot, stays)
                 mark = persist.snapshot.mark
-            if persist.entries:
-                state = self._put_entries(connection, state, persist.entries)
+            state = self._put_entries(connection, state, persist.entries)
             swept = self._sweep(connection, state, len(moved) + len(persist.entries))
             self._committed_age += 1 + len(moved)
             if self._committed_age >= COMMITTED_WRITES:
@@ -288,11 +286,9 @@ class SqliteStorage:
 
     def _end_tail(self) -> None:
         """Move the journal's entries into the database, which older releases can then read."""
-        state = self._state
         with self._transaction() as connection:
-            if self._tail.entries:
-                state = self._put_entries(connection, state, self._tail.entries)
-                _put_state(connection, state)
+            state = self._put_entries(connection, self._state, self._tail.entries)
+            _put_state(connection, state)
             self._keep_committed(connection, state)
             self._tail.end(connection)
         self._state, self._tail.in_use = state, False
@@ -427,6 +423,8 @@ class SqliteStorage:
     def _put_entries(
         self, connection: sqlite3.Connection, state: StateRow, entries: Sequence[Entry]
     ) -> StateRow:
+        if not entries:
+            return state
         first_index = entries[0].index
         chain = self._chain_at(state, first_index - 1)
         if first_index <= state.last_index:

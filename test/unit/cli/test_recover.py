@@ -69,7 +69,8 @@ class Machine:
         with closing(self.place(robot).open()) as storage:
             storage.boot(1)
             storage.write(Persist(HardState(9), entries, first), records)
-            storage.note_committed(1, entries[0].term, 1)
+            if entries:
+                storage.note_committed(1, entries[0].term, 1)
         return self.load(robot)
 
     def load(self, robot, below=''):
