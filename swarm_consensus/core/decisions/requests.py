@@ -111,6 +111,7 @@ class SubjectRequests(Feature):
     :param evidence: sends this robot's beliefs to its peers.
     :param admission: explains why this robot is not a log member.
     :param flow: belief rate controller.
+    :param lean: whether the robot may sleep through the first tick of an open subject.
     """
 
     requests = (ProposeRequest, DecisionReadRequest, DecideRequest, DecideCancelled)
@@ -123,6 +124,7 @@ class SubjectRequests(Feature):
         evidence: EvidenceExchange,
         admission: Admission,
         flow: BeliefFlow,
+        lean: bool,
     ) -> None:
         self._config = core.config
         self._raft = core.raft
@@ -141,6 +143,17 @@ class SubjectRequests(Feature):
         self._evidence = evidence
         self._admission = admission
         self._flow = flow
+        # Most subjects are decided within a tick, so the first one is slept through, unless a
+        # policy has a shorter timer.
+        timers_ns = [
+            time_ns
+            for policy in core.config.policies
+            for time_ns in (policy.settle_ns, policy.deadline_ns, core.config.propose_patience_ns)
+        ]
+        patient = lean and min(timers_ns, default=0) >= 2 * core.config.tick_ns
+        self._first_tick = 2 if patient else 1
+        # Ticks since no subject was open.
+        self._open_ticks = 0
 
     @property
     def _agreed(self) -> AgreedRequestHandler:
@@ -187,14 +200,21 @@ class SubjectRequests(Feature):
             self._touched.add(belief.subject)
             self._evidence.put(contribution)
 
+    def can_wait(self, ticks: int) -> bool:
+        """Return whether the subjects with new evidence can be judged `ticks` later."""
+        return ticks <= self._first_tick and self._leaves_to_leader(self._touched)
+
+    def _leaves_to_leader(self, subjects: Collection[str]) -> bool:
+        if self._raft.leader == self._config.robot or self._requests.any:
+            return False
+        return all(map(self._deciding.waits, subjects))
+
     def judge(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Decide the subjects that have enough evidence, and report progress to callers."""
         subjects: Collection[str] = self._deciding.open if ticked else self._touched
-        if not subjects:
+        if not subjects or (not ticked and self._leaves_to_leader(subjects)):
             return
         leads = self._raft.leader == self._config.robot
-        if not (ticked or leads or self._requests.any) and all(map(self._deciding.waits, subjects)):
-            return
         members = self._members
         present = self._evidence.present(members.alive(now_ns), members.left)
         alive = self._log_members.among(present)
@@ -343,9 +363,15 @@ class SubjectRequests(Feature):
         self._requests.add_decide(request, now_ns)
         self._touched.add(request.subject)
 
+    def pass_time(self, ticks: int, ticks_max: int) -> None:
+        """Count the ticks during which subjects are open."""
+        self._open_ticks = self._open_ticks + ticks if self._deciding.open else 0
+
     def idle_ticks(self, now_ns: int) -> int:
-        """Return 1 while a subject is open or a request is pending."""
-        return 1 if self._deciding.open or self._requests.any else NEVER
+        """Return the number of ticks until open subjects or pending requests need a check."""
+        if self._requests.any:
+            return 1
+        return max(1, self._first_tick - self._open_ticks) if self._deciding.open else NEVER
 
     def read_confirmed(self, request_id: str, index: int) -> None:
         """Record that a read may be answered once `index` is applied."""

@@ -111,6 +111,7 @@ class EvidenceExchange(Feature):
     :param swarm: hash of the swarm name.
     :param signer: signs this robot's items; None if the swarm has no keys.
     :ivar used: whether evidence is exchanged for any subject.
+    :ivar needs_step: whether a received message has left work, apart from judging its subjects.
     """
 
     messages = EVIDENCE_MESSAGES
@@ -136,6 +137,7 @@ class EvidenceExchange(Feature):
         self._from = ''
         # Whether new work may have arrived since the last `carry_out`.
         self._stirred = True
+        self.needs_step = False
         self.used = config.objects or any(
             policy.labels and policy.level is not Level.AGREED for policy in config.policies
         )
@@ -212,6 +214,7 @@ class EvidenceExchange(Feature):
             return
         if not isinstance(message, RobotEvidence):
             self._relay.receive(sender, message)
+            self.needs_step |= bool(self._fusions) or self._relay.has_relays
             return
         # A bare contribution is unsigned, so it is accepted only from its origin.
         if message.robot != sender:
@@ -306,7 +309,7 @@ class EvidenceExchange(Feature):
         closed = self._deciding.take_closed()
         if not self.used or not (self._stirred or closed or self._carried.waits):
             return
-        self._stirred = False
+        self._stirred = self.needs_step = False
         self._routes.update()
         for subject in closed:
             self._relay.forget(subject)
@@ -340,6 +343,7 @@ class EvidenceExchange(Feature):
     def _admit(self, item: RelayItem) -> int:
         taker = self._carried.taker(item.topic)
         if taker is not None:
+            self.needs_step = True
             return FOR_EVER if taker(item) else KNOWN
         if not self.serves(item.origin, item.topic) or (
             item.topic == HEARS_TOPIC and item.origin not in self._named
@@ -370,7 +374,7 @@ class EvidenceExchange(Feature):
         outcome = self._deciding.offer(contribution, self._now_ns)
         if outcome is EvidenceResult.ACCEPTED:
             self._touched.add(item.topic)
-            self._routes.forward(item, self._from)
+            self.needs_step |= self._routes.forward(item, self._from)
             return self._life(contribution)
         return REFUSED if outcome in _OF_NO_USE else KNOWN
 

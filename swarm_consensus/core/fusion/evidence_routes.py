@@ -70,12 +70,14 @@ class EvidenceRoutes:
         else:
             sender.gossip(message, send.key)
 
-    def forward(self, item: RelayItem, sender: str) -> None:
-        """Forward a peer's new evidence to the voters, which the peer may not reach."""
+    def forward(self, item: RelayItem, sender: str) -> bool:
+        """Forward a peer's new evidence if it may not reach the voters; return whether it was."""
         voters = self._core.raft.membership.voters
         if self._relay.for_voters and self._for_voters(item.topic) and sender not in voters:
             if self._robot not in voters and self._core.raft.has_quorum:
                 self._sender.offer(Items((item,)), (self._core.raft.leader,))
+                return True
+        return False
 
     def idle_ticks(self) -> int:
         """Return the number of ticks, at least 1, until the next repeat is due."""

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 from swarm_consensus.core.base.records import has_generation
 from swarm_consensus.core.decisions.agreed_level import AgreedLevel
 from swarm_consensus.core.decisions.belief_health import NoEvidence
+from swarm_consensus.core.fusion.protocol.messages import Items
 from swarm_consensus.core.membership.admission import Admission, NotNamed
 from swarm_consensus.core.membership.overlay import Reachability
 from swarm_consensus.core.membership.past import Past, remembered
@@ -66,6 +67,8 @@ class MessageDispatcher:
     """
     Entry point for a robot's incoming frames.
 
+    :param lean: whether the result of `frame` leaves out the work for evidence, about which the
+        caller then asks `EvidenceExchange`.
     :ivar ended: whether this boot must end, because another robot has its name or a new generation
         has replaced its own.
     :ivar fence: None until this robot belongs to a later generation than the first or hears of one.
@@ -84,6 +87,7 @@ class MessageDispatcher:
         work: RaftDriver,
         formats: Formats,
         admission: Admission,
+        lean: bool,
     ) -> None:
         self._config = config = core.config
         self._named = frozenset(config.robots)
@@ -104,6 +108,7 @@ class MessageDispatcher:
         self._deciding = core.deciding
         self._formats = formats
         self._admission = admission
+        self._lean = lean
         self.ended = False
         self._core = core
         self._recovery_hash = recovery_hash(config.swarm)
@@ -136,13 +141,16 @@ class MessageDispatcher:
             return self._not_accepted(frame, receipt, now_ns, outputs)
         self._members.contact(now_ns)
         self._members.note_release(frame.header, now_ns)
-        if receipt.contact is not _SAME:
+        routine = receipt.contact is _SAME
+        if not routine:
             self._new_boot(frame.header, receipt, now_ns)
         if not self._members.probing:
             in_use = self._members.name_in_use(frame.header, receipt.messages, now_ns)
             if in_use is not None:
+                routine = False
                 self._sender.offer(in_use, (receipt.sender,))
         if self._members.heard(receipt.sender, receipt.incarnation, now_ns):
+            routine = False
             outputs.append(Notice(f'{receipt.sender} is reachable'))
             self._swim.heard(receipt.sender, receipt.incarnation, now_ns)
             self._formats.heard(now_ns)
@@ -161,8 +169,9 @@ class MessageDispatcher:
                 for message in whole.messages:
                     self._message(whole, message, now_ns, outputs)
         for message in receipt.messages:
+            routine = routine and type(message) is Items
             self._message(receipt, message, now_ns, outputs)
-        return True
+        return receipt.direct or not (routine and self._lean)
 
     def _new_boot(self, header: FrameHeader, receipt: Receipt[object], now_ns: int) -> None:
         if receipt.contact is _REBOOTED:

@@ -89,6 +89,8 @@ SUBJECTS_ORDER, MEMBERSHIP_ORDER = 0, 20
 # Releases before this format never delayed a commit notice, and could refuse a repeated request.
 # Their recordings must replay.
 SERIES_FORMAT = 17
+# Release 0.2 does all work in every step and tick, and its recordings must replay.
+LEAN_STEPS_FORMAT = 17
 
 
 def input_types() -> list[type[Any]]:
@@ -283,7 +285,10 @@ class RobotRuntime:
         self._agreed = features.loaded(AgreedLevel)
         self._admission = Admission(config, self._raft, self._members, self._log_members)
         flow = BeliefFlow(now_ns)
-        self._subjects = SubjectRequests(core, self._agreed, self._evidence, self._admission, flow)
+        lean = release_format >= LEAN_STEPS_FORMAT
+        self._subjects = SubjectRequests(
+            core, self._agreed, self._evidence, self._admission, flow, lean
+        )
         self._transfers, voter_changes = LeadershipTransfers(core), VoterChanges(core)
         features.add(SUBJECTS_ORDER, self._subjects, self._evidence)
         self._profiles = ProfileExchange(core, self._formats, self._swim)
@@ -325,6 +330,7 @@ class RobotRuntime:
             work=self._work,
             formats=self._formats,
             admission=self._admission,
+            lean=lean,
         )
         count = self._message_dispatcher.count
         self._request_dispatcher = RequestDispatcher(
@@ -334,7 +340,8 @@ class RobotRuntime:
             self._members,
         )
         self._origin_ns = now_ns
-        self._ticks_done = 0
+        self._ticks_done = self._worked_tick = 0
+        self._skipped_ticks_max = config.heartbeat_ticks - 2 if lean else 0
         self._planned_ticks = 1
         # Cached next wake-up time; None if it must be recomputed.
         self._wake_ns: int | None = None
@@ -377,15 +384,19 @@ class RobotRuntime:
         notice = self._sender.notice
         ticked = self._tick(now_ns)
         concerned = ticked or not inputs
+        if ticked and inputs and self._can_skip_tick(now_ns):
+            ticked = False
         for item in inputs:
             concerned |= self._take(item, now_ns, outputs)
             if self._stopped:
                 return outputs
-        if not concerned and self._wake_ns is not None and now_ns < self._wake_ns:
-            # In a large swarm most frames are for other robots, and no timer is due yet.
+        if not concerned and self._is_early(now_ns) and self._evidence_can_wait():
+            # The frames were for other robots, or had only evidence that the leader will judge.
+            self._touched.clear()
             return outputs
         self._wake_ns = None
         if ticked:
+            self._worked_tick = self._ticks_done
             self._on_tick(now_ns, outputs)
             self._reach.step(now_ns, outputs)
             if self._stopped:
@@ -521,6 +532,26 @@ class RobotRuntime:
         # Recomputed if the runtime goes to sleep.
         self._planned_ticks = 1
         return True
+
+    def _can_skip_tick(self, now_ns: int) -> bool:
+        """
+        Return whether the periodic work can wait, because an input has ended a sleep early.
+
+        No timer is due then, and the input is handled sooner. The work still runs about once per
+        heartbeat, as on an idle robot.
+        """
+        skipped = self._ticks_done - self._worked_tick
+        return skipped <= self._skipped_ticks_max and self._is_early(now_ns)
+
+    def _is_early(self, now_ns: int) -> bool:
+        """Return whether the planned wake-up has not been reached, so that no timer is due."""
+        return self._wake_ns is not None and now_ns < self._wake_ns
+
+    def _evidence_can_wait(self) -> bool:
+        """Return whether the evidence of this step, if any, can wait for the planned wake-up."""
+        if self._evidence.needs_step:
+            return False
+        return not self._touched or self._subjects.can_wait(self._planned_ticks)
 
     def _on_tick(self, now_ns: int, outputs: list[Output]) -> None:
         self._losses.look(self._raft.forgetful, outputs)

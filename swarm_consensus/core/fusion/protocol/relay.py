@@ -107,6 +107,11 @@ class Relay:
         """Return the number of elapsed ticks."""
         return self._now
 
+    @property
+    def has_relays(self) -> bool:
+        """Return whether items are waiting to be relayed."""
+        return bool(self._pending)
+
     def held(self, topic: str) -> dict[str, RelayItem]:
         """Return a topic's live items with their current age, by robot."""
         found = self._topics.get(topic)
