@@ -12,8 +12,9 @@ from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.core.node.frame_topics import FrameTopics
 from swarm_consensus.core.ros.convert import FRAME_TOPICS
-from swarm_consensus.core.ros.serialized import frame_to_serialized
+from swarm_consensus.core.ros.serialized import belief_from_serialized, frame_to_serialized
 from swarm_consensus.core.transport.frame import VERSION, FrameHeader, TrafficClass
+from swarm_consensus.msg import Belief
 from swarm_consensus.msg import Frame as FrameMessage
 
 LOG, BELIEF, BULK = TrafficClass.LOG, TrafficClass.BELIEF, TrafficClass.BULK
@@ -70,3 +71,22 @@ def test_frames_from_before_a_start_are_forgotten(link):
     topics.forget()
     send(BELIEF)
     assert classes(topics.take(10)) == [BELIEF]
+
+
+def test_a_watched_subscription_ends_a_sleep_and_is_forgotten_like_frames(ros_environment):
+    with NodeProbe('/robot_1') as probe:
+        node = LifecycleNode('consensus_node', namespace='/robot_1', context=probe.context)
+        topics = FrameTopics(node, QoSProfile(depth=10), 'robot_1', [], [])
+        read = []
+        topics.watch(node.create_subscription(Belief, 'belief', print, 10, raw=True), read.append)
+        publisher = probe.publisher(Belief, 'belief')
+        probe.wait_for(publisher.get_subscription_count)
+        publisher.publish(Belief(subject='old'))
+        assert publisher.wait_for_all_acked()
+        topics.forget()
+        publisher.publish(Belief(subject='new'))
+        topics.wait(WAIT_S)
+        assert topics.take(10) == []
+        assert [belief_from_serialized(data, 0).subject for data in read] == ['new']
+        topics.destroy()
+        node.destroy_node()

@@ -1,6 +1,8 @@
 """
 Topics between consensus_node and its robot's inference nodes: `belief` carries beliefs,
 `inference_status` explains missing ones, and `flow` returns the rate limit.
+
+On the shared link, the runtime thread reads the beliefs itself, which saves waking the executor.
 """
 
 from __future__ import annotations
@@ -14,6 +16,7 @@ from swarm_consensus.core.decisions.messages import BeliefsRefused
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros import convert
 from swarm_consensus.core.ros.inference_status import update_from_message
+from swarm_consensus.core.ros.managed import Polled
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.serialized import belief_from_serialized
 from swarm_consensus.core.runtime.events import FlowNotification
@@ -21,8 +24,8 @@ from swarm_consensus.msg import Belief, FlowControl
 
 # Beliefs are dropped when this many inputs are queued for the runtime.
 INPUTS_WAITING_MAX = 1_000
-# One image may show many objects.
-BELIEFS_DEPTH = 100
+# Larger, so that beliefs which DDS drops during a long step are always reported as well.
+BELIEFS_DEPTH = INPUTS_WAITING_MAX + 1
 STATUS_DEPTH = 10
 
 
@@ -34,17 +37,20 @@ class BeliefTopics(NodePart):
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
         self._robot = context.config.robot
+        self._name_conflicts = context.name_conflicts
         self._refused = 0
         self._flow = self._advertise(FlowControl, 'flow', latched_qos(1))
         one_by_one = MutuallyExclusiveCallbackGroup()
-        self._subscribe(
+        self._beliefs = self._subscribe(
             Belief,
             'belief',
             self._on_belief,
             reliable_qos(BELIEFS_DEPTH),
-            callback_group=one_by_one,
+            callback_group=Polled() if context.watch else one_by_one,
             raw=True,
         )
+        if context.watch:
+            context.watch(self._beliefs, self._read_belief)
         self._subscribe(
             DiagnosticStatus,
             'inference_status',
@@ -57,6 +63,13 @@ class BeliefTopics(NodePart):
         """Publish the belief rate limit."""
         stamp = self._node.get_clock().now().to_msg()
         self._flow.publish(convert.flow_to_message(output, self._robot, stamp))
+
+    def _read_belief(self, data: bytes) -> None:
+        """Accept a belief in the runtime thread; only the executor can examine a name conflict."""
+        if self._name_conflicts.is_clear():
+            self._on_belief(data)
+        elif not self._name_conflicts.silent and self._node.executor is not None:
+            self._node.executor.create_task(self._beliefs.callback, data)
 
     def _on_belief(self, data: bytes) -> None:
         driver = self._driver

@@ -147,6 +147,7 @@ class ConsensusNode(ManagedNode):
             format_in_force=self._format_in_force,
             link_problems=self._link_problems,
             keyring=self._keyring,
+            watch=self._frames.watch if isinstance(self._frames, FrameTopics) else None,
         )
         self._disk_writes = context.disk_writes
         enabled = list(enabled_parts(values))

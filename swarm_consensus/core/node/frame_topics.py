@@ -3,7 +3,8 @@ Frame topics, read and written directly by the runtime thread.
 
 All traffic between robots passes through here, so no message objects are created (serialized.py)
 and no other thread is woken. The runtime thread waits on the subscriptions in its own wait set, so
-the executor must not have them too. Direct frames use inbox topics (inbox_topics.py).
+the executor must not have them too. Direct frames use inbox topics (inbox_topics.py). The same
+wait set can serve other subscriptions whose messages only go to the runtime (`watch`).
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from copy import copy
 import time
+from typing import Any
 
 from rclpy.guard_condition import GuardCondition
 from rclpy.impl.implementation_singleton import rclpy_implementation as _rclpy
@@ -98,9 +100,29 @@ class FrameTopics:
         self._by_pointer = {handle.pointer: handle for handle in self._handles}
         # The subscriptions that the next `take` reads: after a wait, only those with frames.
         self._readable = self._handles
+        # The watched subscriptions and their callbacks, by handle.
+        self._watched: dict[Any, tuple[Subscription, Callable[[bytes], None]]] = {}
         self._alarm = GuardCondition(None, None, node.context)
-        with node.context.handle:
-            self._wait_set = _rclpy.WaitSet(len(self._handles), 1, 0, 0, 0, 0, node.context.handle)
+        self._wait_set = self._new_wait_set()
+
+    def _new_wait_set(self) -> Any:
+        context = self._node.context.handle
+        with context:
+            return _rclpy.WaitSet(len(self._handles), 1, 0, 0, 0, 0, context)
+
+    def watch(self, subscription: Subscription, callback: Callable[[bytes], None]) -> None:
+        """
+        Let `take` pass the serialized messages of a subscription to a callback.
+
+        :param subscription: has the callback group `Polled`; its owner destroys it.
+        """
+        handle = subscription.handle
+        self._watched[handle] = subscription, callback
+        self._by_pointer[handle.pointer] = handle
+        # First, so that a flood of frames cannot starve it.
+        self._handles.insert(0, handle)
+        self._wait_set.destroy_when_not_in_use()
+        self._wait_set = self._new_wait_set()
 
     def destroy(self) -> None:
         """Destroy the entities."""
@@ -108,6 +130,7 @@ class FrameTopics:
         self._alarm.destroy()
         self._handles = self._readable = []
         self._by_pointer.clear()
+        self._watched.clear()
         for inboxes in self._inboxes.values():
             inboxes.destroy()
         for subscription in self.subscriptions:
@@ -152,6 +175,9 @@ class FrameTopics:
         out_of_reach = 0
         readable, self._readable = self._readable, self._handles
         for handle in readable:
+            if handle in self._watched:
+                _drain(*self._watched[handle])
+                continue
             while len(taken) + out_of_reach < count_max:
                 found = handle.take_message(FrameMessage, True)
                 if found is None:
@@ -169,14 +195,24 @@ class FrameTopics:
         return taken
 
     def forget(self) -> None:
-        """Drop the frames that arrived while the runtime was stopped."""
+        """Drop the messages that arrived while the runtime was stopped."""
         for handle in self._handles:
-            while handle.take_message(FrameMessage, True) is not None:
+            kind = self._watched[handle][0].msg_type if handle in self._watched else FrameMessage
+            while handle.take_message(kind, True) is not None:
                 pass
 
     def problems(self) -> tuple[str, ...]:
         """Return nothing: the node itself reports the problems of its participant."""
         return ()
+
+
+def _drain(subscription: Subscription, callback: Callable[[bytes], None]) -> None:
+    """Pass on the waiting messages; the limit keeps a flood from blocking the runtime."""
+    for _ in range(max(1, subscription.qos_profile.depth)):
+        found = subscription.handle.take_message(subscription.msg_type, True)
+        if found is None:
+            return
+        callback(found[0])
 
 
 def _origin(header: FrameHeader) -> tuple[int, int, str, int]:

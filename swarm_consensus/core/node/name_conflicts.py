@@ -64,7 +64,8 @@ class NameConflicts:
     """
     Detects another robot with the same names and silences this one meanwhile.
 
-    Use it only in the executor thread, except for `silent`, `changed` and guarded publishers.
+    Use it only in the executor thread, except for `silent`, `changed`, `is_clear` and guarded
+    publishers.
 
     :param swarm: name of this robot's swarm.
     :ivar conflict: description of the conflict and its fix; '' if there is no conflict.
@@ -75,7 +76,7 @@ class NameConflicts:
         self._node = node
         self._own = (swarm, robot)
         self._topic = node.resolve_topic_name(STATUS)
-        self._checked_at = 0.0
+        self._checked_at = self._cleared_at = 0.0
         self._writers = 1
         self._subscription: Subscription | None = None
         # Completes once other publishers are identified; None if no identification is pending.
@@ -112,6 +113,15 @@ class NameConflicts:
     def changed(self) -> bool:
         """Return whether the publisher count changed since the last `check`; thread-safe."""
         return bool(self._node.handle.get_count_publishers(self._topic) != self._writers)
+
+    def is_clear(self) -> bool:
+        """Return whether a message can be accepted without calling `check`; thread-safe."""
+        now = time.monotonic()
+        if now - self._cleared_at >= CHECK_S:
+            if self.changed:
+                return False
+            self._cleared_at = now
+        return not self.silent
 
     def check(self) -> bool:
         """Check who publishes our status; returns whether this robot is silent."""

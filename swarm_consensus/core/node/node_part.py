@@ -59,6 +59,7 @@ class PartContext:
     :param findings: callbacks that return the findings of parts; called in the runtime thread.
     :param status_observers: called in that thread with each status and all findings of the robot.
     :param disk_writes: the timing of the writes of the runtime.
+    :param watch: as `FrameTopics.watch`; None if the runtime thread does not wait in this graph.
     :param channel_services: the arguments of each `NodePart._serve_on_channel`, by service.
     """
 
@@ -82,6 +83,7 @@ class PartContext:
         default_factory=list
     )
     disk_writes: DiskWrites = field(default_factory=DiskWrites)
+    watch: Callable[[Any, Callable[[bytes], None]], None] | None = None
     channel_services: dict[str, tuple[str, ChannelHandler | None]] = field(default_factory=dict)
 
 
@@ -182,13 +184,14 @@ class NodePart:
     def _subscribe(
         self, kind: Any, topic: str, callback: Callable[[Any], object], qos: QoSProfile,
         **options: Any,
-    ) -> None:  # fmt: skip
-        """Subscribe to a topic."""
+    ) -> Any:  # fmt: skip
+        """Subscribe to a topic, and return the subscription."""
         options.setdefault('callback_group', self._group)
         subscription = self._node.create_subscription(
             kind, topic, callback, qos, **_overridable(topic), **options
         )
         self._destroyers.append(lambda: self._node.destroy_subscription(subscription))
+        return subscription
 
 
 P = TypeVar('P', bound=NodePart)

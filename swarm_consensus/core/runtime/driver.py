@@ -198,12 +198,13 @@ class Driver:
                 self._deliver(outputs)
 
     def _take(self) -> list[Input]:
-        # Take local requests first: they are few, while frames may arrive in a flood.
+        # The inbox is read first, because it may queue local inputs.
+        arrived = [] if self._kept else self._inbox.take(STEP_INPUTS_MAX)
+        # Local requests go first: they are few, while frames may arrive in a flood.
         taken = _oldest(self._inputs, STEP_INPUTS_MAX) if self._inputs else []
         if self._kept:
             taken += _oldest(self._kept, STEP_INPUTS_MAX - len(taken))
-        else:
-            taken += self._inbox.take(STEP_INPUTS_MAX)
+        taken += arrived
         return taken
 
     # -- while the disk is slow -----------------------------------------------------------------
