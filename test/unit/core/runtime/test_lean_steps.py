@@ -21,8 +21,9 @@ def work_per_decision(monkeypatch: pytest.MonkeyPatch) -> dict[str, float]:
     swarm.run(1.0)
     calls: Counter[str] = Counter()
     for name in ('_on_tick', '_step_features'):
+        method = getattr(RobotRuntime, name)
 
-        def counted(*arguments: Any, name: str = name, run: Any = vars(RobotRuntime)[name]) -> None:
+        def counted(*arguments: Any, name: str = name, run: Any = method) -> None:
             calls[name] += 1
             run(*arguments)
 
