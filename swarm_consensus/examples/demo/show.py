@@ -321,7 +321,8 @@ class _Course:
         live = set(self._live)
 
         def show() -> None:
-            for robot in self._live:
+            # A restarting robot has its camera before this process learns that it takes part.
+            for robot in filter(None, (*self._live, self._back)):
                 stage.show(robot, pictures[robot], frame_id)
 
         def decided() -> bool:
@@ -330,13 +331,15 @@ class _Course:
         began = time.monotonic()
         known = keep_showing(show, lambda seconds: stage.wait(decided, seconds))
         latency = time.monotonic() - began
-        # Beliefs and decisions use different topics, so a belief can arrive after the decision that
-        # includes it.
-        stage.wait(lambda: live <= stage.beliefs.get(subject, {}).keys(), 0.2)
         with stage.changed:
-            beliefs = dict(stage.beliefs.get(subject, {}))
             decisions = dict(stage.decisions.get(subject, {}))
         decision = next(iter(decisions.values()), None)
+        taking_part = live.union(decision.voters if decision else ())
+        # Beliefs and decisions use different topics, so a belief can arrive after the decision that
+        # includes it.
+        stage.wait(lambda: taking_part <= stage.beliefs.get(subject, {}).keys(), 0.2)
+        with stage.changed:
+            beliefs = {r: b for r, b in stage.beliefs.get(subject, {}).items() if r in taking_part}
         if not known:
             silent = ', '.join(sorted(live - decisions.keys()))
             self._outcome.faults.append(f'{subject} was not decided within {DECISION_S:g} s at '
