@@ -1,8 +1,8 @@
 """
 Slow decisions in `swarm demo` after the leader is killed, until the demo ends.
 
-One is expected: the decision that waits for the election. The demo runs with half of its usual
-signs, and still includes the return of the killed robot.
+One is expected: the decision that waits for the election. The demo runs with fewer signs than
+usual, but enough for the killed robot to return.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from typing import Any
 
 from bench.rows import row
 
-SIGNS = 100
+SIGNS = 140
 
 
 def rows(rounds: int = 3) -> list[dict[str, Any]]:
