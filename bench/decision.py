@@ -213,7 +213,7 @@ def ping_pong(size: int = 200) -> tuple[float, float]:
         node.create_subscription(Frame, '/pong', lambda m: got.__setitem__(0, m.sequence), 10)
         publisher = node.create_publisher(Frame, '/ping', 10)
         message = Frame(batch=bytes(size))
-        times = []
+        times: list[float] = []
         deadline = time.monotonic() + 20
         sequence = 0
         while len(times) < PINGS:
