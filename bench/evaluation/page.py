@@ -80,7 +80,8 @@ def _head(results: Results) -> Iterator[str]:
     if doubtful := [part for part in PARTS if results.caveats(part)]:
         yield _text(f"""
             **{len(doubtful)} of {len(PARTS)} parts had a short run or a busy machine, so their
-            times are unreliable.** They are marked below.""")
+            times are unreliable.** They are marked below. A short run has one round, and so fewer
+            samples than its method says.""")
     if problems := results.problems():
         yield '**This evaluation is incomplete:**'
         yield '\n'.join(f'- `{part}` {problem}.' for part, problem in problems.items())
@@ -198,9 +199,9 @@ def _recovery(results: Results) -> Iterator[str]:
     )
     yield _text("""
         Five robots have default settings. From the event on, a follower gets a new write every
-        50 ms, and the time runs until one succeeds. Real robots are under a load of 50 proposals
-        a second, of which no acknowledged one may be lost. Their starts include Python's imports
-        and DDS discovery. Simulated splits and outages last 10 s.""")
+        50 ms, and the time runs until one succeeds. Real robots are under a load of up to 50
+        proposals a second, of which no acknowledged one may be lost. Their starts include Python's
+        imports and DDS discovery. Simulated splits and outages last 10 s.""")
     yield _sources(results, ('recovery', 'recovery_simulated'))
 
 

@@ -123,7 +123,7 @@ def _recovery(figure: Figure, results: Results) -> None:
     axes.invert_yaxis()
     axes.set_xlabel('seconds until a write succeeds (lines: single trials)')
     axes.grid(axis='x', alpha=0.3)
-    axes.legend(loc='center right')
+    axes.legend(loc='lower right')
 
 
 def _accuracy(figure: Figure, results: Results) -> None:

@@ -24,7 +24,7 @@ from bench.evaluation.recovery_simulated import RETRY_S, ROBOTS
 from bench.rows import sampled
 
 
-def rows(rounds: int = 4) -> list[dict[str, Any]]:
+def rows(rounds: int = 3) -> list[dict[str, Any]]:
     """Measure and return the rows; each fault occurs once in a round."""
     times = defaultdict(list)
     with process_group() as processes:

@@ -1,0 +1,63 @@
+"""docs/performance.md matches its stored data, and shows what is missed, missing or unreliable."""
+
+import importlib
+from pathlib import Path
+import shutil
+import sys
+from types import SimpleNamespace
+
+import pytest
+
+ROOT = Path(__file__).resolve().parents[2]
+PAGE = (ROOT / 'docs' / 'performance.md').read_text()
+
+
+@pytest.fixture(name='bench')
+def evaluation_modules(monkeypatch, tmp_path):
+    """Yield the modules of the evaluation, and a copy of its stored results."""
+    monkeypatch.syspath_prepend(ROOT)
+    main = importlib.import_module('bench.evaluation.__main__')
+    results = main.Results(shutil.copytree(ROOT / 'docs' / 'performance', tmp_path / 'data'))
+    yield SimpleNamespace(
+        main=main, results=results, page=lambda: main.page.rewritten(PAGE, results)
+    )
+    for name in [name for name in sys.modules if name.partition('.')[0] == 'bench']:
+        del sys.modules[name]
+
+
+def test_the_page_matches_its_data(bench):
+    assert bench.page() == PAGE, 'run: make evaluation MEASURE=0'
+
+
+def test_each_part_is_a_benchmark(bench):
+    assert set(bench.main.PARTS) <= set(bench.main.MODULES)
+
+
+def test_a_missed_goal_and_a_short_run_are_visible(bench):
+    result = bench.results.of('decision')
+    for row in result['rows']:
+        row |= {'value': 777, 'goal': 16, 'holds': False}
+    bench.results.save('decision', result | {'short': True, 'commit': 'changed'})
+    page = ' '.join(bench.page().split())
+    assert '| 777 times | at most 16 times | **no** |' in page
+    assert '**short run**' in page.partition('commit changed')[2].partition('Data of')[0]
+
+
+def test_failed_parts_are_named_and_lose_nothing(bench, monkeypatch):
+    rows, ran = bench.results.rows('decision'), []
+    monkeypatch.setenv('PATH', '')
+    monkeypatch.setattr(bench.main, 'run', lambda command: ran.append(command[-1]) or 'exit code 1')
+    (bench.results.directory / 'levels.json').unlink()
+    bench.main.run_parts(bench.results, ['client', 'decision', 'levels'], short=False)
+    assert ran == ['decision', 'levels']
+    assert bench.results.rows('decision') == rows
+    page = bench.page()
+    assert '`client` failed (needs etcd on the PATH: apt install etcd-server)' in page
+    assert '`decision` failed (exit code 1); its figures are from an earlier run.' in page
+    assert '`levels` failed (exit code 1).' in page
+
+
+def test_a_part_that_hangs_is_ended(bench):
+    command = [sys.executable, '-c', 'import time; time.sleep(60)']
+    bench.main.CLEAN_UP_S = 0.1
+    assert bench.main.run(command, limit_s=0.1) == 'timeout after 0.1 s'
