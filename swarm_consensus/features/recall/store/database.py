@@ -136,6 +136,11 @@ class MemoryStore:
                 )
             )
 
+    @property
+    def damage(self) -> str:
+        """The damage to the journal that was found when the store was opened, or ''."""
+        return self._journal.damage
+
     def _recover(self) -> None:
         """Store the memories that a crash left in the journal."""
         with self._transaction():

@@ -24,16 +24,22 @@ class MemoryJournal:
     Rows of memories, in a file that exists only while it is needed. Any call may raise OSError.
 
     :param database: path of the database.
+    :ivar damage: the damage that `left_over` has found; '' if there is none.
     """
 
     def __init__(self, database: Path) -> None:
         self._path = database.with_name(database.name + SUFFIX)
         self._journal: Journal | None = None
+        self.damage = ''
 
     def left_over(self) -> list[Sequence[Any]]:
         """Return the readable rows that a crash left behind; some may be in the database too."""
-        records = read_journal(self._path).records if self._path.exists() else ()
-        return [row for record in records for row in msgspec.msgpack.decode(record)]
+        if not self._path.exists():
+            return []
+        found = read_journal(self._path)
+        if found.damaged_at is not None:
+            self.damage = f'{self._path} is damaged at offset {found.damaged_at}'
+        return [row for record in found.records for row in msgspec.msgpack.decode(record)]
 
     def append(self, rows: Sequence[Sequence[Any]]) -> bool:
         """Make rows durable; return False if they do not fit."""

@@ -184,6 +184,8 @@ class MemoryWorker:
                 aside = _set_aside(self._path)
                 self._warn(f'starting with no memories: {error}; the file was moved to {aside}')
                 self._store = opened()
+            if self._store.damage:
+                self._warn(f'memories from before the crash may be lost: {self._store.damage}')
         except (MemoryStoreError, OSError) as error:
             self._complain(f'nothing is remembered: {error}')
 

@@ -52,6 +52,20 @@ def test_each_added_memory_survives_a_kill(tmp_path: Path, monkeypatch: pytest.M
         assert_holds(store, 12)
 
 
+def test_a_damaged_journal_is_reported_and_keeps_the_other_memories(tmp_path: Path) -> None:
+    with closing(opened(tmp_path / 'r')) as store:
+        for number in (1, 2, 3):
+            store.add([memory(number)], journal=True)
+        assert not store.damage
+        shutil.copytree(tmp_path / 'r', tmp_path / 'copy')
+    with (tmp_path / 'copy' / f'{FILE}{journal.SUFFIX}').open('r+b') as file:
+        file.seek(4096 + 100)
+        file.write(b'damage')
+    with closing(opened(tmp_path / 'copy')) as store:
+        assert store.damage.endswith('at offset 4096')
+        assert store.read([1, 2, 3], '', 0).keys() == {1, 3}
+
+
 def test_a_failed_write_undoes_only_itself(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(_: int) -> None:
         raise OSError(errno.EIO, 'Input/output error')
