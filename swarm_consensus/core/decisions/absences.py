@@ -18,7 +18,7 @@ from swarm_consensus.core.decisions.policy import Policy
 ABSENCES_FORMAT = 17
 
 
-class Absences:
+class AbsentRobots:
     """
     The robots that missed the last round of a policy and have been silent since.
 

@@ -16,7 +16,7 @@ import math
 import numpy as np
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.absences import Absences
+from swarm_consensus.core.decisions.absences import AbsentRobots
 from swarm_consensus.core.decisions.fusion import LOG_RATIO_MIN, Floats, fading, fuse, spread
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.types import (
@@ -103,7 +103,7 @@ class Subjects:
     def __init__(self, policies: Policies, open_max: int = 1024) -> None:
         self._policies = policies
         self._open_max = open_max
-        self.absences = Absences()
+        self.absences = AbsentRobots()
         self._rounds: dict[str, _Round] = {}
         # Time each subject was last closed; older evidence must not reopen it.
         self._closed_ns: OrderedDict[str, int] = OrderedDict()
