@@ -14,9 +14,6 @@ from collections.abc import Callable, Iterable
 
 from swarm_consensus.core.decisions.policy import Policy
 
-# Release 0.2 always waits, and its recordings must replay.
-ABSENCES_FORMAT = 17
-
 
 class AbsentRobots:
     """

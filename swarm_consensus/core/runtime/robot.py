@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record, has_generation
 from swarm_consensus.core.comparison.exchange import ProfileExchange
-from swarm_consensus.core.decisions.absences import ABSENCES_FORMAT
 from swarm_consensus.core.decisions.agreed_level import AgreedLevel
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.belief_health import NoEvidence
@@ -86,10 +85,8 @@ FeatureT = TypeVar('FeatureT', bound=Feature)
 _AGREEMENT = TrafficClass.AGREEMENT
 # Places of the core's own features in the step order (`RuntimePart.order`).
 SUBJECTS_ORDER, MEMBERSHIP_ORDER = 0, 20
-# Releases before this format never delayed a commit notice, and could refuse a repeated request.
-# Their recordings must replay.
-SERIES_FORMAT = 17
-# Release 0.2 does all work in every step and tick, and its recordings must replay.
+# Recordings of earlier releases must replay. Those do all work in every step and tick, wait for
+# every live robot's evidence, never delay a commit notice, and may refuse a repeated request.
 LEAN_STEPS_FORMAT = 17
 
 
@@ -237,7 +234,7 @@ class RobotRuntime:
         self._touched: set[str] = set()
         self._requests = Requests()
         self._log_members = LogMembers(config, self._raft)
-        is_current = release_format >= SERIES_FORMAT
+        lean = release_format >= LEAN_STEPS_FORMAT
         self._proposals = Proposals(
             config,
             self._raft,
@@ -245,7 +242,7 @@ class RobotRuntime:
             self._request_ids,
             self._refusal_reason,
             commands,
-            is_current,
+            admits_repeats=lean,
         )
         self._lease_clock = LeaseClock(config.time_period_ns, self._state.keyvalue.leases.time_ms)
         core = Core(
@@ -279,13 +276,12 @@ class RobotRuntime:
             refusal_reason=self._refusal_reason,
         )
         self._evidence = EvidenceExchange(core, swarm=swarm, signer=signer)
-        if release_format >= ABSENCES_FORMAT:
+        if lean:
             self._deciding.absences.silence_ns = self._evidence.silence_ns
         self.features = features = FeatureSet(core)
         self._agreed = features.loaded(AgreedLevel)
         self._admission = Admission(config, self._raft, self._members, self._log_members)
         flow = BeliefFlow(now_ns)
-        lean = release_format >= LEAN_STEPS_FORMAT
         self._subjects = SubjectRequests(
             core, self._agreed, self._evidence, self._admission, flow, lean
         )
@@ -305,7 +301,7 @@ class RobotRuntime:
             transfers=self._transfers,
             voter_changes=voter_changes,
             features=features,
-            linger_ns=config.linger_ns if is_current else 0,
+            linger_ns=config.linger_ns if lean else 0,
         )
         self._handovers = release_format >= HANDOVER_FORMAT
         self._reporter = Reporter(

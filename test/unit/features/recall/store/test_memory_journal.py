@@ -63,7 +63,7 @@ def test_a_damaged_journal_is_reported_and_keeps_the_other_memories(tmp_path: Pa
         file.write(b'damage')
     with closing(opened(tmp_path / 'copy')) as store:
         assert store.damage.endswith('at offset 4096')
-        assert store.read([1, 2, 3], '', 0).keys() == {1, 3}
+        assert store.read([1, 2, 3], '', 0, True) == {1: memory(1), 2: None, 3: memory(3)}
 
 
 def test_a_failed_write_undoes_only_itself(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
