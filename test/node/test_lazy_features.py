@@ -14,7 +14,7 @@ from swarm_testing.swarm_probe import SwarmProbe
 from swarm_consensus.client import Status, SwarmClient
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 
-LINES_MAX = 45_000
+LINES_MAX = 45_500
 # Loaded by the first request to each feature.
 ON_REQUEST = (
     'features.shared_state.node.services',

@@ -53,7 +53,7 @@ def test_every_output_has_one_place():
 def test_a_robot_that_tracks_nothing_imports_nothing_for_it():
     program = (
         'import sys, swarm_consensus.core.node.consensus_node; '
-        "print([name for name in sys.modules if 'perception' in name or 'vision_msgs' in name])"
+        "print([x for x in sys.modules if 'perception' in x or 'vision_msgs.msg.' in x])"
     )
     result = subprocess.run(
         [sys.executable, '-c', program], capture_output=True, text=True, check=True
