@@ -3,7 +3,8 @@ Tracks the robots that missed a round, so that the next rounds do not wait for t
 
 A dead robot counts as alive until the membership times out. Without this, every round until then
 would wait `settle` for its evidence. Only that wait is shortened: quorums stay as they are, and
-evidence that arrives in time always counts.
+evidence that arrives in time always counts. If the robot restarts, it stays absent until its first
+evidence, because it is heard long before its model is loaded.
 
 Absences are kept for each policy, because a robot may observe only some of the subjects.
 """
@@ -21,16 +22,20 @@ class AbsentRobots:
 
     :ivar silence_ns: returns the time since a robot was last heard, given the current time. The
         default makes no robot absent.
+    :ivar incarnation: returns the boot in which a robot was last heard directly, or 0.
     """
 
     def __init__(self) -> None:
         self.silence_ns: Callable[[str, int], int] = lambda robot, now_ns: 0
-        # For each policy, the time at which the wait for each missing robot began.
-        self._missed: dict[tuple[str, int], dict[str, int]] = {}
+        self.incarnation: Callable[[str], int] = lambda robot: 0
+        # For each policy and missing robot, the time at which the wait began, and its boot then.
+        self._missed: dict[tuple[str, int], dict[str, tuple[int, int]]] = {}
 
     def missed(self, policy: Policy, robots: Iterable[str], since_ns: int) -> None:
         """Record the robots that a round has waited for since `since_ns`, without success."""
-        self._missed[policy.name, policy.settle_ns] = dict.fromkeys(robots, since_ns)
+        self._missed[policy.name, policy.settle_ns] = {
+            robot: (since_ns, self.incarnation(robot)) for robot in robots
+        }
 
     def contributed(self, robot: str) -> None:
         """Record that evidence of a robot has arrived, even if it came too late."""
@@ -42,4 +47,6 @@ class AbsentRobots:
         missed = self._missed.get((policy.name, policy.settle_ns))
         if not missed or robot not in missed:
             return False
-        return self.silence_ns(robot, now_ns) > now_ns - missed[robot]
+        since_ns, incarnation = missed[robot]
+        has_restarted = 0 < incarnation < self.incarnation(robot)
+        return has_restarted or self.silence_ns(robot, now_ns) > now_ns - since_ns

@@ -278,6 +278,7 @@ class RobotRuntime:
         self._evidence = EvidenceExchange(core, swarm=swarm, signer=signer)
         if lean:
             self._deciding.absences.silence_ns = self._evidence.silence_ns
+            self._deciding.absences.incarnation = lambda robot: self._members.silence(robot, 0)[1]
         self.features = features = FeatureSet(core)
         self._agreed = features.loaded(AgreedLevel)
         self._admission = Admission(config, self._raft, self._members, self._log_members)

@@ -81,6 +81,18 @@ def test_a_robot_that_returns_is_awaited_again(seed: int) -> None:
     assert decide(swarm, 'animal/2', [leader, *others], slow).voters == swarm.robots
 
 
+def test_a_restarted_robot_is_awaited_only_after_its_first_evidence() -> None:
+    swarm, leader, (slow, *others) = started(1)
+    swarm.world.crash(slow)
+    decide(swarm, 'animal/0', [leader, *others])
+    swarm.run(4.0)
+    swarm.world.start(slow)
+    swarm.run(3.0)
+    assert decide(swarm, 'animal/1', [leader, *others]).latency_s < 0.1
+    decide(swarm, 'animal/2', swarm.robots)
+    assert decide(swarm, 'animal/3', [leader, *others], slow).voters == swarm.robots
+
+
 @pytest.mark.parametrize('seed', SEEDS)
 def test_a_robot_that_is_heard_only_through_relays_is_awaited(seed: int) -> None:
     swarm, leader, (far, *others) = started(seed, level=Level.FUSED)
