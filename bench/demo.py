@@ -1,8 +1,9 @@
 """
 Slow decisions in `swarm demo` after the leader is killed, until the demo ends.
 
-One is expected: the decision that waits for the election. The demo runs with fewer signs than
-usual, but enough for the killed robot to return.
+One is expected: the decision that waits for the election. A sign that misses the policy's
+confidence also waits, until its deadline; the second row leaves those out. The demo runs with
+fewer signs than usual, but enough for the killed robot to return.
 """
 
 from __future__ import annotations
@@ -23,21 +24,29 @@ def rows(rounds: int = 3) -> list[dict[str, Any]]:
     """Measure and return the rows."""
     # The demo configures DDS for its process, so each round gets a new one.
     with ProcessPoolExecutor(1, get_context('spawn'), max_tasks_per_child=1) as pool:
-        slow, longest = zip(*pool.map(_round, range(1, rounds + 1)), strict=True)
+        slow, confident, longest = zip(*pool.map(_round, range(1, rounds + 1)), strict=True)
     return [
         row(
             'make demo: decisions over 100 ms after the leader is killed', median(slow), '', goal=1
         ),
+        row('make demo: the same without unclear signs', median(confident), ''),
         row('make demo: longest decision after the leader is killed', median(longest), 's'),
     ]
 
 
-def _round(seed: int) -> tuple[int, float]:
-    from swarm_consensus.examples.demo.show import DemoOptions, perform
+def _round(seed: int) -> tuple[int, int, float]:
+    from swarm_consensus.examples.demo.show import CONFIDENCE, SLOW_S, DemoOptions, Moment, perform
 
+    moments: list[Moment] = []
     with tempfile.TemporaryDirectory(prefix='swarm_bench_') as folder:
         options = DemoOptions(robots=5, signs=SIGNS, pace=0.1, seed=seed, output=Path(folder))
-        outcome = perform(options, lambda _line: None, lambda _moment: None)
+        outcome = perform(options, lambda _line: None, moments.append)
     if outcome.faults:
         raise RuntimeError(f'the demo failed: {"; ".join(outcome.faults)}')
-    return outcome.slow_after_kill, outcome.failover
+    assert outcome.killed is not None
+    after_kill = list(zip(outcome.score.signs, moments, strict=True))[outcome.killed[0] :]
+    unclear = sum(
+        sign.latency > SLOW_S and x.decision is not None and x.decision.confidence < CONFIDENCE
+        for sign, x in after_kill
+    )
+    return outcome.slow_after_kill, outcome.slow_after_kill - unclear, outcome.failover

@@ -21,6 +21,8 @@ METHODS = (
     write, and is asked with `WAIT`.""",
     """**Decision.** Each robot gets a belief, and all publish the `committed` decision; median of
     three rounds. The ping-pong is a round trip between two rclpy processes.""",
+    """**Demo.** 140 signs; median of three seeds. An unclear sign misses the policy's confidence,
+    and waits for its deadline of 0.5 s whether or not a robot has died.""",
     """**Object.** Detections arrive at 10 Hz, without the model's time. Percentiles are over all
     rounds together.""",
     """**Memory.** A whole robot is `swarm up` with a small classifier. The figure is the

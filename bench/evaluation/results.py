@@ -88,6 +88,8 @@ ABSOLUTE = (
         for robots in (3, 5)
         for rank in ('p50', 'p99')
     ),
+    Figure('`make demo`: slow decisions after the kill, without unclear signs', 'demo',
+           'make demo: the same without unclear signs'),
     Figure('confirming image to the object on all of 5 robots, p50', 'objects_latency',
            'confirming image to the object on all 5 robots, p50'),
     Figure('CPU of both nodes of an idle robot, among 5', 'robot_cost',

@@ -38,6 +38,8 @@ DECISION_S = 60.0
 # Longer than a decision takes, even one that waits for a leader election.
 AGAIN_S = 1.0
 SLOW_S = 0.1
+# A sign with less confidence waits for more evidence until the deadline.
+CONFIDENCE = 0.5
 
 
 @value
@@ -124,7 +126,7 @@ def swarm_yaml(options: DemoOptions, model: TrainedModel, domain_id: int) -> str
             'sign': {
                 'labels': list(LABELS),
                 'level': 'committed',
-                'confidence': 0.5,
+                'confidence': CONFIDENCE,
                 'quorum': 'majority',
                 'settle': 0.3,
                 'deadline': 0.5,
