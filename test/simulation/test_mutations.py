@@ -37,10 +37,10 @@ CAUGHT_AT = {
     'two_members_at_once': 852,
     'session_table_left_out_of_the_snapshot': 200,
     'requests_applied_again': 6,
-    'a_lost_robot_votes': 154,
+    'a_lost_robot_votes': 184,
     'agreed_words_not_durable': 59,
-    'agreed_proposal_put_in_again': 84,
-    'agreed_before_what_was_caught_up': 27,
+    'agreed_proposal_put_in_again': 155,
+    'agreed_before_what_was_caught_up': 28,
 }
 
 
