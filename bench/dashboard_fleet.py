@@ -206,7 +206,7 @@ class Fleet(InProcessSwarm):
                 self.step()
 
     def scene(self) -> SimulationScene:
-        """Return the state of the world."""
+        """Return the simulated scene for the dashboard."""
         return SimulationScene(
             poses={name: body.pose for name, body in self._bodies.items()},
             routes={

@@ -22,7 +22,7 @@ SUBJECTS = 300
 PINGS = 2000
 LABELS = [f'label_{n}' for n in range(10)]
 PERIOD_S = 0.02
-# Goal of the median latency in ping-pongs, by number of robots.
+# Maximum median latency in DDS round trips, by number of robots.
 GOALS = {3: 16.0, 5: 24.0}
 
 

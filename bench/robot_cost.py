@@ -25,7 +25,7 @@ ROBOTS = 5
 SETTLE_S = 3.0
 SPAN_S = 20.0
 CPU_GOAL_PERCENT = 4.0
-# Resident size of consensus_node, in bare nodes.
+# Goal for the resident size of consensus_node, as a multiple of a bare rclpy node's.
 MEMORY_GOAL = 1.25
 STARTS = 3
 START_TIMEOUT_S = 30.0

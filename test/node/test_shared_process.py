@@ -37,7 +37,7 @@ inference:
 subjects:
   colour: {labels: [red, green, blue]}
 """
-# Runs the process with an inference_node that fails or computes forever, as a frame's id says.
+# Runs the process with a faulty inference_node: an image's frame_id makes it raise or hang.
 FAULTY = """\
 import sys
 from swarm_consensus.core.node.shared_process import main

@@ -106,7 +106,7 @@ class Channels:
                 ]
 
     def tick(self) -> None:
-        """Do what the loop and the executor have left undone; called in the executor."""
+        """Reconnect, read the sockets in case the loop is blocked, and run the queued steps."""
         for robot in self.robots:
             if time.monotonic() >= robot.reconnect_s:
                 self._connect(robot)

@@ -62,7 +62,7 @@ def _import_type(package: ModuleType, modules: dict[str, str], name: str) -> obj
 
 
 def import_type_support_alone() -> None:
-    """Import `rosidl_generator_py` without its generator, which it treats as optional."""
+    """Import the type support of `rosidl_generator_py`, but not its large code generator."""
     if 'rosidl_generator_py' in sys.modules:
         return
     # With None in its place, importing a module raises ImportError.

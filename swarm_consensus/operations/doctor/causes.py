@@ -13,7 +13,7 @@ from swarm_consensus.operations.doctor.separation import separating
 from swarm_consensus.views.values import SwarmView
 
 SYMPTOMS_OF_ABSENCE = frozenset({'no-quorum', 'no-spare-voter'})
-# These explain why a robot is not heard, if the network does not. The first is preferred.
+# Codes that explain an absent robot if there is no network fault, in order of preference.
 _CAUSES_OF_ABSENCE = ('certificate-date', 'link-problem', 'too-many-nodes')
 # The symptoms that a cause has anywhere in the swarm.
 _TWO_LOGS = ('several-leaders', 'logs-differ')
@@ -65,7 +65,7 @@ def _with_known_causes(
         vague = {x for each in found if each.code == 'robot-absent' for x in each.robots}
         explained: set[str] = set()
         for cause in [each for each in rest if each.code == code]:
-            # The limit of nodes never hides all robots.
+            # The participant limit explains absent robots only if some robot is heard.
             affected = absent if code == 'too-many-nodes' and anyone else cause.robots
             if robots := tuple(x for x in affected if x in vague):
                 explained.update(robots)

@@ -110,7 +110,7 @@ def test_a_certificate_explains_only_the_absence_of_its_own_robot() -> None:
     assert [(x.code, x.robots) for x in found] == [
         ('robot-absent', ('c',)),
         ('certificate-date', ('b',)),
-        # No robot is heard, which this limit cannot cause.
+        # It names no robot: the participant limit cannot explain that all are absent.
         ('too-many-nodes', ()),
     ]
 

@@ -44,7 +44,7 @@ class OverviewPanel(Panel):
 
     def _swarm(self, view: SwarmView) -> Mapping[str, object]:
         findings = alarm_lines(view.findings)
-        # The other alarms, such as why a robot must not move; the page shows stops itself.
+        # Alarms that are not findings, such as a gate's hold. Stops have their own field.
         notices = [x for x in view.alarms if x not in findings and _STOPPED not in x]
         # Robots that are simulated in this process have no nodes, and so no diagnostics.
         notices += [] if self.context.in_process else missing_diagnostics(view)
