@@ -82,6 +82,7 @@ def test_a_voter_killed_for_good_is_replaced_by_the_learner(swarm, probe):
     probe.wait_for_equal_logs()
 
 
+@pytest.mark.usefixtures('each_path')
 def test_the_client_changes_both(swarm, probe):
     async def ask():
         async with SwarmClient.connect('robot_1') as client:

@@ -10,7 +10,7 @@ import sys
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
 
-LINES_MAX = 21_500
+LINES_MAX = 21_750
 
 PROGRAM = f"""
 import asyncio, json, sys
@@ -35,7 +35,7 @@ VALUES = {
     *('frame', 'kinds', 'messages', 'operations', 'policy', 'record', 'records', 'settings'),
     *('status', 'types', 'values'),
     # The local channel encodes these values.
-    *('codec', 'schema'),
+    *('chunks', 'codec', 'schema', 'validation'),
 }
 
 

@@ -1,33 +1,72 @@
-"""Every request that has both paths gives the same results on the channel and on the services."""
+"""Tests of every service that the local channel carries, on a real robot."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import asdict
+from random import Random
+import re
 from typing import Any
 
+import msgspec
+import pytest
+from std_msgs.msg import String
+from swarm_testing.bare_channel import BareChannel
 from swarm_testing.client_paths import CHANNEL, SERVICES, only_path
+from swarm_testing.mission_robots import PARAMETERS, MissionRobots, ended
+from swarm_testing.node_probe import NodeProbe
 from swarm_testing.processes import ProcessGroup
-from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.robot_processes import SWARM
+from swarm_testing.seeds import BASE, TIMES
 from swarm_testing.swarm_processes import IN_CONTACT
 
+from fuzz.examples import examples
 from swarm_consensus.client import AsyncioSwarmClient, Status, SwarmClient
+from swarm_consensus.core.base.calls import CallStatus
+from swarm_consensus.core.channel.endpoint import channel_endpoints
+from swarm_consensus.core.channel.wire import ChannelOffer
+from swarm_consensus.core.ros.qos import latched_qos
+from swarm_consensus.core.transport.dealing import deal
+from swarm_consensus.core.transport.key_files import write_keys
+from swarm_consensus.features.access.history.messages import KeyringChange
 
-ON_THE_CHANNEL = {
-    *('propose', 'read', 'key_value', 'transaction', 'range', 'shared_change', 'shared_read'),
-    *('add_task', 'add_task_with_data', 'cancel_task', 'change_mission'),
-    *('append_records', 'read_records'),
-}
 # These depend on the time, or on the entries that a robot writes by itself.
 VARYING = {
     *('index', 'applied_index', 'applied_digest', 'modified_index', 'created_index', 'term'),
-    *('stamp_ns', 'time_ns', 'published_ns', 'latency_s', 'size'),
+    *('stamp_ns', 'time_ns', 'published_ns', 'latency_s', 'size', 'time', 'format'),
+}
+# The numbers of boots and of leases.
+LONG_NUMBER = re.compile(r'\d{10,}')
+EXTREMES = {
+    bool: (False, True),
+    int: (0, 1, 2, 7, 2**31, 2**32 - 1, 2**63 - 1, -1),
+    float: (0.0, -1.0, 5e-324, 1e9, 1e308),
+    str: ('', ' ', '/', 'a\0', '"', 'robot_1', 'near', '\U0001f916' * 128, 'x' * 256),
+    bytes: (b'', b'\xff', b'null', b'[' * 10_000, bytes(400_000)),
 }
 
 
-def requests(swarm: AsyncioSwarmClient) -> list[Callable[[], Awaitable[Any]]]:
-    log, shared, tasks = swarm.log, swarm.shared, swarm.tasks
+def start_robot(processes: ProcessGroup, directory) -> Any:
+    """Start a swarm of one robot that has every service of the channel."""
+    if not (keys := directory.parent / 'keys').exists():
+        write_keys(keys, deal(SWARM, ['robot_1'], 0))
+    parameters = {
+        **PARAMETERS,
+        'streams': ['notes'],
+        'event_streams': False,
+        'memory': True,
+        'keys_folder': str(keys),
+        'storage_folder': str(directory),
+    }
+    robot = MissionRobots(processes, 1, parameters).start('robot_1')
+    robot.wait_for_output(IN_CONTACT)
+    return robot
+
+
+def requests(swarm: AsyncioSwarmClient, steps: str) -> list[Callable[[], Awaitable[Any]]]:
+    log, shared, tasks, memory = swarm.log, swarm.shared, swarm.tasks, swarm.memory
+    unsigned = KeyringChange(1, b'', 'robot_2', bytes(32), 'robot', b'', 'robot_1')
     return [
         lambda: swarm.propose('door', 'open', b'\0\xff', request_id='a'),
         lambda: swarm.propose('door', 'open', b'\0\xff', request_id='a'),
@@ -56,11 +95,43 @@ def requests(swarm: AsyncioSwarmClient) -> list[Callable[[], Awaitable[Any]]]:
         lambda: tasks.data('order'),
         lambda: tasks.cancel('order', 'late'),
         lambda: tasks.cancel('missing'),
+        lambda: tasks.add('team', 1.0, 2.0, robots=-1),
+        lambda: tasks.add('large', 1.0, 2.0, data=bytes(600_000)),
+        lambda: tasks.list(ended=True),
+        lambda: tasks.list(count_max=1),
+        lambda: tasks.list('order'),
+        lambda: tasks.list(count_max=2**32),
         lambda: swarm.begin_mission('tour', 'code', {'rooms': 3}, request_id='d'),
         lambda: swarm.begin_mission('tour', 'code'),
         lambda: swarm.signal_mission('tour', 'go', [1]),
         lambda: swarm.cancel_mission('tour', 'x' * 10_000),
         lambda: swarm.forget_mission('missing'),
+        lambda: swarm.begin_mission('walk', 'ten_steps', {'folder': steps, 'takes': 0.0}),
+        lambda: ended(swarm, 'walk'),
+        lambda: swarm.mission('walk', history_from=3, count_max=2),
+        lambda: swarm.mission('missing'),
+        lambda: swarm.missions(first=2),
+        lambda: swarm.missions('a\0'),
+        lambda: swarm.query_mission('walk', 'done'),
+        lambda: swarm.query_mission('walk', 'missing', {'a': 1}),
+        lambda: swarm.transfer_leadership('robot_1'),
+        lambda: swarm.transfer_leadership('missing'),
+        lambda: swarm.change_membership(['robot_1']),
+        lambda: swarm.change_membership([]),
+        lambda: swarm.fleet.stop(timeout=0.3),
+        lambda: swarm.fleet.motion(timeout=0.3),
+        lambda: swarm.fleet.release(['invalid']),
+        swarm.fleet.release,
+        swarm.keys.read,
+        lambda: swarm.keys.read(10**9),
+        lambda: swarm.keys.commit(unsigned),
+        lambda: memory.remember(
+            'red box', time=1.7e9 + 0.123, place=(1, 2), about='box', relations=[('on', 'shelf')]
+        ),
+        lambda: memory.recall('boxes', kinds='note', near=(1.0, 2.0), since=1.5),
+        lambda: memory.recall(steps=['under(box)']),
+        lambda: memory.recall(steps=['on']),
+        lambda: memory.recall(robots=['missing']),
         lambda: log.append('notes', [{'a': 1}, {'b': 2}], key=['a', 'b'], producer='p', number=1),
         lambda: log.append('notes', [b'', b'\0'], producer='p', number=2),
         lambda: log.append('notes', b'', key='ä' * 251),
@@ -82,13 +153,13 @@ def comparable(result: Any) -> Any:
         return {k: bool(v) if k in VARYING else comparable(v) for k, v in result.items()}
     if isinstance(result, tuple):
         return tuple(map(comparable, result))
-    return type(result), result
+    return type(result), LONG_NUMBER.sub('', result) if isinstance(result, str) else result
 
 
-async def results() -> list[Any]:
+async def results(steps: str) -> list[Any]:
     found = []
     async with SwarmClient.connect('robot_1') as swarm:
-        for request in requests(swarm):
+        for request in requests(swarm, steps):
             try:
                 found.append(comparable(asdict(await request())))
             except ValueError as error:
@@ -99,16 +170,52 @@ async def results() -> list[Any]:
 def test_results_refusals_and_request_ids_are_the_same(processes: ProcessGroup, tmp_path) -> None:
     found = {}
     for path in (CHANNEL, SERVICES):
-        parameters = {
-            'streams': ['notes'],
-            'event_streams': False,
-            'storage_folder': str(tmp_path / path),
-        }
-        robot = RobotProcesses(processes, 1, parameters).start('robot_1')
-        robot.wait_for_output(IN_CONTACT)
+        robot = start_robot(processes, tmp_path / path)
         with only_path(path) as answered:
-            found[path] = asyncio.run(results())
-        assert answered == ON_THE_CHANNEL
+            found[path] = asyncio.run(results(str(tmp_path)))
+        assert answered == set(channel_endpoints())
         assert found[path][0]['status'] == (Status, Status.DECIDED)
         robot.end()
-    assert found[CHANNEL] == found[SERVICES]
+    for on_channel, on_services in zip(found[CHANNEL], found[SERVICES], strict=True):
+        assert on_channel == on_services
+
+
+def extreme(part: Any, random: Random) -> Any:
+    """Replace some of the leaves of a decoded payload."""
+    if isinstance(part, list):
+        return [extreme(each, random) for each in part]
+    is_replaced = part is not None and random.random() < 0.2
+    return random.choice(EXTREMES[type(part)]) if is_replaced else part
+
+
+@pytest.mark.seeds
+def test_no_request_on_the_channel_stops_the_robot(processes: ProcessGroup, tmp_path) -> None:
+    """The channel bypasses the checks of the services, so its own must be as strict."""
+    robot, random, calls = start_robot(processes, tmp_path / 'robot'), Random(BASE), []
+    for endpoint in channel_endpoints().values():
+        codec = endpoint.requests
+        valid = [each for kind in codec.table.values() for each in examples(codec, kind, 10)]
+        for payload in random.choices(valid, k=40 * TIMES):
+            kind, fields = msgspec.msgpack.decode(payload)
+            calls.append((endpoint.number, msgspec.msgpack.encode([kind, extreme(fields, random)])))
+    random.shuffle(calls)
+    with NodeProbe('/robot_1') as probe:
+        offers = probe.collect(String, 'local_channel', latched_qos(1))
+        offer = ChannelOffer.from_text(probe.wait_for(lambda: offers)[0].data)
+    statuses = set()
+    for first in range(0, len(calls), 40):
+        with BareChannel(offer) as client:
+            # Some calls wait for a day. An invalid call at the end shows that all were read.
+            client.send([*calls[first : first + 40], (0, b'')])
+            for status, _ in client.responses():
+                statuses.add(status)
+                if status is CallStatus.UNAVAILABLE:
+                    break
+
+    async def still_serves() -> None:
+        async with SwarmClient.connect('robot_1') as swarm:
+            assert (await swarm.put('key', 'value')).done, f'seed {BASE}'
+            assert (await swarm.memory.recall('box')).status is Status.DECIDED, f'seed {BASE}'
+
+    asyncio.run(still_serves())
+    assert robot.alive and {CallStatus.OK, CallStatus.REFUSED} <= statuses, f'seed {BASE}'

@@ -23,18 +23,20 @@ from swarm_testing.seeds import BASE
 
 from swarm_consensus.client import Status, SwarmClient
 from swarm_consensus.core.base.calls import CallStatus
-from swarm_consensus.core.channel.wire import HEADER, ChannelOffer
-from swarm_consensus.core.client.channel_calls import ChannelCall
+from swarm_consensus.core.channel.endpoint import channel_endpoints
+from swarm_consensus.core.channel.server import OPEN_CALLS_MAX
+from swarm_consensus.core.channel.wire import ChannelOffer
 from swarm_consensus.core.client.channels import Channels
+from swarm_consensus.core.client.service_calls import ServiceCall
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.features.keyvalue.channel import KEY_VALUE, RANGE
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, RangeRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Expected, Grant, Put, Revoke
 
 QUICK = {'name_probe': 0.0}
 NODE = '/robot_1/consensus_node'
 TIMEOUT_NS = 30 * 10**9
+KEY_VALUE, RANGE = channel_endpoints()['key_value'], channel_endpoints()['range']
 
 
 def is_open(swarm, place=0):
@@ -56,7 +58,7 @@ def start_puts(swarm, count):
 
 def without_services(patch):
     """Make every request fail that takes a service."""
-    patch.setattr(ChannelCall, '_send_to_service', lambda *_: 1 / 0)
+    patch.setattr(ServiceCall, '_send_to_service', lambda *_: 1 / 0)
 
 
 async def everything(swarm, prefix):
@@ -78,7 +80,7 @@ async def everything(swarm, prefix):
         *(lambda each=each: swarm.keep_alive(each) for each in (lease, 0)),
         lambda: swarm.transaction({key: b'1'}, delete=['none'], lease=lease),
         lambda: swarm.transaction({key: b'2'}, expected_versions={'none': 1}),
-        lambda: swarm.transaction({'a': bytes(30_000), 'b': bytes(30_000)}),
+        *(lambda n=n: swarm.transaction(dict.fromkeys('ab', bytes(n))) for n in (30_000, 300_000)),
         lambda: swarm.transaction(dict.fromkeys(map(str, range(129)), b'')),
         swarm.transaction,
         *(lambda each=each: swarm.get(each) for each in (key, 'k' * 256, 'k' * 300)),
@@ -135,7 +137,7 @@ def check_bad_clients(offer, pid):
     with BareChannel(offer) as stuck, BareChannel(offer) as client:
         # The responses would have 450 MB.
         payload = RANGE.encode_request(RangeRequest(0, 'large/', 'large0', 100, False, 0))
-        stuck.socket.sendall((HEADER.pack(len(payload), 1, RANGE.number) + payload) * 500)
+        stuck.send([(RANGE.number, payload)] * 500)
         for _ in range(3):
             assert client.call(RANGE.number, payload)[0] == CallStatus.OK
         assert list(stuck.responses()) == []
@@ -293,6 +295,27 @@ def test_a_change_that_deactivation_interrupts_is_unknown(processes, local_chann
 
     with NodeProbe('/') as probe:
         asyncio.run(main(probe))
+
+
+def test_a_stop_does_not_wait_behind_other_calls(processes):
+    """The robot has no quorum, so the puts stay open and it pauses reading the channel."""
+    RobotProcesses(processes, 2, QUICK).start('robot_1')
+
+    async def main():
+        async with SwarmClient.connect('robot_1') as swarm:
+            await opened(swarm)
+            connection = swarm._bridge._running().client._connection
+            await swarm.fleet.motion(timeout=0.1)
+            async with asyncio.timeout(WAIT_S):
+                while not connection.clients(None, 'stop')[0].service_is_ready():  # noqa: ASYNC110
+                    await asyncio.sleep(0.02)
+            puts = [asyncio.create_task(swarm.put('k', b'')) for _ in range(2 * OPEN_CALLS_MAX)]
+            await asyncio.sleep(0)
+            assert (await swarm.fleet.stop(timeout=1.0)).stops
+            for put in puts:
+                put.cancel()
+
+    asyncio.run(main())
 
 
 def test_a_remapped_service_and_an_old_robot_do_without_the_channel(

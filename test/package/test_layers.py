@@ -57,7 +57,7 @@ PROTOCOL = re.compile(r'core\.raft\b|.*\.protocol\b')
 # Values and pure functions that a protocol may import besides other protocols.
 PURE = re.compile(
     r'core\.(base|decisions|state\.replicated_type|runtime\.feature_values)\b|features\.\w+\.settings'
-    r'|core\.transport\.(budget|errors|frame|pieces)\b|features\.stations\.messages'
+    r'|core\.transport\.(budget|chunks|errors|frame|pieces)\b|features\.stations\.messages'
 )
 # Modules that may import ROS or each other.
 WITH_ROS = re.compile(

@@ -251,7 +251,11 @@ def test_what_tests_and_figures_import_is_set_up_for_them(
     optional = extras['demo'] + extras['scores'] + extras['view'] + extras[folder]
     declared = names(requirements.runtime(ros) + optional)
     declared |= GENERATED
-    local = {path.stem for path in (ROOT / folder).rglob('*.py')} | {'bench', 'detector_training'}
+    local = {path.stem for path in (ROOT / folder).rglob('*.py')} | {
+        'bench',
+        'detector_training',
+        'fuzz',
+    }
     local |= {path.name for path in (ROOT / folder).rglob('*') if path.is_dir()}
     # The failover benchmarks use the processes and checks of the tests.
     local |= {path.name for path in (ROOT / 'test' / 'support').iterdir()}

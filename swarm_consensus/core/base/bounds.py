@@ -27,11 +27,13 @@ class Bounds:
     :param minimum: smallest number allowed.
     :param maximum: largest number allowed.
     :param length_max: maximum number of characters in a str, bytes in a bytes, or items in a tuple.
+    :param allow_nul: whether a str may contain a NUL.
     """
 
     minimum: int | None = None
     maximum: int | None = None
     length_max: int | None = None
+    allow_nul: bool | None = None
 
 
 @value

@@ -8,6 +8,7 @@ import hashlib
 ITEM_BYTES_MAX = 16 << 20
 HELD_BYTES_MAX = 40 << 20
 TIMEOUT_S_MAX = 86_400.0
+REASON_CHARACTERS_MAX = 1_000
 
 
 class CallStatus(IntEnum):

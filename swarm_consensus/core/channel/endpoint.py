@@ -1,89 +1,86 @@
-"""The declaration of a service whose requests may also come by the local channel."""
+"""The services that the local channel carries, and the encoding of their values."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from functools import cached_property
-from typing import Any, Generic, TypeVar
+from functools import cache, cached_property
+from pkgutil import resolve_name
+from typing import Any, get_args
 
 from swarm_consensus.core.base.calls import ITEM_BYTES_MAX, endpoint_number
+from swarm_consensus.core.base.size_limits import VALUE
 from swarm_consensus.core.channel.wire import REQUEST_BYTES_MAX
+from swarm_consensus.core.graph.core_services import CORE_SERVICES
+from swarm_consensus.core.graph.name import ChannelValues, Name
+from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.core.transport.schema import Limits
 
-RequestT = TypeVar('RequestT')
-ResponseT = TypeVar('ResponseT')
-
+# The robot publishes the texts of requests on topics, and ROS would truncate them at a NUL.
+_REQUEST_LIMITS = Limits(bytes_max=VALUE.maximum, allow_nul=False)
 _RESPONSE_LIMITS = Limits(2**64 - 1, text_characters_max=1 << 16, bytes_max=ITEM_BYTES_MAX)
 
 
-class ChannelEndpoint(Generic[RequestT, ResponseT]):
+class ChannelEndpoint:
     """
-    The values of one service. Their fields are a wire format (docs/wire.md, "The local channel").
+    One service on the channel. Its classes are imported at the first call.
 
-    :param service: name of the service, relative to the robot's namespace.
-    :param check: raises ValueError for every request that the service would refuse before it
-        reaches the runtime, or that ROS could not carry.
-    :param stamped: whether `response` is made of the runtime's output and the ROS time in ns.
-    :param movable: False keeps a request on the service when a channel opens, because a second
-        copy would get another response.
+    :param package: the package that contains `values.module`, with a final dot.
+    :ivar number: the number by which stations also call the service.
     """
 
-    def __init__(
-        self,
-        service: str,
-        request: type[RequestT],
-        response: type[ResponseT],
-        check: Callable[[RequestT], object] = lambda _: None,
-        *,
-        stamped: bool = False,
-        movable: bool = True,
-    ) -> None:
-        self.service = service
-        self.number = endpoint_number(service)
-        self.request = request
-        self.response = response
-        self.stamped = stamped
-        self.movable = movable
-        self._check = check
+    def __init__(self, name: Name, values: ChannelValues, package: str) -> None:
+        self.service = name.name
+        self.number = endpoint_number(name.key)
+        self.idempotent = values.idempotent
+        self.urgent = name.stations is not None and name.stations.urgent
+        self._values = values
+        self._module = package + values.module
 
     @cached_property
-    def _requests(self) -> Codec[RequestT]:
-        return Codec({0: self.request})
+    def requests(self) -> Codec[Any]:
+        """The codec of the requests."""
+        found = resolve_name(f'{self._module}:{self._values.request}')
+        return Codec(dict(enumerate(get_args(found) or (found,))), _REQUEST_LIMITS)
 
     @cached_property
     def responses(self) -> Codec[Any]:
         """The codec of the responses."""
-        return Codec({0: self.response}, _RESPONSE_LIMITS)
+        return Codec({0: resolve_name(f'{self._module}:{self._values.response}')}, _RESPONSE_LIMITS)
 
-    def encode_request(self, request: RequestT) -> bytes:
+    def encode_request(self, request: Any) -> bytes:
         """
         Return the payload of a request.
 
         :raises EncodeError: a field is out of bounds, or the request is too large.
         :raises ValueError: the request is invalid.
         """
-        payload = self._requests.encode(request)
+        payload = self.requests.encode(request)
         if len(payload) > REQUEST_BYTES_MAX:
             raise EncodeError(f'the request has {len(payload)} bytes')
-        self._check(request)
+        request.validate()
         return payload
 
-    def decode_request(self, payload: bytes) -> RequestT:
+    def decode_request(self, payload: bytes) -> Any:
         """
         Return the request in a payload.
 
         :raises MalformedError: the payload is malformed.
         :raises ValueError: the request is invalid.
         """
-        request = self._requests.decode(payload)
-        self._check(request)
+        request = self.requests.decode(payload)
+        request.validate()
         return request
 
 
-def check_no_nul(*texts: str) -> None:
-    """Raise ValueError for a text that ROS would truncate when the robot publishes it."""
-    for text in texts:
-        if '\0' in text:
-            raise ValueError('a text has a NUL, which ROS cannot carry')
+@cache
+def channel_endpoints() -> dict[str, ChannelEndpoint]:
+    """Return the endpoints that the core and the manifests declare, by service name."""
+    owners = [('swarm_consensus.core.', CORE_SERVICES)]
+    owners += [(each.module_name(''), each.names) for each in manifests()]
+    return {
+        name.name: ChannelEndpoint(name, name.channel, package)
+        for package, names in owners
+        for name in names
+        if name.channel is not None
+    }

@@ -15,22 +15,23 @@ import select
 import socket
 import threading
 
-from swarm_consensus.core.base.calls import HELD_BYTES_MAX, CallStatus
+from swarm_consensus.core.base.calls import HELD_BYTES_MAX
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.channel.wire import (
-    HEADER,
+    PACKET_BYTES_MAX,
     REQUEST_BYTES_MAX,
     SECRET_BYTES,
-    CallReader,
     ChannelOffer,
+    UnitReader,
+    UnitWriter,
 )
+from swarm_consensus.core.transport.chunks import OPENING, UnitKind
 from swarm_consensus.core.transport.errors import MalformedError
 
 CLIENTS_MAX = 64
 # A client is not read above these: its open calls, and their bytes plus its unread responses.
 OPEN_CALLS_MAX = 2048
 PAUSE_BYTES = 4 << 20
-_READ_BYTES = 1 << 16
 # Pause after `accept` has failed, for example for lack of file descriptors.
 _ACCEPT_PAUSE_S = 0.1
 
@@ -38,10 +39,11 @@ _ACCEPT_PAUSE_S = 0.1
 class _Client:
     """The connection of one client."""
 
-    def __init__(self, connection: socket.socket, secret: bytes) -> None:
+    def __init__(self, connection: socket.socket, offer: ChannelOffer) -> None:
         self.socket = connection
-        self.reader = CallReader(secret, REQUEST_BYTES_MAX)
-        self.unsent = bytearray()
+        self.reader = UnitReader(offer.client_secret, OPENING.size + REQUEST_BYTES_MAX)
+        self.writer = UnitWriter(connection, offer.robot_secret)
+        self.unsent_bytes = 0
         self.open_calls = 0
         self.open_bytes = 0
         self.events = select.EPOLLIN
@@ -82,7 +84,9 @@ class ChannelServer:
             dict(services),
         )
         self._handle, self._warn, self._failed = handle, warn, failed
-        self._listener = socket.create_server(f'\0{self.offer.address}', family=socket.AF_UNIX)
+        self._listener = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        self._listener.bind(f'\0{self.offer.address}')
+        self._listener.listen()
         self._listener.setblocking(False)
         self._poll = select.epoll()
         self._poll.register(self._listener, select.EPOLLIN)
@@ -109,15 +113,21 @@ class ChannelServer:
         self._listener.close()
         self._poll.close()
 
-    def respond(self, call: IncomingCall, status: CallStatus, payload: bytes) -> None:
-        """End a call; the next `flush` sends the response."""
+    def respond(self, call: IncomingCall, kind: UnitKind, data: bytes) -> None:
+        """End a call with its only item, or with an end; the next `flush` sends that unit."""
         client = call.client
         with self._lock:
             if client.closed:
                 return
             client.open_calls -= 1
             client.open_bytes -= call.size
-            self._queue(client, HEADER.pack(len(payload), call.number, status) + payload)
+            client.writer.units.put(call.number, kind, data)
+            self._count_unsent(client, client.writer.units.bytes)
+            self._unflushed.add(client)
+            while self._unsent_bytes > HELD_BYTES_MAX:
+                slowest = max(self._clients.values(), key=lambda each: each.unsent_bytes)
+                reason = f'it has not read {slowest.unsent_bytes} bytes of responses'
+                self._disconnect(slowest, reason)
 
     def flush(self) -> None:
         """Send as much of the responses as the sockets take."""
@@ -126,32 +136,24 @@ class ChannelServer:
                 while self._unflushed:
                     self._write(self._unflushed.pop())
 
-    def _queue(self, client: _Client, data: bytes) -> None:
-        client.unsent += data
-        self._unflushed.add(client)
-        self._unsent_bytes += len(data)
-        while self._unsent_bytes > HELD_BYTES_MAX:
-            slowest = max(self._clients.values(), key=lambda each: len(each.unsent))
-            self._disconnect(slowest, f'it has not read {len(slowest.unsent)} bytes of responses')
+    def _count_unsent(self, client: _Client, unsent_bytes: int) -> None:
+        self._unsent_bytes += unsent_bytes - client.unsent_bytes
+        client.unsent_bytes = unsent_bytes
 
     def _write(self, client: _Client) -> None:
         """Send without blocking, and choose the events to wait for."""
-        if client.closed:
+        # The first packet is the robot's secret, which only a trusted client may get.
+        if client.closed or not client.reader.trusted:
             return
-        if client.unsent:
-            try:
-                sent = client.socket.send(client.unsent, socket.MSG_NOSIGNAL)
-            except BlockingIOError:
-                sent = 0
-            except OSError:
-                self._disconnect(client)
-                return
-            del client.unsent[:sent]
-            self._unsent_bytes -= sent
-        events = select.EPOLLOUT if client.unsent else 0
+        try:
+            events = 0 if client.writer.flush() else select.EPOLLOUT
+        except OSError:
+            self._disconnect(client)
+            return
+        self._count_unsent(client, client.writer.units.bytes)
         if (
             client.open_calls < OPEN_CALLS_MAX
-            and client.open_bytes + len(client.unsent) < PAUSE_BYTES
+            and client.open_bytes + client.unsent_bytes < PAUSE_BYTES
         ):
             events |= select.EPOLLIN
         if events != client.events:
@@ -162,8 +164,8 @@ class ChannelServer:
         """End a connection. Only the thread closes a socket, since it may be reading from it."""
         if not client.closed:
             client.closed = True
-            self._unsent_bytes -= len(client.unsent)
-            client.unsent.clear()
+            client.writer.units.clear()
+            self._count_unsent(client, 0)
             client.socket.shutdown(socket.SHUT_RDWR)
             if reason:
                 self._warn(f'a client of the local channel was disconnected: {reason}')
@@ -214,28 +216,29 @@ class ChannelServer:
                     return
                 self._remove(stranger)
             connection.setblocking(False)
-            self._clients[connection.fileno()] = _Client(connection, self.offer.client_secret)
+            self._clients[connection.fileno()] = _Client(connection, self.offer)
             self._poll.register(connection, select.EPOLLIN)
 
     def _read(self, client: _Client) -> None:
         try:
-            data = client.socket.recv(_READ_BYTES)
+            data = client.socket.recv(PACKET_BYTES_MAX)
         except OSError:
             data = b''
         if not data:
             self._remove(client)
             return
-        was_trusted = client.reader.trusted
         try:
-            calls = list(client.reader.feed(data))
+            units = client.reader.feed(data)
+            if any(kind is not UnitKind.OPEN or len(x) < OPENING.size for _, kind, x in units):
+                raise MalformedError('a unit does not open a call')
         except MalformedError as error:
             self._remove(client, str(error))
             return
         with self._lock:
-            if client.reader.trusted and not was_trusted:
-                self._queue(client, self.offer.robot_secret)
-            client.open_calls += len(calls)
-            client.open_bytes += sum([len(payload) for _, _, payload in calls])
+            client.open_calls += len(units)
+            client.open_bytes += sum([len(opening) for _, _, opening in units])
             self._write(client)
-        for number, endpoint, payload in calls:
-            self._handle(IncomingCall(client, number, len(payload)), endpoint, payload)
+        for number, _, opening in units:
+            endpoint, _ = OPENING.unpack_from(opening)
+            call = IncomingCall(client, number, len(opening))
+            self._handle(call, endpoint, opening[OPENING.size :])

@@ -1,26 +1,25 @@
 """
 The bytes of the local channel (docs/wire.md, "The local channel").
 
-Each side first sends its secret from the offer. Then the client sends calls, and the robot ends
-each with one response.
+Each side first sends its secret from the offer. Every later packet is a chunk of calls, as between
+a station and a robot. The socket delivers them reliably and in order, so there is no session.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 import hmac
-import struct
+import socket
 from typing import Annotated
 
 import msgspec
 
+from swarm_consensus.core.transport.chunks import UnitAssembler, UnitKind, UnitQueue, read_chunk
 from swarm_consensus.core.transport.errors import MalformedError
 
 OFFER_TOPIC = 'local_channel'
 SECRET_BYTES = 16
 REQUEST_BYTES_MAX = 4 << 20
-# Size of the payload, number of the call, and its endpoint or, in a response, its status.
-HEADER = struct.Struct('>IQI')
+PACKET_BYTES_MAX = 32 << 10
 
 _Secret = Annotated[bytes, msgspec.Meta(min_length=SECRET_BYTES, max_length=SECRET_BYTES)]
 
@@ -58,46 +57,71 @@ class ChannelOffer(msgspec.Struct, frozen=True):
             raise MalformedError(str(error)) from None
 
 
-class CallReader:
+class UnitReader:
     """
-    Splits the bytes from the other side into its calls or responses.
+    Takes the packets from the other side, and returns its units.
 
-    :param secret: the bytes that the other side must send first.
-    :ivar trusted: whether it has sent them.
+    :param secret: the packet that the other side must send first.
+    :ivar trusted: whether it has sent that packet.
     """
 
-    def __init__(self, secret: bytes, payload_bytes_max: int) -> None:
+    def __init__(self, secret: bytes, unit_bytes_max: int) -> None:
         self.trusted = False
         self._secret = secret
-        self._payload_bytes_max = payload_bytes_max
-        self._held = bytearray()
-        self._needed = SECRET_BYTES
+        self._unit_bytes_max = unit_bytes_max
+        self._assembler = UnitAssembler()
+        self._chunks = 0
+        self._last_call = 0
 
-    def feed(self, data: bytes) -> Iterator[tuple[int, int, bytes]]:
+    def feed(self, packet: bytes) -> list[tuple[int, UnitKind, bytes]]:
         """
-        Yield the number, the endpoint or status, and the payload of each complete message.
+        Return the call, the kind and the data of each unit that a packet completes.
 
-        :raises MalformedError: the secret is wrong, or a payload is too large.
+        :raises MalformedError: the secret is wrong, or a chunk is invalid.
         """
-        if self._held or len(data) < self._needed:
-            self._held += data
-            if len(self._held) < self._needed:
-                return
-            data = bytes(self._held)
-        at, self._needed = 0, HEADER.size
         if not self.trusted:
-            if not hmac.compare_digest(data[:SECRET_BYTES], self._secret):
+            if not hmac.compare_digest(packet, self._secret):
                 raise MalformedError('the secret is wrong')
-            at, self.trusted = SECRET_BYTES, True
-        while (start := at + HEADER.size) <= len(data):
-            size, number, code = HEADER.unpack_from(data, at)
-            if size > self._payload_bytes_max:
+            self.trusted = True
+            return []
+        units = []
+        for fragment in read_chunk(packet, self._chunks):
+            if (size := len(fragment.data) + fragment.rest) > self._unit_bytes_max:
                 raise MalformedError(
-                    f'a payload has {size} bytes, and the limit is {self._payload_bytes_max}'
+                    f'a unit has {size} bytes, and the limit is {self._unit_bytes_max}'
                 )
-            if start + size > len(data):
-                self._needed = HEADER.size + size
-                break
-            at = start + size
-            yield number, code, data[start:at]
-        self._held[:] = data[at:]
+            if self._assembler.bytes and fragment.call != self._last_call:
+                raise MalformedError('a unit begins before the previous one is complete')
+            self._last_call = fragment.call
+            if (data := self._assembler.add(fragment)) is not None:
+                units.append((fragment.call, fragment.kind, data))
+        self._chunks += 1
+        return units
+
+
+class UnitWriter:
+    """
+    Sends a secret and then units to a non-blocking socket.
+
+    :ivar units: the units that are not sent yet.
+    """
+
+    def __init__(self, connection: socket.socket, secret: bytes) -> None:
+        self.units = UnitQueue(in_order=True)
+        self._socket = connection
+        self._packet = secret
+
+    def flush(self) -> bool:
+        """
+        Send as much as the socket takes, and return whether that was everything.
+
+        :raises OSError: the connection has ended.
+        """
+        while self._packet or self.units:
+            self._packet = self._packet or self.units.chunk(PACKET_BYTES_MAX)
+            try:
+                self._socket.send(self._packet, socket.MSG_NOSIGNAL)
+            except BlockingIOError:
+                return False
+            self._packet = b''
+        return True

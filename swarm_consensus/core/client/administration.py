@@ -103,10 +103,14 @@ class AdministrationMethods(ClientMethods):
         :param timeout: seconds until the status becomes NO_QUORUM or UNKNOWN.
         :returns: the `Leadership`.
         """
+        # Every client imports this module, so the runtime's values are imported on first use.
+        from swarm_consensus.core.membership.messages import TransferRequest
+
         return self._connection.ask(
             TransferLeadership,
             'transfer_leadership',
-            TransferLeadership.Request(target=target),
+            lambda: TransferLeadership.Request(target=target),
+            value=lambda timeout_ns: TransferRequest(0, target, timeout_ns),
             measure=lambda request: _measure_robots(request.target),
             convert=partial(from_message, Leadership),
             otherwise=lambda why: Leadership(Status.UNKNOWN, why, ''),
@@ -123,10 +127,14 @@ class AdministrationMethods(ClientMethods):
         :param timeout: seconds until the status becomes NO_QUORUM or UNKNOWN.
         :returns: the `Members`.
         """
+        from swarm_consensus.core.membership.messages import VoterChangeRequest
+
+        voters, learners = tuple(voters), tuple(learners)
         return self._connection.ask(
             ChangeMembership,
             'change_membership',
-            ChangeMembership.Request(voters=list(voters), learners=list(learners)),
+            lambda: ChangeMembership.Request(voters=list(voters), learners=list(learners)),
+            value=lambda timeout_ns: VoterChangeRequest(0, voters, learners, timeout_ns),
             measure=lambda request: _measure_robots(*request.voters, *request.learners),
             convert=partial(from_message, Members),
             otherwise=lambda why: Members(Status.UNKNOWN, why, (), ()),

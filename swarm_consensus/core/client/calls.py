@@ -14,7 +14,6 @@ from typing import Any, Generic, TypeVar
 from action_msgs.msg import GoalStatus
 from rclpy.action import ActionClient
 from rclpy.action.client import ClientGoalHandle
-from rclpy.client import Client
 from rclpy.task import Future
 
 from swarm_consensus.core.client.errors import RobotNotFoundError
@@ -152,90 +151,45 @@ class Call(ABC, Generic[T]):
             self._resend_at = time.monotonic() + again_in
 
 
-class ServiceCall(Call[T]):
-    """
-    A request to a service.
-
-    :param choose: takes the number of attempts so far and returns the client to use, since several
-        robots may offer the service.
-    :param request: builds the request from the remaining time in seconds.
-    :param convert: converts the response to the result.
-    :param otherwise: returns the result if no response arrives.
-    """
-
-    def __init__(
-        self,
-        choose: Callable[[int], Client],
-        *,
-        request: Callable[[float], Any],
-        convert: Callable[[Any], T],
-        otherwise: Callable[[], T],
-        timeout: float,
-        discovery_timeout: float,
-        missing: Callable[[], RobotNotFoundError],
-    ) -> None:
-        super().__init__(timeout, discovery_timeout, missing)
-        self._choose = choose
-        self._request = request
-        self._convert = convert
-        self._otherwise = otherwise
-        self._pending: list[tuple[Client, Future]] = []
-
-    def is_ready(self) -> bool:
-        return bool(self._choose(0).service_is_ready())
-
-    def send(self, left: float) -> None:
-        client = self._choose(len(self._pending))
-        pending = client.call_async(self._request(left))
-        self._pending.append((client, pending))
-        pending.add_done_callback(self._answered)
-
-    def _answered(self, pending: Future) -> None:
-        self.finish(lambda: self._convert(pending.result()))
-
-    def unanswered(self) -> T:
-        return self._otherwise()
-
-    def drop(self) -> None:
-        for client, pending in self._pending:
-            # Skip answered requests: rclpy has removed them and would scan all the others.
-            if not pending.done():
-                client.remove_pending_request(pending)
-        self._pending.clear()
-
-
-class FoundCall(ServiceCall[T]):
+class FoundCall(Call[T]):
     """
     Call that completes as soon as the robot is found, without sending a request.
 
-    :param found: returns the result.
+    :param is_found: returns whether the robot is found.
+    :param result: returns the result.
     """
 
     def __init__(
         self,
-        choose: Callable[[int], Client],
-        found: Callable[[], T],
+        is_found: Callable[[], bool],
+        result: Callable[[], T],
         discovery_timeout: float,
         missing: Callable[[], RobotNotFoundError],
     ) -> None:
-        super().__init__(
-            choose,
-            request=lambda _: None,
-            convert=lambda _: found(),
-            otherwise=found,
-            timeout=1.0,
-            discovery_timeout=discovery_timeout,
-            missing=missing,
-        )
+        super().__init__(1.0, discovery_timeout, missing)
+        self._is_found = is_found
+        self._result = result
+
+    def is_ready(self) -> bool:
+        return self._is_found()
 
     def send(self, _left: float) -> None:
-        self.finish(self.unanswered)
+        self.finish(self._result)
+
+    def unanswered(self) -> T:
+        return self._result()
+
+    def drop(self) -> None:
+        """Do nothing; no request is pending."""
 
 
 class GoalCall(Call[T]):
     """
-    An action goal; see `ServiceCall` for the other parameters.
+    An action goal.
 
+    :param goal: builds the goal from the remaining time in seconds.
+    :param convert: converts the action's result to the result of the call.
+    :param otherwise: returns the result if no response arrives.
     :param feedback: callback for each feedback message, or None.
     :param rejected: returns the result if the robot rejects the goal.
     :param choose: returns the client to use now; None always uses the same one.

@@ -7,11 +7,11 @@ from collections.abc import Callable
 import socket
 
 from swarm_consensus.core.base.calls import HELD_BYTES_MAX, ITEM_BYTES_MAX
-from swarm_consensus.core.channel.wire import HEADER, CallReader, ChannelOffer
+from swarm_consensus.core.channel.wire import PACKET_BYTES_MAX, ChannelOffer, UnitReader, UnitWriter
+from swarm_consensus.core.transport.chunks import OPENING, UnitKind
 
 # Calls in one write at most, so that the robot starts on a burst while the rest is encoded.
 _CALLS_TOGETHER = 64
-_READ_BYTES = 1 << 16
 
 
 class ChannelSocket:
@@ -30,12 +30,12 @@ class ChannelSocket:
         ready: Callable[[], object],
     ) -> None:
         self.offer = offer
-        self.reader = CallReader(offer.robot_secret, ITEM_BYTES_MAX)
+        self.reader = UnitReader(offer.robot_secret, ITEM_BYTES_MAX)
         self._ready = ready
-        self._unsent = bytearray(offer.client_secret)
         self._queued = 0
         self._awaits_room = False
-        self._socket = socket.socket(socket.AF_UNIX)
+        self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        self._writer = UnitWriter(self._socket, offer.client_secret)
         try:
             self._socket.setblocking(False)
             self._socket.connect(f'\0{offer.address}')
@@ -52,12 +52,11 @@ class ChannelSocket:
 
         :param gather: wait for the other calls of this iteration of the loop; only in its thread.
         """
-        self._unsent += HEADER.pack(len(payload), number, endpoint) + payload
+        self._writer.units.put(number, UnitKind.OPEN, OPENING.pack(endpoint, 0) + payload)
         self._queued += 1
-        if len(self._unsent) > HELD_BYTES_MAX:
-            # The robot does not read. End the connection, so that the calls go to its services.
-            self._unsent.clear()
-            self._socket.shutdown(socket.SHUT_RDWR)
+        if self._writer.units.bytes > HELD_BYTES_MAX:
+            # The robot does not read, so the calls must go to its services.
+            self._give_up()
         elif not gather or self._queued >= _CALLS_TOGETHER:
             self.flush()
         elif self._queued == 1:
@@ -66,30 +65,31 @@ class ChannelSocket:
     def flush(self) -> None:
         """Write as much as the socket takes."""
         self._queued = 0
-        if not self._unsent:
-            return
         try:
-            del self._unsent[: self._socket.send(self._unsent, socket.MSG_NOSIGNAL)]
-        except BlockingIOError:
-            pass
+            is_full = not self._writer.flush()
         except OSError:
-            # The robot has closed the connection, which `receive` reports.
-            self._unsent.clear()
-        if self._awaits_room != bool(self._unsent):
-            self._awaits_room = bool(self._unsent)
+            self._give_up()
+            return
+        if self._awaits_room != is_full:
+            self._awaits_room = is_full
             if self._awaits_room:
                 self._in_loop(self._loop.add_writer, self._socket.fileno(), self._ready)
             else:
                 self._in_loop(self._loop.remove_writer, self._socket.fileno())
 
+    def _give_up(self) -> None:
+        """End the connection; `receive` then reports that."""
+        self._writer.units.clear()
+        self._socket.shutdown(socket.SHUT_RDWR)
+
     def receive(self) -> bytes:
         """
-        Return the next bytes that have arrived, or none.
+        Return the next packet, or b'' if none has arrived.
 
         :raises OSError: the connection has ended.
         """
         try:
-            data = self._socket.recv(_READ_BYTES)
+            data = self._socket.recv(PACKET_BYTES_MAX)
         except BlockingIOError:
             return b''
         if not data:

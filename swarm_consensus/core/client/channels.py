@@ -1,7 +1,7 @@
 """
 A client's local channels, one for each robot that offers one on this host.
 
-When a channel opens or breaks, all open calls of that robot are sent again on the other path, in
+When a channel opens or breaks, the open calls of that robot are sent again on the other path, in
 order and before any new call. So a new call cannot overtake them.
 
 The program's event loop reads the sockets; for a client in an rclpy node, a loop in a thread does.
@@ -28,6 +28,7 @@ from std_msgs.msg import String
 from swarm_consensus.core.channel.wire import OFFER_TOPIC, ChannelOffer
 from swarm_consensus.core.client.channel_socket import ChannelSocket
 from swarm_consensus.core.client.robot_topics import RobotTopics
+from swarm_consensus.core.transport.chunks import UnitKind
 from swarm_consensus.core.transport.errors import MalformedError
 
 RECONNECT_S = 1.0
@@ -45,8 +46,8 @@ class RoutedCall(Protocol):
     def resend(self, robot: RobotChannel) -> Step | None:
         """Send it again, under the lock; return a step to run after the lock is released."""
 
-    def responded(self, robot: RobotChannel, status: int, payload: bytes) -> None:
-        """Take the response from the channel; the lock is not held."""
+    def responded(self, robot: RobotChannel, item: bytes | None) -> None:
+        """Take the response, or None if the robot has ended the call; the lock is not held."""
 
 
 class RobotChannel:
@@ -176,7 +177,7 @@ class Channels:
             try:
                 connection.flush()
                 data = connection.receive()
-                responses = list(connection.reader.feed(data))
+                responses = connection.reader.feed(data) if data else []
             except (OSError, MalformedError):
                 self._disconnect(robot)
                 # A new offer may have come before the end of the old connection.
@@ -189,14 +190,15 @@ class Channels:
                     robot.services = connection.offer.services
                     steps = _resend_all(robot)
         self._for_executor += steps
-        for number, status, payload in responses:
+        for number, kind, unit in responses:
             call = robot.calls.get(number)
             if call is None:
                 continue
+            item = unit if kind is UnitKind.ITEM else None
             if in_loop and call.in_loop:
-                call.responded(robot, status, payload)
+                call.responded(robot, item)
             else:
-                self._for_executor.append(partial(call.responded, robot, status, payload))
+                self._for_executor.append(partial(call.responded, robot, item))
         if in_loop and self._for_executor and (executor := self._node.executor) is not None:
             executor.create_task(self._run_steps)
         return bool(data)

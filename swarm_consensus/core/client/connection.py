@@ -20,19 +20,19 @@ from rclpy.publisher import Publisher
 from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.subscription import Subscription
 
-from swarm_consensus.core.channel.endpoint import ChannelEndpoint
-from swarm_consensus.core.client.calls import FirstMessageCall, FoundCall, GoalCall, ServiceCall
-from swarm_consensus.core.client.channel_calls import ChannelCall, ServiceRoutes
+from swarm_consensus.core.channel.endpoint import channel_endpoints
+from swarm_consensus.core.client.calls import FirstMessageCall, FoundCall, GoalCall
 from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.discovery import foreign, robots_there
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import Robots, watch_robots
 from swarm_consensus.core.client.given import maker, namespace_of
-from swarm_consensus.core.client.limits import Measure, refusal
+from swarm_consensus.core.client.limits import Measure
 from swarm_consensus.core.client.loops import NodeLoop
 from swarm_consensus.core.client.open_calls import OpenCalls
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.robot_topics import RobotTopics, errors_to
+from swarm_consensus.core.client.service_calls import ServiceCall, ServiceRoutes
 from swarm_consensus.core.client.watches import Watch, WatchIterator
 from swarm_consensus.core.ros.action_client import ActionClient
 from swarm_consensus.core.ros.message_fields import fit
@@ -41,8 +41,6 @@ from swarm_consensus.msg import SwarmStatus
 from swarm_consensus.srv import Read
 
 T = TypeVar('T')
-RequestT = TypeVar('RequestT')
-ResponseT = TypeVar('ResponseT')
 
 
 class RobotConnection:
@@ -110,83 +108,50 @@ class RobotConnection:
         self,
         kind: Any,
         name: str,
-        request: Any,
+        message: Any,
         *,
         convert: Callable[[Any], T],
         otherwise: Callable[[str], T],
         timeout: float,
+        value: Callable[[int], Any] | None = None,
+        result: Callable[[Any], T] | None = None,
         measure: Callable[[Any], Iterable[Measure]] | None = None,
         anywhere: bool = True,
+        timeout_share: float = 1.0,
     ) -> PollingFuture[T]:
         """
-        Ask a service. A request past a size limit is not sent: its result is a refusal.
+        Ask a service, on the local channel if possible. A request past a size limit is refused.
 
         :param kind: service type.
-        :param request: request message, whose `timeout` field is set if present; or a function that
-            builds the message from the remaining time in seconds.
-        :param convert: converts the response to the result.
+        :param message: the ROS request, or a function that builds it if it is needed. Its field
+            `timeout`, if present, is set to the remaining time.
+        :param convert: converts the ROS response to the result.
         :param otherwise: builds the result from the reason if no response arrives.
         :param timeout: time to wait for the response once the robot is found, s.
-        :param measure: returns the sizes and limits of the parts of the request.
+        :param value: returns the runtime's request for the channel, given the remaining time in ns.
+            If that is invalid, the service is used.
+        :param result: builds the result from the runtime's response; by default, `convert` does.
+        :param measure: returns the sizes and limits of the parts of the ROS request.
         :param anywhere: whether to retry on another robot if the first does not respond.
+        :param timeout_share: the share of the remaining time that the request gets as its timeout.
         :raises ValueError: a field of the request has an invalid value.
         :raises ClientClosedError: the client was closed.
         """
         self.check_open()
-        make = maker(request, timeout)
-        if measure is not None:
-            message = make(timeout) if callable(request) else request
-            refused = refusal(kind, message, measure(message))
-            if refused is not None:
-                return self._completed(convert(refused))
-        return self._calls.start(
-            ServiceCall(
-                self._chooser(kind, name, anywhere),
-                request=make,
-                convert=convert,
-                otherwise=lambda: otherwise(self._unanswered(timeout)),
-                timeout=timeout,
-                discovery_timeout=self._discovery_timeout,
-                missing=self._missing,
-            )
-        )
-
-    def request(
-        self,
-        endpoint: ChannelEndpoint[RequestT, ResponseT],
-        kind: Any,
-        *,
-        value: Callable[[int], RequestT],
-        result: Callable[[ResponseT], T],
-        message: Callable[[], Any],
-        convert: Callable[[Any], T],
-        otherwise: Callable[[str], T],
-        timeout: float,
-        measure: Callable[[Any], Iterable[Measure]] | None = None,
-        anywhere: bool = True,
-    ) -> PollingFuture[T]:
-        """
-        Like `ask`, but use the local channel if there is one. The request may be sent on both.
-
-        :param value: builds the request for the channel from the remaining time in ns. If it raises
-            ValueError or TypeError, the service is used.
-        :param result: converts the response of the channel to the result.
-        :param message: builds the request for the service.
-        """
-        self.check_open()
-        routes = self._routes.get(endpoint.service) or self._add_routes(endpoint, kind)
-        call = ChannelCall(
-            *(routes, value, result, message, convert, otherwise, anywhere),
-            *(timeout, self._discovery_timeout, self._missing),
+        call = ServiceCall(
+            self._routes.get(name) or self._add_routes(kind, name),
+            *(message, convert, value, result or convert, otherwise, anywhere),
+            *(timeout, timeout_share, self._discovery_timeout, self._missing),
         )
         if (refused := call.prepare(kind, measure)) is not None:
             return self._completed(convert(refused))
         return self._calls.start(call)
 
-    def _add_routes(self, endpoint: ChannelEndpoint[Any, Any], kind: Any) -> ServiceRoutes:
-        name = endpoint.service
+    def _add_routes(self, kind: Any, name: str) -> ServiceRoutes:
+        endpoint = channel_endpoints().get(name)
+        if endpoint is not None:
+            self.channels.look_for_offers()
         names = [self.node.resolve_service_name(prefix + name) for prefix in self._prefixes]
-        self.channels.look_for_offers()
         routes = self._routes[name] = ServiceRoutes(
             endpoint, self.clients(kind, name), names, self.channels, self.robots, self._unanswered
         )
@@ -254,20 +219,6 @@ class RobotConnection:
             ]
         return clients
 
-    def _chooser(self, kind: Any, name: str, anywhere: bool) -> Callable[[int], Client]:
-        clients = self.clients(kind, name)
-        if len(clients) == 1:
-            return lambda _: clients[0]
-
-        def choose(sending: int) -> Client:
-            nonlocal clients
-            chosen = self.robots.choose(clients, Client.service_is_ready, sending)
-            if not anywhere and chosen.service_is_ready():
-                clients = [chosen]
-            return chosen
-
-        return choose
-
     def find(self, found: T, timeout: float | None) -> PollingFuture[T]:
         """
         Wait until one of the robots is found.
@@ -277,13 +228,16 @@ class RobotConnection:
         """
         clients = self.clients(Read, 'read')
 
+        def is_found() -> bool:
+            return bool(self.robots.choose(clients, Client.service_is_ready, 0).service_is_ready())
+
         def settled() -> T:
             self.robots.settle(lambda place: clients[place].service_is_ready())
             return found
 
         return self._calls.start(
             FoundCall(
-                self._chooser(Read, 'read', True),
+                is_found,
                 settled,
                 self._discovery_timeout if timeout is None else timeout,
                 self._missing,

@@ -11,7 +11,6 @@ from rclpy.task import Future
 from swarm_consensus.action import Decide
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.size_limits import VALUE
-from swarm_consensus.core.channel.decisions import PROPOSE, READ
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.given import as_bytes, carried, octets
 from swarm_consensus.core.client.in_force import InForce, Reader, watch_chosen
@@ -130,20 +129,20 @@ class DecisionMethods(ClientMethods):
         :returns: the `Decision`; if REFUSED, the current decision with the reason.
         """
         request_id = self._connection.request_id(request_id)
-        return self._connection.request(
-            PROPOSE,
+        return self._connection.ask(
             Propose,
-            value=lambda timeout_ns: ProposeRequest(
-                0, subject, choice, as_bytes(value), expected_revision, request_id, timeout_ns
-            ),
-            result=lambda stamped: with_stamp(stamped.response.decision, stamped.stamp_ns),
-            message=lambda: Propose.Request(
+            'propose',
+            lambda: Propose.Request(
                 subject=subject,
                 choice=choice,
                 value=octets(value),
                 expected_revision=expected_revision,
                 request_id=request_id,
             ),
+            value=lambda timeout_ns: ProposeRequest(
+                0, subject, choice, as_bytes(value), expected_revision, request_id, timeout_ns
+            ),
+            result=lambda stamped: with_stamp(stamped.response.decision, stamped.stamp_ns),
             measure=_measure_proposal,
             convert=lambda response: decision_from(response.decision),
             otherwise=lambda why: _unknown(subject, f'{why}; it may yet be decided'),
@@ -220,19 +219,19 @@ class DecisionMethods(ClientMethods):
     def _read(
         self, subject: str, from_index: int, count_max: int, linearizable: bool, timeout: float
     ) -> PollingFuture[Reading]:
-        return self._connection.request(
-            READ,
+        return self._connection.ask(
             Read,
-            value=lambda timeout_ns: DecisionReadRequest(
-                0, subject, from_index, count_max, linearizable, timeout_ns
-            ),
-            result=lambda stamped: reading_of(subject, stamped),
-            message=lambda: Read.Request(
+            'read',
+            lambda: Read.Request(
                 subject=subject,
                 from_index=from_index,
                 count_max=count_max,
                 linearizable=linearizable,
             ),
+            value=lambda timeout_ns: DecisionReadRequest(
+                0, subject, from_index, count_max, linearizable, timeout_ns
+            ),
+            result=lambda stamped: reading_of(subject, stamped),
             convert=lambda response: reading_from(subject, response),
             otherwise=lambda why: Reading(subject, Status.UNKNOWN, why, 0, '', ()),
             timeout=timeout,

@@ -3,7 +3,8 @@ Size limits that the client checks before it sends a request.
 
 The client refuses only what every robot would refuse. Where a limit is a setting, it checks the
 largest value that the setting can have, and the robot checks the configured one. Each method
-passes the measures of its request to `RobotConnection.ask`.
+passes the measures of its request to `RobotConnection.ask`. The local channel needs none: it
+carries only requests within their bounds.
 """
 
 from __future__ import annotations

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import fields
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.channel.decisions import StampedReading
 from swarm_consensus.core.client.answers import Answer
 from swarm_consensus.core.client.errors import NoAnswerError
 from swarm_consensus.core.decisions import types
+from swarm_consensus.core.decisions.messages import StampedReading
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.convert import decision_from_message, stamp_to_ns
 from swarm_consensus.core.ros.same_fields import from_message

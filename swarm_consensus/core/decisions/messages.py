@@ -144,6 +144,22 @@ class DecisionReadResponse(FeatureOutput):
 
 
 @value
+class StampedProposal:
+    """The response to a proposal on the local channel, with the time on the robot's ROS clock."""
+
+    response: ProposeResponse
+    stamp_ns: int
+
+
+@value
+class StampedReading:
+    """The response to a read on the local channel, with the time on the robot's ROS clock."""
+
+    response: DecisionReadResponse
+    stamp_ns: int
+
+
+@value
 class DecideResponse(FeatureOutput):
     """Response to a DecideRequest; always sent unless the request was cancelled."""
 

@@ -28,6 +28,23 @@ class InterfaceKind(Enum):
 
 
 @dataclass(frozen=True)
+class ChannelValues:
+    """
+    The classes in which the local channel carries a service (docs/wire.md, "The local channel").
+
+    :param request: a `FeatureInput` or a union of them. Its bounds and its `validate` must reject
+        every request that the client or the service would refuse.
+    :param module: the module that has both classes, relative to the feature.
+    :param idempotent: whether a second copy of a request has no effect and gets the same response.
+    """
+
+    request: str
+    response: str
+    module: str = 'messages'
+    idempotent: bool = False
+
+
+@dataclass(frozen=True)
 class Name:
     """
     A name in the ROS graph; create it with `topic`, `service` or `action`.
@@ -40,6 +57,7 @@ class Name:
     :param shared: whether all robots use the same name to communicate.
     :param rank: position among the names of its kind in the default swarm.yaml.
     :param stations: how stations may use it, or `LOCAL`. Without it, the name is not offered.
+    :param channel: the values of a service that the local channel also carries.
     """
 
     kind: InterfaceKind
@@ -52,6 +70,7 @@ class Name:
     shared: bool
     rank: int
     stations: Offer | None
+    channel: ChannelValues | None
 
 
 def _name(
@@ -67,6 +86,7 @@ def _name(
     shared: bool = False,
     rank: int = LAST,
     stations: Offer | None = None,
+    channel: ChannelValues | None = None,
 ) -> Name:
     """By default the type is one of this package, and consensus_node serves what is no topic."""
     is_topic = kind is InterfaceKind.TOPIC
@@ -76,7 +96,8 @@ def _name(
         ends = () if is_topic else SERVICE
     overridable &= is_topic
     return Name(
-        kind, key, type_name, description, ends, name or key, overridable, shared, rank, stations
+        *(kind, key, type_name, description, ends, name or key),
+        *(overridable, shared, rank, stations, channel),
     )
 
 

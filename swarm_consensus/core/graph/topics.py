@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from swarm_consensus.core.graph.access import LOCAL, READ_STATUS, Right, Use, newest, offer
-from swarm_consensus.core.graph.name import BOTH, IN, OUT, InterfaceKind, action, service, topic
+from swarm_consensus.core.graph.core_services import CORE_SERVICES, READ_DECISIONS
+from swarm_consensus.core.graph.name import BOTH, IN, OUT, InterfaceKind, action, topic
 from swarm_consensus.core.manifest import all_manifests
 
-_READ_DECISIONS = Right('read_decisions', Use.PUBLIC, 'See beliefs and decisions.', 'subject')
 _BELIEVE = Right('publish_beliefs', Use.CHANGE, 'Publish beliefs as those of a robot.', 'subject')
 
 _CORE = (
@@ -17,7 +17,7 @@ _CORE = (
         IN,
         rank=1,
         stations=newest(
-            _READ_DECISIONS, publish=(_BELIEVE,), depth=100, by=lambda belief: belief.subject
+            READ_DECISIONS, publish=(_BELIEVE,), depth=100, by=lambda belief: belief.subject
         ),
     ),
     topic(
@@ -26,7 +26,7 @@ _CORE = (
         'Decisions of the swarm, as this robot learns of them.',
         OUT,
         rank=4,
-        stations=offer(_READ_DECISIONS, latched=True),
+        stations=offer(READ_DECISIONS, latched=True),
     ),
     topic(
         'swarm_status',
@@ -136,34 +136,13 @@ _CORE = (
         rank=40,
         stations=LOCAL,
     ),
-    service(
-        'propose',
-        'Propose',
-        'Propose a value.',
-        rank=1,
-        stations=offer(Right('propose', Use.CHANGE, 'Propose a value.', 'subject')),
-    ),
-    service('read', 'Read', 'Read a subject or the log.', rank=2, stations=offer(_READ_DECISIONS)),
-    service(
-        'transfer_leadership',
-        'TransferLeadership',
-        'Make another robot the leader.',
-        rank=3,
-        stations=offer(Right('transfer_leadership', Use.CHANGE, 'Choose the leader.')),
-    ),
-    service(
-        'change_membership',
-        'ChangeMembership',
-        'Choose which robots vote and which only hold the log.',
-        rank=4,
-        stations=offer(Right('change_members', Use.CHANGE, 'Add and remove voters and learners.')),
-    ),
+    *CORE_SERVICES,
     action(
         'decide',
         'Decide',
         'Wait for the decision on a subject.',
         rank=1,
-        stations=offer(_READ_DECISIONS),
+        stations=offer(READ_DECISIONS),
     ),
 )
 

@@ -258,7 +258,7 @@ class ConsensusNode(ManagedNode):
         self._driver = driver
         self._requests.begin(driver)
         assert self._channel is not None
-        self._channel.begin(driver)
+        self._channel.begin()
 
     def _open_runtime(
         self,
@@ -414,7 +414,7 @@ class ConsensusNode(ManagedNode):
                 self._runtime_ended = True
                 if self.executor is not None:
                     self.executor.create_task(self._begin_again)
-            elif not channel.take(output):
+            else:
                 self._requests.respond(output)
         channel.flush()
         # Logging can block, so it must not delay a stop or a decision.

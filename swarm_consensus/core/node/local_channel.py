@@ -7,32 +7,24 @@ service, which gives the usual refusal.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from functools import partial
 import os
-from pkgutil import resolve_name
 import sys
+from threading import get_ident
 from typing import Any
 
 from std_msgs.msg import String
 
-from swarm_consensus.core.base.calls import (
-    ITEM_BYTES_MAX,
-    TIMEOUT_S_MAX,
-    CallStatus,
-    duration_ns,
-    endpoint_number,
-)
+from swarm_consensus.core.base.calls import ITEM_BYTES_MAX, TIMEOUT_S_MAX, CallStatus, duration_ns
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.channel.endpoint import ChannelEndpoint
+from swarm_consensus.core.channel.endpoint import ChannelEndpoint, channel_endpoints
 from swarm_consensus.core.channel.server import ChannelServer, IncomingCall
 from swarm_consensus.core.channel.wire import OFFER_TOPIC
-from swarm_consensus.core.node.node_part import ChannelHandler, PartContext
+from swarm_consensus.core.node.node_part import PartContext
 from swarm_consensus.core.ros.qos import latched_qos
-from swarm_consensus.core.runtime.driver import Driver
+from swarm_consensus.core.transport.chunks import UnitKind, end_unit
 from swarm_consensus.core.transport.errors import EncodeError, MalformedError
-
-_Served = tuple[ChannelEndpoint[Any, Any], ChannelHandler | None]
 
 _TIMEOUT_NS_MAX = duration_ns(TIMEOUT_S_MAX)
 
@@ -52,29 +44,26 @@ class LocalChannel:
 
     def __init__(self, context: PartContext) -> None:
         self._node = node = context.node
-        self._keys = context.requests.keys
         self._name_conflicts = context.name_conflicts
         self._failed = context.failed
-        services = context.channel_services
-        self._services = {name: node.resolve_service_name(name) for name in services}
-        self._declared = {endpoint_number(name): each for name, each in services.items()}
-        self._endpoints: dict[int, _Served] = {}
+        self._handlers = context.channel_services
+        served = [each for each in channel_endpoints().values() if each.service in self._handlers]
+        self._endpoints = {each.number: each for each in served}
+        self._services = {each.service: node.resolve_service_name(each.service) for each in served}
         self._server: ChannelServer | None = None
-        # The calls that the runtime has, by request key.
-        self._waiting: dict[int, tuple[ChannelEndpoint[Any, Any], IncomingCall]] = {}
+        self._runtime_thread = 0
         self._publisher = (
             node.create_lifecycle_publisher(String, OFFER_TOPIC, latched_qos(1))
             if is_offered(context.values)
             else None
         )
 
-    def begin(self, driver: Driver) -> None:
+    def begin(self) -> None:
         """Open the socket and publish the offer; called on activation."""
         if self._publisher is None:
             return
-        handle = partial(self._handle, driver.put)
         try:
-            self._server = ChannelServer(self._services, handle, self._warn, self._failed)
+            self._server = ChannelServer(self._services, self._handle, self._warn, self._failed)
         except OSError as error:
             self._warn(f'there is no local channel, so clients use the services: {error}')
             return
@@ -85,8 +74,7 @@ class LocalChannel:
         """Close the socket; the clients repeat their open calls at the services."""
         if self._server is not None:
             self._server.close()
-        self._server = None
-        self._waiting.clear()
+        self._server, self._runtime_thread = None, 0
 
     def destroy(self) -> None:
         """Destroy the publisher."""
@@ -95,77 +83,47 @@ class LocalChannel:
 
     # -- in the runtime thread ---------------------------------------------------------------------
 
-    def take(self, response: Any) -> bool:
-        """Queue a response of the runtime; return False if its request came from elsewhere."""
-        found, server = self._waiting.pop(response.key, None), self._server
-        if found is not None and server is not None:
-            endpoint, call = found
-            if endpoint.stamped:
-                response = endpoint.response(response, self._node.get_clock().now().nanoseconds)
-            self._respond(server, endpoint, call, response)
-        return found is not None
-
     def flush(self) -> None:
-        """Send the queued responses."""
+        """Send the responses of one step of the runtime together."""
+        self._runtime_thread = get_ident()
         if (server := self._server) is not None:
             server.flush()
 
     # -- in the channel's thread -------------------------------------------------------------------
 
-    def _handle(
-        self, put: Callable[[Any], None], call: IncomingCall, number: int, payload: bytes
-    ) -> None:
-        server = self._server
+    def _handle(self, call: IncomingCall, number: int, payload: bytes) -> None:
+        server, endpoint = self._server, self._endpoints.get(number)
         assert server is not None
-        found = self._endpoints.get(number) or self._load(number)
         reason = self._name_conflicts.conflict or self._name_conflicts.fenced
-        if found is None or reason:
+        if endpoint is None or reason:
             _end(server, call, CallStatus.UNAVAILABLE, reason or f'unknown endpoint {number}')
             return
-        endpoint, handler = found
         try:
             request = endpoint.decode_request(payload)
         except (MalformedError, ValueError) as error:
             _end(server, call, CallStatus.REFUSED, str(error))
             return
-        if handler is not None:
-            handler(request, partial(self._respond_now, server, endpoint, call))
-            return
-        key = next(self._keys)
-        self._waiting[key] = endpoint, call
         if getattr(request, 'timeout_ns', 0) > _TIMEOUT_NS_MAX:
             request = replace(request, timeout_ns=_TIMEOUT_NS_MAX)
-        put(replace(request, key=key))
-
-    def _load(self, number: int) -> _Served | None:
-        if number in self._declared:
-            reference, handler = self._declared[number]
-            self._endpoints[number] = resolve_name(reference), handler
-        return self._endpoints.get(number)
+        self._handlers[endpoint.service](request, partial(self._respond, server, endpoint, call))
 
     # -- in any thread -----------------------------------------------------------------------------
 
-    def _respond_now(self, server: ChannelServer, *arguments: Any) -> None:
-        self._respond(server, *arguments)
-        server.flush()
-
     def _respond(
-        self,
-        server: ChannelServer,
-        endpoint: ChannelEndpoint[Any, Any],
-        call: IncomingCall,
-        response: Any,
+        self, server: ChannelServer, endpoint: ChannelEndpoint, call: IncomingCall, response: Any
     ) -> None:
         try:
-            payload = endpoint.responses.encode(response)
-            if len(payload) > ITEM_BYTES_MAX:
-                raise EncodeError(f'it has {len(payload)} bytes')
+            item = endpoint.responses.encode(response)
+            if len(item) > ITEM_BYTES_MAX:
+                raise EncodeError(f'it has {len(item)} bytes')
         except EncodeError as error:
             reason = f'the local channel cannot carry a response of {endpoint.service}: {error}'
             self._warn(reason)
             _end(server, call, CallStatus.INTERRUPTED, reason)
-        else:
-            server.respond(call, CallStatus.OK, payload)
+            return
+        server.respond(call, UnitKind.ITEM, item)
+        if get_ident() != self._runtime_thread:
+            server.flush()
 
     def _warn(self, text: str) -> None:
         # Logging can block, so it runs in the executor.
@@ -179,5 +137,5 @@ class LocalChannel:
 
 
 def _end(server: ChannelServer, call: IncomingCall, status: CallStatus, reason: str) -> None:
-    server.respond(call, status, reason.encode())
+    server.respond(call, UnitKind.END, end_unit(status, reason))
     server.flush()

@@ -60,7 +60,7 @@ class PartContext:
     :param status_observers: called in that thread with each status and all findings of the robot.
     :param disk_writes: the timing of the writes of the runtime.
     :param watch: as `FrameTopics.watch`; None if the runtime thread does not wait in this graph.
-    :param channel_services: the arguments of each `NodePart._serve_on_channel`, by service.
+    :param channel_services: the handler of each service for its calls on the local channel.
     """
 
     node: ManagedNode
@@ -84,7 +84,7 @@ class PartContext:
     )
     disk_writes: DiskWrites = field(default_factory=DiskWrites)
     watch: Callable[[Any, Callable[[bytes], None]], None] | None = None
-    channel_services: dict[str, tuple[str, ChannelHandler | None]] = field(default_factory=dict)
+    channel_services: dict[str, ChannelHandler] = field(default_factory=dict)
 
 
 class NodePart:
@@ -156,22 +156,22 @@ class NodePart:
 
     # -- entities ---------------------------------------------------------------------------------
 
-    def _serve(self, kind: Any, name: str, callback: Callable[[Any, Any], Any]) -> None:
-        """Create a service."""
-        service = self._node.create_service(kind, name, callback, callback_group=self._group)
-        self._destroyers.append(lambda: self._node.destroy_service(service))
-
-    def _serve_on_channel(
-        self, service: str, endpoint: str, handler: ChannelHandler | None = None
+    def _serve(
+        self,
+        kind: Any,
+        name: str,
+        callback: Callable[[Any, Any], Any],
+        on_channel: ChannelHandler | None = None,
     ) -> None:
         """
-        Also take the requests of a service from the local channel; call it in the constructor.
+        Create a service; call this in the constructor.
 
-        :param endpoint: 'module:NAME' of its `ChannelEndpoint`, imported at the first call.
-        :param handler: None passes each request to the runtime. It must then have the field `key`,
-            and no part may take its response in `deliver`.
+        :param on_channel: takes the requests from the local channel, if the manifest declares
+            `channel`. By default they go straight to the runtime.
         """
-        self._channel_services[service] = endpoint, handler
+        service = self._node.create_service(kind, name, callback, callback_group=self._group)
+        self._destroyers.append(lambda: self._node.destroy_service(service))
+        self._channel_services[name] = on_channel or self._requests.submit
 
     def _advertise(self, kind: Any, topic: str, qos: QoSProfile, **options: Any) -> Any:
         """Create a publisher that is disabled while the node is inactive."""

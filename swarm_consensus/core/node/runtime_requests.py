@@ -1,5 +1,5 @@
 """
-Pending ROS requests to the runtime of consensus_node.
+Pending requests to the runtime of consensus_node.
 
 A key matches each response to its caller. The runtime responds in its own thread, and callers
 resume in the executor thread, in response order. High-rate requests resume in the runtime thread
@@ -14,6 +14,7 @@ import itertools
 from typing import Any
 
 from swarm_consensus.core.base.reasons import INACTIVE, INTERRUPTED
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.parking import ImmediateFuture, YieldingFuture
@@ -22,13 +23,14 @@ from swarm_consensus.core.runtime.events import Input
 
 
 class RuntimeRequests:
-    """Pending requests. Only `keys`, `respond` and `in_turn` may be used outside the executor."""
+    """Pending requests. Only `submit`, `respond` and `in_turn` may be used outside the executor."""
 
     def __init__(self, node: ManagedNode) -> None:
         self._node = node
         self._driver: Driver | None = None
-        self.keys = itertools.count(1)
+        self._keys = itertools.count(1)
         self._waiting: dict[int, YieldingFuture[Any]] = {}
+        self._callbacks: dict[int, Callable[[Any], None]] = {}
         self._turns: deque[tuple[Callable[[Any], object], Any]] = deque()
         self._scheduled = False
 
@@ -39,9 +41,22 @@ class RuntimeRequests:
     def end(self) -> None:
         """Stop accepting requests; pending ones return None."""
         self._driver = None
+        self._callbacks.clear()
         self._take_turns()
         for key in tuple(self._waiting):
             self.cancel(key)
+
+    def submit(self, request: Any, respond: Callable[[Any], None]) -> None:
+        """
+        Send a request to the runtime under a new key.
+
+        :param respond: called with the response in the runtime thread, unless the node is
+            deactivated first.
+        """
+        if (driver := self._driver) is not None:
+            key = next(self._keys)
+            self._callbacks[key] = respond
+            driver.put(replace(request, key=key))
 
     async def ask(self, request: Callable[[int], Input], *, at_once: bool = False) -> Any:
         """
@@ -53,7 +68,7 @@ class RuntimeRequests:
         driver = self._driver
         if driver is None:
             return None
-        key = next(self.keys)
+        key = next(self._keys)
         future = self._waiting[key] = ImmediateFuture() if at_once else YieldingFuture()
         driver.put(request(key))
         return await future
@@ -83,7 +98,9 @@ class RuntimeRequests:
 
     def respond(self, response: Any) -> None:
         """Deliver a response to the request with the same `key`; thread-safe."""
-        if isinstance(self._waiting.get(response.key), ImmediateFuture):
+        if (callback := self._callbacks.pop(response.key, None)) is not None:
+            callback(response)
+        elif isinstance(self._waiting.get(response.key), ImmediateFuture):
             self._respond(response)
         else:
             self.in_turn(self._respond, response)

@@ -5,7 +5,9 @@ Subjects in consensus_node: services `propose` and `read`, the action `decide` a
 
 from __future__ import annotations
 
-from typing import ClassVar
+from collections.abc import Callable
+from functools import partial
+from typing import Any, ClassVar
 
 from builtin_interfaces.msg import Time
 from rclpy.action import ActionServer, CancelResponse, GoalResponse
@@ -23,6 +25,8 @@ from swarm_consensus.core.decisions.messages import (
     DecisionReadResponse,
     ProposeRequest,
     ProposeResponse,
+    StampedProposal,
+    StampedReading,
 )
 from swarm_consensus.core.decisions.types import Level, Status, no_answer
 from swarm_consensus.core.node.node_part import NodePart, PartContext
@@ -44,10 +48,8 @@ class SubjectServices(NodePart):
         self._decisions = self._advertise(
             Decision, 'decision', latched_qos(context.values['decision_depth'])
         )
-        self._serve(Propose, 'propose', self._on_propose)
-        self._serve(Read, 'read', self._on_read)
-        self._serve_on_channel('propose', 'swarm_consensus.core.channel.decisions:PROPOSE')
-        self._serve_on_channel('read', 'swarm_consensus.core.channel.decisions:READ')
+        self._serve(Propose, 'propose', self._on_propose, partial(self._submit, StampedProposal))
+        self._serve(Read, 'read', self._on_read, partial(self._submit, StampedReading))
         action = ActionServer(
             self._node,
             Decide,
@@ -81,6 +83,11 @@ class SubjectServices(NodePart):
         return self._node.get_clock().now().to_msg()
 
     # -- services ---------------------------------------------------------------------------------
+
+    def _submit(self, stamped: type, request: Any, respond: Callable[[Any], None]) -> None:
+        """Pass on a request of the local channel, and add the time to its response."""
+        clock = self._node.get_clock()
+        self._requests.submit(request, lambda x: respond(stamped(x, clock.now().nanoseconds)))
 
     async def _on_propose(
         self, request: Propose.Request, response: Propose.Response

@@ -48,6 +48,12 @@ def stamp_to_ns(stamp: Time) -> int:
     return int(stamp.sec) * 1_000_000_000 + int(stamp.nanosec)
 
 
+def stamp_from_ns(time_ns: int) -> Time:
+    """Return nanoseconds as a ROS time."""
+    sec, nanosec = divmod(time_ns, 1_000_000_000)
+    return Time(sec=sec, nanosec=nanosec)
+
+
 def frame_from_message(message: FrameMessage) -> FrameArrived:
     """Return the frame in a message, without validation."""
     header = from_message(FrameHeader, message)

@@ -31,6 +31,11 @@ def to_message(message: T, source: object, /, **others: object) -> T:
     return message
 
 
+def fields_of(message: Any) -> dict[str, Any]:
+    """Return the fields of a message by name."""
+    return {name: getattr(message, name) for name in message.get_fields_and_field_types()}
+
+
 def from_message(kind: Callable[..., T], message: object, /, **others: object) -> T:
     """
     Build a value from `others` and a message's fields, converted to their types.

@@ -39,6 +39,7 @@ class Limits:
     :param items_max: maximum length of a tuple.
     :param batch_messages_max: maximum number of messages per batch.
     :param receivers_max: maximum number of receivers per message.
+    :param allow_nul: whether a str may contain a NUL.
     """
 
     integer_max: int = 2**63 - 1
@@ -47,6 +48,7 @@ class Limits:
     items_max: int = 65_536
     batch_messages_max: int = 1024
     receivers_max: int = 256
+    allow_nul: bool = True
 
 
 @value
@@ -162,7 +164,9 @@ class SchemaBuilder:
             maximum_f = sys.float_info.max if bounds.maximum is None else float(bounds.maximum)
             return Annotated[float, msgspec.Meta(ge=minimum_f, le=maximum_f)]
         if hint is str:
-            return Annotated[str, _length(bounds, limits.text_characters_max)]
+            allow_nul = limits.allow_nul if bounds.allow_nul is None else bounds.allow_nul
+            pattern = None if allow_nul else r'\A[^\x00]*\Z'
+            return Annotated[str, _length(bounds, limits.text_characters_max, pattern)]
         if hint is bytes:
             return Annotated[bytes, _length(bounds, limits.bytes_max)]
         raise TypeError(
@@ -265,8 +269,9 @@ def _integer_range(minimum: int, maximum: int) -> msgspec.Meta:
     return msgspec.Meta(ge=ge, le=le)
 
 
-def _length(bounds: Bounds, common: int) -> msgspec.Meta:
-    return msgspec.Meta(max_length=common if bounds.length_max is None else bounds.length_max)
+def _length(bounds: Bounds, common: int, pattern: str | None = None) -> msgspec.Meta:
+    length_max = common if bounds.length_max is None else bounds.length_max
+    return msgspec.Meta(max_length=length_max, pattern=pattern)
 
 
 def _flatten_fields(names: list[str], changes: list[Change]) -> Callable[[Any], Any]:

@@ -50,12 +50,14 @@ class KeyMethods(ClientMethods):
         :param after: number of changes to skip.
         :param timeout: seconds until the status becomes UNKNOWN.
         """
-        from swarm_consensus.features.access.messages import MEMBERS
+        from swarm_consensus.features.access.messages import MEMBERS, KeyReportRequest
 
         return self._connection.ask(
             Range,
             'list_keys',
-            Range.Request(key=MEMBERS, after=str(after)),
+            lambda: Range.Request(key=MEMBERS, after=str(after)),
+            value=lambda _: KeyReportRequest(0, after, True),
+            result=lambda response: KeysAnswer(Status.DECIDED, '', response.report),
             convert=answer_from,
             otherwise=lambda why: KeysAnswer(Status.UNKNOWN, why),
             timeout=timeout,
@@ -68,11 +70,13 @@ class KeyMethods(ClientMethods):
         :param timeout: seconds until the status becomes UNKNOWN.
         """
         from swarm_consensus.features.access.history.changes import CHANGES
+        from swarm_consensus.features.access.messages import KeyChangeRequest
 
         return self._connection.ask(
             KeyValue,
             'change_keys',
-            KeyValue.Request(value=CHANGES.encode(change)),
+            lambda: KeyValue.Request(value=CHANGES.encode(change)),
+            value=lambda timeout_ns: KeyChangeRequest(0, change, timeout_ns),
             convert=lambda response: KeysAnswer(Status(response.status), response.reason),
             otherwise=lambda why: KeysAnswer(Status.UNKNOWN, why),
             timeout=timeout,

@@ -1,7 +1,7 @@
 """Manifest of roles and key management."""
 
 from swarm_consensus.core.graph.access import READ_STATUS, Right, Use, offer
-from swarm_consensus.core.graph.name import service
+from swarm_consensus.core.graph.name import ChannelValues, service
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Diagnostic,
@@ -48,12 +48,14 @@ MANIFEST = Manifest(
             'KeyValue',
             'Commit a signed change of keys (`swarm keys`). Only with keys.',
             stations=offer(Right('manage_keys', Use.CHANGE, 'Admit and revoke keys.')),
+            channel=ChannelValues('KeyChangeRequest', 'KeyChangeResponse'),
         ),
         service(
             'list_keys',
             'Range',
             'Read the public keys and their changes. Only with keys.',
             stations=offer(READ_STATUS),
+            channel=ChannelValues('KeyReportRequest', 'KeyReportResponse', idempotent=True),
         ),
     ),
 )

@@ -14,6 +14,7 @@ from swarm_consensus.features.access.history.messages import CHANGES_MAX, Keyrin
 
 # The `key` with which `list_keys` reports more than the changes.
 MEMBERS = 'members'
+AFTER_DIGITS_MAX = 9
 
 _LONG = Bounds(length_max=100_000)
 
@@ -46,7 +47,7 @@ class KeyReportRequest(FeatureInput):
     """
 
     key: int
-    after: int
+    after: Annotated[int, Bounds(maximum=10**AFTER_DIGITS_MAX - 1)]
     members: bool
 
 

@@ -15,6 +15,7 @@ from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.access.history.changes import CHANGES
 from swarm_consensus.features.access.messages import (
+    AFTER_DIGITS_MAX,
     MEMBERS,
     REPORTS,
     KeyChangeRequest,
@@ -23,8 +24,6 @@ from swarm_consensus.features.access.messages import (
 )
 from swarm_consensus.msg import KeyValueItem
 from swarm_consensus.srv import KeyValue, Range
-
-_DIGITS_MAX = 9
 
 
 class KeyServices(NodePart):
@@ -53,7 +52,7 @@ class KeyServices(NodePart):
     async def _on_list(self, request: Range.Request, response: Range.Response) -> Range.Response:
         after = request.after or '0'
         response.status = int(Status.REFUSED)
-        if not (after.isascii() and after.isdigit()) or len(after) > _DIGITS_MAX:
+        if not (after.isascii() and after.isdigit()) or len(after) > AFTER_DIGITS_MAX:
             response.reason = '`after` must be the number of a change'
         elif answer := await self._ask(
             lambda key: KeyReportRequest(key, int(after), request.key == MEMBERS)

@@ -12,9 +12,9 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import SIGNED, Bounds, Uint32
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.channel.endpoint import ChannelEndpoint, check_no_nul
 from swarm_consensus.core.channel.wire import REQUEST_BYTES_MAX
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.feature_values import FeatureInput
 from swarm_consensus.features.event_log.protocol.records import (
     KEY_BYTES_MAX,
     PRODUCER_CHARACTERS_MAX,
@@ -25,7 +25,7 @@ _Key = Annotated[str, Bounds(length_max=KEY_BYTES_MAX)]
 
 
 @value
-class AppendRecordsRequest:
+class AppendRecordsRequest(FeatureInput):
     """Records to write; see srv/AppendRecords.srv."""
 
     stream: str
@@ -37,6 +37,11 @@ class AppendRecordsRequest:
     type: str
     producer: Annotated[str, Bounds(length_max=PRODUCER_CHARACTERS_MAX)]
     number: int
+
+    def validate(self) -> None:
+        """Raise ValueError if a key is too long."""
+        if any(len(key.encode()) > KEY_BYTES_MAX for key in self.keys):
+            raise ValueError(f'a key has more than {KEY_BYTES_MAX} bytes')
 
 
 @value
@@ -59,7 +64,7 @@ class ReadStart(IntEnum):
 
 
 @value
-class ReadRecordsRequest:
+class ReadRecordsRequest(FeatureInput):
     """A page to read, or the list of streams if `stream` is empty; see srv/ReadRecords.srv."""
 
     stream: str = ''
@@ -110,17 +115,3 @@ class ReadRecordsResponse:
     kinds: tuple[ListedChannel, ...] = ()
     missing: tuple[Missing, ...] = ()
     streams: tuple[ListedStream, ...] = ()
-
-
-def _check_append(request: AppendRecordsRequest) -> None:
-    check_no_nul(request.stream, request.topic, request.encoding, request.type, request.producer)
-    check_no_nul(*request.keys)
-    if any(len(key.encode()) > KEY_BYTES_MAX for key in request.keys):
-        raise ValueError(f'a key has more than {KEY_BYTES_MAX} bytes')
-
-
-# A second copy of an append is reported as `repeated`.
-APPEND_RECORDS = ChannelEndpoint(
-    'append_records', AppendRecordsRequest, AppendRecordsResponse, _check_append, movable=False
-)
-READ_RECORDS = ChannelEndpoint('read_records', ReadRecordsRequest, ReadRecordsResponse)

@@ -3,7 +3,7 @@
 from functools import partial
 
 from swarm_consensus.core.graph.access import Right, Use, offer
-from swarm_consensus.core.graph.name import service
+from swarm_consensus.core.graph.name import ChannelValues, service
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Manifest,
@@ -57,6 +57,7 @@ MANIFEST = Manifest(
             stations=offer(
                 Right('append_events', Use.CHANGE, 'Write into the event log.', 'stream')
             ),
+            channel=ChannelValues('AppendRecordsRequest', 'AppendRecordsResponse', 'channel'),
         ),
         service(
             'read_records',
@@ -64,6 +65,9 @@ MANIFEST = Manifest(
             'Read records of a stream of this robot.',
             rank=11,
             stations=offer(Right('read_events', Use.PRIVATE, 'Read the event log.', 'stream')),
+            channel=ChannelValues(
+                'ReadRecordsRequest', 'ReadRecordsResponse', 'channel', idempotent=True
+            ),
         ),
     ),
 )

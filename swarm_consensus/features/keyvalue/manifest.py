@@ -3,7 +3,7 @@
 from typing import Any
 
 from swarm_consensus.core.graph.access import Right, Use, offer
-from swarm_consensus.core.graph.name import OUT, service, topic
+from swarm_consensus.core.graph.name import OUT, ChannelValues, service, topic
 from swarm_consensus.core.manifest import Manifest, NodeSettings, Part, RuntimePart, Verb
 
 _READ = Right('read_keys', Use.PRIVATE, 'Read the key-value store.', 'key')
@@ -54,6 +54,7 @@ MANIFEST = Manifest(
             stations=offer(
                 _WRITE.on(_written), _LEASE.when(lambda r: r.operation in (r.GRANT, r.KEEP_ALIVE))
             ),
+            channel=ChannelValues('KeyValueRequest', 'KeyValueResponse', idempotent=True),
         ),
         service(
             'transaction',
@@ -64,9 +65,15 @@ MANIFEST = Manifest(
                 _WRITE.on(lambda r: (op.key for op in r.operations if op.operation != op.CHECK)),
                 _READ.on(lambda r: (op.key for op in r.operations if op.operation == op.CHECK)),
             ),
+            channel=ChannelValues('TransactionRequest', 'KeyValueResponse', idempotent=True),
         ),
         service(
-            'range', 'Range', 'Read the key-value store.', rank=9, stations=offer(_READ.on(_read))
+            'range',
+            'Range',
+            'Read the key-value store.',
+            rank=9,
+            stations=offer(_READ.on(_read)),
+            channel=ChannelValues('RangeRequest', 'RangeResponse', idempotent=True),
         ),
     ),
 )

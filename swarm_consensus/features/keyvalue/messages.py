@@ -21,10 +21,15 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Revoke,
     Transaction,
 )
+from swarm_consensus.features.keyvalue.protocol.validation import (
+    check_operation,
+    check_size,
+    check_transaction,
+)
 
 _OPERATIONS = Kinds(((1, Put), (2, Delete), (3, Grant), (4, KeepAlive), (5, Revoke)))
-# The bound after the longest key has one more character.
-_Bound = Annotated[str, Bounds(length_max=KEY_CHARACTERS_MAX + 1)]
+# The bound after a key is that key followed by a NUL.
+_Bound = Annotated[str, Bounds(length_max=KEY_CHARACTERS_MAX + 1, allow_nul=True)]
 
 
 @value
@@ -36,6 +41,12 @@ class KeyValueRequest(FeatureInput):
     request_id: str
     timeout_ns: int
 
+    def validate(self) -> None:
+        """Raise ValueError if the operation is invalid."""
+        check_operation(self.operation)
+        if type(self.operation) is Put:
+            check_size((self.operation,))
+
 
 @value
 class TransactionRequest(FeatureInput):
@@ -45,6 +56,11 @@ class TransactionRequest(FeatureInput):
     operation: Transaction
     request_id: str
     timeout_ns: int
+
+    def validate(self) -> None:
+        """Raise ValueError if the transaction is invalid."""
+        check_transaction(self.operation)
+        check_size(self.operation.operations)
 
 
 @value

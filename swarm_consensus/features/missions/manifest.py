@@ -1,7 +1,7 @@
 """Manifest of missions."""
 
 from swarm_consensus.core.graph.access import Right, Use, offer
-from swarm_consensus.core.graph.name import OUT, action, service, topic
+from swarm_consensus.core.graph.name import OUT, ChannelValues, action, service, topic
 from swarm_consensus.core.manifest import Manifest, NodeSettings, Part, RuntimePart, Verb
 
 _READ = Right('read_missions', Use.PUBLIC, 'See missions and their history.')
@@ -52,6 +52,7 @@ MANIFEST = Manifest(
                 _SIGNAL.when(lambda r: r.operation == r.SIGNAL),
                 _CANCEL.when(lambda r: r.operation in (r.CANCEL, r.FORGET)),
             ),
+            channel=ChannelValues('MissionRequest', 'MissionResponse', idempotent=True),
         ),
         service(
             'query_mission',
@@ -59,8 +60,16 @@ MANIFEST = Manifest(
             'Ask the code of a mission a question.',
             rank=22,
             stations=offer(_QUERY),
+            channel=ChannelValues('MissionQueryRequest', 'MissionQueryResponse', idempotent=True),
         ),
-        service('list_missions', 'ListMissions', 'List missions.', rank=23, stations=offer(_READ)),
+        service(
+            'list_missions',
+            'ListMissions',
+            'List missions.',
+            rank=23,
+            stations=offer(_READ),
+            channel=ChannelValues('MissionsRequest', 'MissionsResponse', idempotent=True),
+        ),
         action(
             'run_mission',
             'RunMission',

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import json
 from typing import Annotated
 
-from swarm_consensus.core.base.bounds import Kinds
+from swarm_consensus.core.base.bounds import Kinds, Uint32
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
@@ -22,6 +23,14 @@ UserOperation = BeginMission | Signal | CancelMission | ForgetMission
 _OPERATIONS = Kinds(((1, BeginMission), (2, Signal), (3, CancelMission), (4, ForgetMission)))
 
 
+def check_json(text: str, what: str) -> None:
+    """Raise ValueError if a text is not valid JSON."""
+    try:
+        json.loads(text)
+    except (ValueError, RecursionError) as error:
+        raise ValueError(f'{what} is no JSON: {error}') from None
+
+
 @value
 class MissionRequest(FeatureInput):
     """Local request to start, signal, cancel or forget a mission."""
@@ -30,6 +39,16 @@ class MissionRequest(FeatureInput):
     operation: Annotated[UserOperation, _OPERATIONS]
     request_id: str
     timeout_ns: int
+
+    def validate(self) -> None:
+        """Raise ValueError if a payload is not JSON, or if the request chooses a worker."""
+        operation = self.operation
+        if isinstance(operation, BeginMission):
+            if operation.robot or operation.lease:
+                raise ValueError('the robot chooses the first worker of a mission')
+            check_json(operation.input.decode(), 'the input')
+        elif isinstance(operation, Signal):
+            check_json(operation.payload.decode(), 'the payload')
 
 
 @value
@@ -45,8 +64,8 @@ class MissionsRequest(FeatureInput):
     key: int
     mission: str
     prefix: str
-    history_from: int
-    count_max: int
+    history_from: Uint32
+    count_max: Uint32
 
 
 @value
@@ -57,6 +76,10 @@ class MissionQueryRequest(FeatureInput):
     mission: str
     name: str
     argument: bytes
+
+    def validate(self) -> None:
+        """Raise ValueError if the argument is not JSON."""
+        check_json(self.argument.decode(), 'the argument')
 
 
 @value
@@ -164,6 +187,19 @@ class MissionView:
     under_way: tuple[tuple[str, int, str], ...]
     length: int
 
+    def state_fields(self) -> dict[str, object]:
+        """Return the fields of msg/MissionState.msg that differ from these, except `result`."""
+        under_way = [
+            f'{name}, attempt {attempt}{f" on {robot}" if robot else ""}'
+            for name, attempt, robot in self.under_way
+        ]
+        return {
+            'cancel_requested': self.cancel_asked,
+            'error': self.kind,
+            'under_way': tuple(under_way),
+            'history_length': self.length,
+        }
+
 
 @value
 class MissionsResponse(FeatureOutput):
@@ -181,6 +217,13 @@ class MissionsResponse(FeatureOutput):
     history: tuple[Recorded, ...] = ()
     more: bool = False
     reason: str = ''
+
+    def status_for(self, mission: str) -> tuple[Status, str]:
+        """Return the status and the reason for the user who asked for `mission`, or for all."""
+        reason = self.reason
+        if not reason and mission and not self.missions:
+            reason = f"this robot knows no mission '{mission}'"
+        return Status.REFUSED if reason else Status.DECIDED, reason
 
 
 @value

@@ -168,14 +168,13 @@ class ModelMethods(ClientMethods):
         return self._connection.ask(
             MergeModel,
             'merge_model',
-            lambda left: MergeModel.Request(
-                model=model, contributions_min=contributions_min, timeout=left / 2
-            ),
+            MergeModel.Request(model=model, contributions_min=contributions_min),
             convert=lambda response: Merged(
                 decision_from(response.decision), tuple(response.contributors)
             ),
             otherwise=otherwise,
             timeout=timeout,
+            timeout_share=0.5,
         )
 
 

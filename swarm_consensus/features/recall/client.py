@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Iterator, Sequence
-
-from builtin_interfaces.msg import Time
+from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.base.values import value
@@ -15,11 +15,15 @@ from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.ros.convert import stamp_to_ns
+from swarm_consensus.core.ros.convert import stamp_from_ns, stamp_to_ns
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.features.recall.protocol import messages as recall
 from swarm_consensus.msg import MemoryRelation
 from swarm_consensus.srv import Recall, Remember
+
+# Every client imports this module, so the runtime's values are imported on first use.
+if TYPE_CHECKING:
+    from swarm_consensus.features.recall.messages import RecallResponse
 
 Place = tuple[float, float]
 
@@ -158,8 +162,8 @@ class Memories(ClientMethods):
                 for name, target in relations
             ],
             picture=octets(picture),
+            stamp=stamp_from_ns(_time_ns(time)),
         )
-        _set_stamp(request.stamp, time)
         return self._connection.ask(
             Remember,
             'remember',
@@ -210,30 +214,36 @@ class Memories(ClientMethods):
         :param timeout: seconds to wait before returning the answers received so far.
         :returns: the `MemoryList`.
         """
+        from swarm_consensus.features.recall.messages import RecallRequest
+        from swarm_consensus.features.recall.protocol.questions import new_question
+
         if not 0 <= count < 2**32:
             raise ValueError(f'count is {count}, give 1 to 100')
-        request = Recall.Request(
-            text=carried(text),
-            kinds=_texts(kinds),
-            about=carried(about),
-            within=float(within),
-            robots=_texts(robots),
-            steps=_texts(steps),
-            latest=bool(latest),
-            confidence_min=float(confidence_min),
-            pictures=bool(pictures),
-            count_max=count,
-        )
-        if isinstance(near, str):
-            request.near = carried(near)
-        else:
-            request.place = list(map(float, near))
-        _set_stamp(request.since, since)
-        _set_stamp(request.until, until)
+        fields: dict[str, Any] = {
+            'text': carried(text),
+            'kinds': _texts(kinds),
+            'about': carried(about),
+            'near': carried(near) if isinstance(near, str) else '',
+            'place': [] if isinstance(near, str) else list(map(float, near)),
+            'within': float(within),
+            'robots': _texts(robots),
+            'steps': _texts(steps),
+            'latest': bool(latest),
+            'confidence_min': float(confidence_min),
+            'pictures': bool(pictures),
+            'count_max': count,
+        }
+        since_ns, until_ns = _time_ns(since), _time_ns(until)
         return self._connection.ask(
             Recall,
             'recall',
-            request,
+            lambda: Recall.Request(
+                **fields, since=stamp_from_ns(since_ns), until=stamp_from_ns(until_ns)
+            ),
+            value=lambda timeout_ns: RecallRequest(
+                0, new_question(**fields, since=since_ns, until=until_ns), timeout_ns
+            ),
+            result=_memories_of,
             measure=_measure_question,
             convert=_memories_from,
             otherwise=lambda why: MemoryList(Status.UNKNOWN, why),
@@ -253,25 +263,51 @@ def _texts(given: Sequence[str]) -> list[str]:
     return [carried(each) for each in ([given] if given and isinstance(given, str) else given)]
 
 
-def _set_stamp(stamp: Time, seconds: float) -> None:
-    """Set a ROS time."""
+def _time_ns(seconds: float) -> int:
     if not 0.0 <= seconds < 2**31:
         raise ValueError(f'the time is {seconds}, give s since 1970')
-    stamp.sec = int(seconds)
-    stamp.nanosec = int(seconds % 1 * 1e9)
+    return int(seconds) * 1_000_000_000 + int(seconds % 1 * 1e9)
+
+
+def _memory_from(source: Any, time_ns: int, **others: object) -> RecalledMemory:
+    """Convert a `Memory`, which is either the ROS message or the runtime's value."""
+    return from_message(
+        RecalledMemory,
+        source,
+        time=time_ns * 1e-9,
+        place=(source.place[0], source.place[1]) if len(source.place) == 2 else None,
+        relations=tuple((edge.name, edge.target) for edge in source.relations),
+        **others,
+    )
+
+
+def _float32(number: float) -> float:
+    """Round as the service does, so that both paths give the same result."""
+    return array('f', (number,))[0]
+
+
+def _memories_of(response: RecallResponse) -> MemoryList:
+    findings = response.findings
+    memories = tuple(
+        _memory_from(
+            x.memory, x.memory.time_ns, robot=x.robot, robots=x.robots, score=_float32(x.score)
+        )
+        for x in findings.memories
+    )
+    return from_message(
+        MemoryList,
+        response.coverage,
+        status=response.status,
+        reason=response.reason,
+        memories=memories,
+        things=findings.things,
+        truncated=findings.truncated,
+        sketch_age=response.sketch_age_ns * 1e-9,
+    )
 
 
 def _memories_from(response: Recall.Response) -> MemoryList:
-    memories = tuple(
-        from_message(
-            RecalledMemory,
-            each,
-            time=stamp_to_ns(each.stamp) * 1e-9,
-            place=(each.place[0], each.place[1]) if len(each.place) == 2 else None,
-            relations=tuple((edge.name, edge.target) for edge in each.relations),
-        )
-        for each in response.memories
-    )
+    memories = tuple(_memory_from(each, stamp_to_ns(each.stamp)) for each in response.memories)
     return from_message(MemoryList, response, memories=memories)
 
 

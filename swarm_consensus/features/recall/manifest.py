@@ -3,7 +3,7 @@
 from functools import partial
 
 from swarm_consensus.core.graph.access import Right, Use, offer
-from swarm_consensus.core.graph.name import service
+from swarm_consensus.core.graph.name import ChannelValues, service
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Manifest,
@@ -62,6 +62,7 @@ MANIFEST = Manifest(
             'Ask what the robots remember; with `memory`.',
             rank=13,
             stations=offer(Right('recall', Use.PRIVATE, 'Search memories, with their thumbnails.')),
+            channel=ChannelValues('RecallRequest', 'RecallResponse'),
         ),
     ),
 )

@@ -7,6 +7,7 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.recall.protocol.effects import ClaimedScore, Coverage, RecallFindings
 from swarm_consensus.features.recall.protocol.messages import Memory, Query, RecallReply, Sketch
+from swarm_consensus.features.recall.protocol.questions import check_question
 from swarm_consensus.features.recall.protocol.steps import Question
 
 
@@ -17,6 +18,10 @@ class RecallRequest(FeatureInput):
     key: int
     question: Question
     timeout_ns: int
+
+    def validate(self) -> None:
+        """Raise ValueError if the question is invalid."""
+        check_question(self.question)
 
 
 @value

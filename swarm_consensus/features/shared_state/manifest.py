@@ -1,7 +1,7 @@
 """Manifest of the shared state."""
 
 from swarm_consensus.core.graph.access import Right, Use, offer
-from swarm_consensus.core.graph.name import OUT, service, topic
+from swarm_consensus.core.graph.name import OUT, ChannelValues, service, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Manifest,
@@ -61,6 +61,7 @@ MANIFEST = Manifest(
             'Change the shared state.',
             rank=14,
             stations=offer(Right('write_shared', Use.CHANGE, 'Change the shared state.', 'key')),
+            channel=ChannelValues('SharedRequest', 'SharedResponse', idempotent=True),
         ),
         service(
             'shared_read',
@@ -68,6 +69,7 @@ MANIFEST = Manifest(
             'Read the shared state.',
             rank=15,
             stations=offer(_READ.on(lambda r: (r.key or r.prefix.rpartition('/')[0],))),
+            channel=ChannelValues('SharedReadRequest', 'SharedReadResponse', idempotent=True),
         ),
     ),
 )

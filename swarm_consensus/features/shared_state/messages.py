@@ -6,7 +6,12 @@ from swarm_consensus.core.base.bounds import Uint32
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
-from swarm_consensus.features.shared_state.protocol.operations import SharedItem, SharedOperation
+from swarm_consensus.features.shared_state.protocol.kinds import ITEM_BYTES_MAX
+from swarm_consensus.features.shared_state.protocol.operations import (
+    Action,
+    SharedItem,
+    SharedOperation,
+)
 
 
 @value
@@ -21,6 +26,12 @@ class SharedRequest(FeatureInput):
     operation: SharedOperation
     timeout_ns: int
     request_id: str = ''
+
+    def validate(self) -> None:
+        """Raise ValueError if an element is too large."""
+        is_value = self.operation.action in (Action.PUT, Action.ASSIGN)
+        if not is_value and len(self.operation.content) > ITEM_BYTES_MAX:
+            raise ValueError(f'the element has more than {ITEM_BYTES_MAX} bytes')
 
 
 @value

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Outcome
@@ -11,8 +12,12 @@ from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.features.stop.protocol.messages import Motion, RobotMotion
+from swarm_consensus.features.stop.protocol.messages import Motion, RobotMotion, parse_stop
 from swarm_consensus.srv import ReleaseStop, Stop
+
+# Every client imports this module, so the runtime's values are imported on first use.
+if TYPE_CHECKING:
+    from swarm_consensus.features.stop.messages import ReleaseResponse, StopResponse
 
 
 @value
@@ -58,8 +63,7 @@ class Fleet(ClientMethods):
         :param timeout: seconds to wait; the result then lists the robots that are not at rest.
         :returns: the `FleetMotion`.
         """
-        request = Stop.Request(stop=True, request_id=self._connection.request_id())
-        return self._move(request, timeout)
+        return self._move(True, self._connection.request_id(), timeout)
 
     def motion(self, *, timeout: float = 1.0) -> PollingFuture[FleetMotion]:
         """
@@ -68,13 +72,17 @@ class Fleet(ClientMethods):
         :param timeout: seconds to wait; the result then lists the robots that did not report.
         :returns: the `FleetMotion`.
         """
-        return self._move(Stop.Request(stop=False), timeout)
+        return self._move(False, '', timeout)
 
-    def _move(self, request: Stop.Request, timeout: float) -> PollingFuture[FleetMotion]:
+    def _move(self, stop: bool, request_id: str, timeout: float) -> PollingFuture[FleetMotion]:
+        from swarm_consensus.features.stop.messages import StopRequest
+
         return self._connection.ask(
             Stop,
             'stop',
-            request,
+            lambda: Stop.Request(stop=stop, request_id=request_id),
+            value=lambda timeout_ns: StopRequest(0, stop, timeout_ns, request_id),
+            result=_motion_of,
             convert=_motion_from,
             otherwise=lambda why: FleetMotion(False, why),
             timeout=timeout,
@@ -92,12 +100,18 @@ class Fleet(ClientMethods):
         :param timeout: seconds until the status becomes NO_QUORUM or UNKNOWN.
         :returns: the `ReleasedStops`.
         """
+        from swarm_consensus.features.stop.messages import ReleaseRequest
+
         names = [carried(name) for name in stops]
         request_id = self._connection.request_id()
         return self._connection.ask(
             ReleaseStop,
             'release_stop',
-            ReleaseStop.Request(stops=names, alone=alone, request_id=request_id),
+            lambda: ReleaseStop.Request(stops=names, alone=alone, request_id=request_id),
+            value=lambda timeout_ns: ReleaseRequest(
+                0, tuple(map(parse_stop, names)), request_id, timeout_ns, alone
+            ),
+            result=_released_of,
             convert=lambda x: ReleasedStops(Status(x.status), x.reason, tuple(x.stops)),
             otherwise=lambda why: ReleasedStops(Status.UNKNOWN, why),
             timeout=timeout,
@@ -111,6 +125,16 @@ class AsyncioFleet(Twin):
     stop = awaited(Fleet.stop)
     motion = awaited(Fleet.motion)
     release = awaited(Fleet.release)
+
+
+def _released_of(response: ReleaseResponse) -> ReleasedStops:
+    stops = () if response.outcome is None else response.outcome.stops
+    return ReleasedStops(response.status, response.reason, tuple(each.name for each in stops))
+
+
+def _motion_of(response: StopResponse) -> FleetMotion:
+    stops = tuple(each.name for each in response.stops)
+    return FleetMotion(response.all_at_rest, '', stops, response.robots)
 
 
 def _motion_from(response: Stop.Response) -> FleetMotion:

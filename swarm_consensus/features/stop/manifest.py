@@ -1,7 +1,7 @@
 """Manifest of the fleet stop."""
 
 from swarm_consensus.core.graph.access import LOCAL, READ_STATUS, Right, Use, newest, offer
-from swarm_consensus.core.graph.name import IN, OUT, service, topic
+from swarm_consensus.core.graph.name import IN, OUT, ChannelValues, service, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Executable,
@@ -114,6 +114,7 @@ MANIFEST = Manifest(
             stations=offer(
                 _STOP.when(lambda r: r.stop), READ_STATUS.when(lambda r: not r.stop), urgent=True
             ),
+            channel=ChannelValues('StopRequest', 'StopResponse'),
         ),
         service(
             'release_stop',
@@ -123,6 +124,7 @@ MANIFEST = Manifest(
             stations=offer(
                 _RELEASE.when(lambda r: not r.alone), _ALONE.when(lambda r: r.alone), urgent=True
             ),
+            channel=ChannelValues('ReleaseRequest', 'ReleaseResponse'),
         ),
     ),
 )

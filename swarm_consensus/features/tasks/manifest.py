@@ -3,7 +3,7 @@
 from functools import partial
 
 from swarm_consensus.core.graph.access import LOCAL, Right, Use, newest, offer
-from swarm_consensus.core.graph.name import IN, OUT, action, service, topic
+from swarm_consensus.core.graph.name import IN, OUT, ChannelValues, action, service, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Diagnostic,
@@ -104,13 +104,21 @@ MANIFEST = Manifest(
             rank=22,
             stations=offer(_READ),
         ),
-        service('add_task', 'AddTask', 'Add a task at a place.', rank=16, stations=offer(_ADD)),
+        service(
+            'add_task',
+            'AddTask',
+            'Add a task at a place.',
+            rank=16,
+            stations=offer(_ADD),
+            channel=ChannelValues('TaskRequest', 'TaskResponse', idempotent=True),
+        ),
         service(
             'add_task_with_data',
             'AddTaskWithData',
             'Add a task that has data, or is at an object of the map.',
             rank=17,
             stations=offer(_ADD),
+            channel=ChannelValues('TaskWithDataRequest', 'TaskResponse', idempotent=True),
         ),
         service(
             'cancel_task',
@@ -118,8 +126,17 @@ MANIFEST = Manifest(
             'Cancel a task.',
             rank=18,
             stations=offer(Right('cancel_task', Use.CHANGE, 'Cancel a task.', 'task')),
+            channel=ChannelValues('TaskRequest', 'TaskResponse', idempotent=True),
         ),
-        service('list_tasks', 'ListTasks', 'List tasks.', rank=19, stations=offer(_READ)),
+        service(
+            'list_tasks',
+            'ListTasks',
+            'List tasks.',
+            rank=19,
+            stations=offer(_READ),
+            channel=ChannelValues('TasksRequest', 'TasksResponse', idempotent=True),
+        ),
+        # Not on the local channel, where a report would overtake an earlier message on `worker`.
         service(
             'report_task',
             'ReportTask',

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from swarm_consensus.core.base.bounds import Kinds
+from swarm_consensus.core.base.bounds import Kinds, Uint32
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
@@ -58,6 +58,11 @@ class TaskAtObjectRequest(FeatureInput):
     request_id: str
     timeout_ns: int
 
+    def validate(self) -> None:
+        """Raise ValueError if no object is named."""
+        if not self.operation.object:
+            raise ValueError('the id of the object is empty')
+
 
 @value
 class TaskRequest(FeatureInput):
@@ -67,6 +72,9 @@ class TaskRequest(FeatureInput):
     operation: Annotated[AddTask | AddTaskWithData | CancelTask, _OPERATIONS]
     request_id: str
     timeout_ns: int
+
+
+TaskWithDataRequest = TaskRequest | TaskAtObjectRequest
 
 
 @value
@@ -87,7 +95,7 @@ class TasksRequest(FeatureInput):
     ended: bool = False
     prefix: str = ''
     after: str = ''
-    count_max: int = 1_000
+    count_max: Uint32 = 1_000
 
 
 @value

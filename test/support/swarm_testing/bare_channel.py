@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 import socket
 
-from swarm_consensus.core.base.calls import ITEM_BYTES_MAX
-from swarm_consensus.core.channel.wire import HEADER, CallReader, ChannelOffer
+from swarm_consensus.core.base.calls import ITEM_BYTES_MAX, CallStatus
+from swarm_consensus.core.channel.wire import PACKET_BYTES_MAX, ChannelOffer, UnitReader
+from swarm_consensus.core.transport.chunks import OPENING, UnitKind, UnitQueue, read_end
 from swarm_testing.patience import WAIT_S
 
 
@@ -15,16 +16,17 @@ class BareChannel:
     """
     A blocking connection.
 
-    :param secret: the first bytes to send; None sends the right secret.
+    :param secret: the first packet; None sends the right secret, and b'' sends nothing.
     """
 
     def __init__(self, offer: ChannelOffer, secret: bytes | None = None) -> None:
-        self._reader = CallReader(offer.robot_secret, ITEM_BYTES_MAX)
-        self.socket = socket.socket(socket.AF_UNIX)
+        self._reader = UnitReader(offer.robot_secret, ITEM_BYTES_MAX)
+        self.units = UnitQueue(in_order=True)
+        self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self.socket.connect(f'\0{offer.address}')
         self.socket.settimeout(WAIT_S)
         if secret != b'':
-            self.socket.sendall(secret or offer.client_secret)
+            self.socket.send(secret or offer.client_secret)
 
     def __enter__(self) -> BareChannel:
         return self
@@ -32,13 +34,21 @@ class BareChannel:
     def __exit__(self, *_: object) -> None:
         self.socket.close()
 
-    def responses(self) -> Iterator[tuple[int, int, bytes]]:
-        """Yield the number, status and payload of each response, until the connection ends."""
-        with suppress(ConnectionResetError):
-            while data := self.socket.recv(1 << 16):
-                yield from list(self._reader.feed(data))
+    def send(self, calls: Iterable[tuple[int, bytes]]) -> None:
+        """Open calls, each given as its endpoint and its payload."""
+        for number, (endpoint, payload) in enumerate(calls):
+            self.units.put(number, UnitKind.OPEN, OPENING.pack(endpoint, 0) + payload)
+        while self.units:
+            self.socket.send(self.units.chunk(PACKET_BYTES_MAX))
 
-    def call(self, endpoint: int, payload: bytes) -> tuple[int, bytes]:
-        """Make one call, and return the status and the payload of its response."""
-        self.socket.sendall(HEADER.pack(len(payload), 1, endpoint) + payload)
-        return next(self.responses())[1:]
+    def responses(self) -> Iterator[tuple[CallStatus, bytes | str]]:
+        """Yield each response or reason with its status, until the connection ends."""
+        with suppress(ConnectionResetError):
+            while packet := self.socket.recv(PACKET_BYTES_MAX):
+                for _, kind, data in self._reader.feed(packet):
+                    yield (CallStatus.OK, data) if kind is UnitKind.ITEM else read_end(data)
+
+    def call(self, endpoint: int, payload: bytes) -> tuple[CallStatus, bytes | str]:
+        """Make one call, and return its status with the response or the reason."""
+        self.send([(endpoint, payload)])
+        return next(self.responses())

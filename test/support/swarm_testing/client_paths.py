@@ -8,9 +8,8 @@ from typing import Any
 
 import pytest
 
-from swarm_consensus.core.base.calls import CallStatus
-from swarm_consensus.core.client.channel_calls import ChannelCall
 from swarm_consensus.core.client.channels import Channels
+from swarm_consensus.core.client.service_calls import ServiceCall
 from swarm_consensus.core.decisions.types import Status
 
 CHANNEL, SERVICES = PATHS = ('channel', 'services')
@@ -21,33 +20,35 @@ def only_path(path: str) -> Iterator[set[str]]:
     """
     Keep the requests that have both paths on one, and fail if the other has served any.
 
-    An invalid request still gets its refusal from the service, as it does outside the tests.
+    As outside the tests, an invalid request still gets its refusal from the service, and a stop
+    takes the service while other calls are open.
 
     :returns: the names of the services that were answered on this path.
     """
     answered: dict[str, set[str]] = {CHANNEL: set(), SERVICES: set()}
-    send_to_service = ChannelCall._send_to_service
-    responded, service_answered = ChannelCall.responded, ChannelCall._answered
+    send_to_service = ServiceCall._send_to_service
+    responded, service_answered = ServiceCall.responded, ServiceCall._answered
 
-    def wait_for_channel(call: ChannelCall[Any], *arguments: Any) -> Any:
+    def wait_for_channel(call: ServiceCall[Any], *arguments: Any) -> Any:
         return send_to_service(call, *arguments) if call._payload(1.0) is None else None
 
-    def note_channel(call: ChannelCall[Any], robot: Any, status: int, payload: bytes) -> None:
-        if status == CallStatus.OK:
+    def note_channel(call: ServiceCall[Any], robot: Any, item: bytes | None) -> None:
+        if item is not None:
             answered[CHANNEL].add(call._routes.endpoint.service)
-        responded(call, robot, status, payload)
+        responded(call, robot, item)
 
-    def note_service(call: ChannelCall[Any], pending: Any) -> None:
-        response = pending.result()
-        if path == SERVICES or getattr(response, 'decision', response).status == Status.DECIDED:
-            answered[SERVICES].add(call._routes.endpoint.service)
+    def note_service(call: ServiceCall[Any], pending: Any) -> None:
+        response, endpoint = pending.result(), call._routes.endpoint
+        status = getattr(getattr(response, 'decision', response), 'status', None)
+        if endpoint and (path == SERVICES or (status == Status.DECIDED and not endpoint.urgent)):
+            answered[SERVICES].add(endpoint.service)
         service_answered(call, pending)
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(ChannelCall, 'responded', note_channel)
-        patch.setattr(ChannelCall, '_answered', note_service)
+        patch.setattr(ServiceCall, 'responded', note_channel)
+        patch.setattr(ServiceCall, '_answered', note_service)
         if path == CHANNEL:
-            patch.setattr(ChannelCall, '_send_to_service', wait_for_channel)
+            patch.setattr(ServiceCall, '_send_to_service', wait_for_channel)
         else:
             patch.setattr(Channels, 'look_for_offers', lambda _: None)
         yield answered[path]

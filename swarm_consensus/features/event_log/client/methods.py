@@ -22,8 +22,6 @@ from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.ros.message_fields import utf8
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.event_log.channel import (
-    APPEND_RECORDS,
-    READ_RECORDS,
     AppendRecordsRequest,
     ReadRecordsRequest,
     ReadStart,
@@ -212,12 +210,11 @@ class EventLog(ClientMethods):
             tuple([len(each) for each, _, _ in parts]),
             *(tuple(keys), '', encoding, kind, producer, number),
         )
-        answer = self._connection.request(
-            APPEND_RECORDS,
+        answer = self._connection.ask(
             AppendRecords,
+            'append_records',
+            lambda: to_message(AppendRecords.Request(), request),
             value=lambda _: request,
-            result=appended_from,
-            message=lambda: to_message(AppendRecords.Request(), request),
             measure=_measure_append,
             convert=appended_from,
             otherwise=lambda why: AppendedRecords(Status.UNKNOWN, f'{why}; it may yet be done'),
@@ -287,12 +284,11 @@ class EventLog(ClientMethods):
         timeout: float,
     ) -> PollingFuture[T]:
         self._require_one_robot()
-        return self._connection.request(
-            READ_RECORDS,
+        return self._connection.ask(
             ReadRecords,
+            'read_records',
+            lambda: read_to_message(request),
             value=lambda _: request,
-            result=convert,
-            message=lambda: read_to_message(request),
             measure=_measure_stream,
             convert=convert,
             otherwise=otherwise,

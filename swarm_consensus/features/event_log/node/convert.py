@@ -10,11 +10,9 @@ from collections.abc import Sequence
 from itertools import accumulate
 from typing import TypeAlias
 
-from builtin_interfaces.msg import Time
-
 from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.ros.convert import stamp_to_ns
+from swarm_consensus.core.ros.convert import stamp_from_ns, stamp_to_ns
 from swarm_consensus.core.ros.definitions import definition
 from swarm_consensus.core.ros.same_fields import from_message, to_message
 from swarm_consensus.features.event_log.channel import (
@@ -96,8 +94,7 @@ def channel_of(topic: str, encoding: str, kind: str, qos: str = '') -> Channel:
 
 def read_to_message(request: ReadRecordsRequest) -> ReadRecords.Request:
     """Convert a read to the request of the service."""
-    sec, nanosec = divmod(request.time_ns, 1_000_000_000)
-    return to_message(ReadRecords.Request(), request, time=Time(sec=sec, nanosec=nanosec))
+    return to_message(ReadRecords.Request(), request, time=stamp_from_ns(request.time_ns))
 
 
 def read_from_message(message: ReadRecords.Request) -> ReadRecordsRequest:

@@ -11,21 +11,23 @@ from swarm_consensus.srv import AppendRecords, ReadRecords
 if TYPE_CHECKING:
     from swarm_consensus.features.event_log.node.services import StreamServices
 
-_CHANNEL = 'swarm_consensus.features.event_log.channel'
-
 
 class StreamInterface(LazyPart['StreamServices']):
     """Creates the entities, and loads `StreamServices` on first use."""
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
-        self._serve(ReadRecords, 'read_records', self._forward(lambda part: part.on_read))
-        self._serve(AppendRecords, 'append_records', self._forward(lambda part: part.on_append))
-        self._serve_on_channel(
-            'read_records', f'{_CHANNEL}:READ_RECORDS', lambda *call: self.load().read(*call)
+        self._serve(
+            ReadRecords,
+            'read_records',
+            self._forward(lambda part: part.on_read),
+            lambda *call: self.load().read(*call),
         )
-        self._serve_on_channel(
-            'append_records', f'{_CHANNEL}:APPEND_RECORDS', lambda *call: self.load().append(*call)
+        self._serve(
+            AppendRecords,
+            'append_records',
+            self._forward(lambda part: part.on_append),
+            lambda *call: self.load().append(*call),
         )
         if (
             context.values['event_streams']

@@ -10,14 +10,11 @@ from abc import ABC, abstractmethod
 from collections.abc import Iterator, Sequence
 from typing import Any, ClassVar
 
-from swarm_consensus.core.base.bounds import COMMAND_OVERHEAD_BYTES
 from swarm_consensus.core.base.reasons import TOO_LARGE
-from swarm_consensus.core.base.size_limits import VALUE, SizeLimit
+from swarm_consensus.core.base.size_limits import VALUE
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.channel.endpoint import ChannelEndpoint
 from swarm_consensus.core.client.given import octets
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
-from swarm_consensus.features.keyvalue.channel import KEY_VALUE, TRANSACTION, ttl_ms
 from swarm_consensus.features.keyvalue.client.values import (
     KeyChange,
     key_change_from,
@@ -38,22 +35,17 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Revoke,
 )
 from swarm_consensus.features.keyvalue.protocol.operations import Transaction as KeyTransaction
+from swarm_consensus.features.keyvalue.protocol.validation import CHANGE, ttl_ms
 from swarm_consensus.msg import KeyOperation
 from swarm_consensus.srv import KeyValue, Transaction
 
-_CHANGE = SizeLimit(
-    VALUE.maximum + COMMAND_OVERHEAD_BYTES,
-    'bytes of keys and values',
-    described=f'about {COMMAND_OVERHEAD_BYTES:,} more than {VALUE.described}',
-)
-
 
 class KeyRequest(ABC):
-    """One change; its methods are the arguments of `RobotConnection.request`."""
+    """One change; its methods are the arguments of `RobotConnection.ask`."""
 
     __slots__ = ('_request_id',)
-    endpoint: ClassVar[ChannelEndpoint[Any, KeyValueResponse]] = KEY_VALUE
-    service: ClassVar[Any] = KeyValue
+    kind: ClassVar[Any] = KeyValue
+    service: ClassVar[str] = 'key_value'
 
     @abstractmethod
     def value(self, timeout_ns: int) -> KeyValueRequest | TransactionRequest:
@@ -127,8 +119,8 @@ class AtomicChange(KeyRequest):
     """A transaction."""
 
     __slots__ = ('_operations',)
-    endpoint = TRANSACTION
-    service = Transaction
+    kind = Transaction
+    service = 'transaction'
 
     def __init__(self, operations: tuple[Put | Delete | Check, ...], request_id: str) -> None:
         self._operations, self._request_id = operations, request_id
@@ -171,4 +163,4 @@ def measure_change(request: Any) -> Iterator[Measure]:
 
 def _measure_total(operations: Sequence[Any]) -> Measure:
     sizes = [len(x.key.encode()) + len(x.value) + len(x.expected_value) for x in operations]
-    return 'the change', sum(sizes), _CHANGE
+    return 'the change', sum(sizes), CHANGE

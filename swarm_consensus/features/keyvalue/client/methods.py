@@ -13,7 +13,6 @@ from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, asked, iterated, unchanged
 from swarm_consensus.core.client.watches import Watch, WatchIterator, as_subscription
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.features.keyvalue.channel import RANGE, key_bounds
 from swarm_consensus.features.keyvalue.client.changes import (
     AtomicChange,
     KeyRequest,
@@ -40,6 +39,7 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Put,
     Revoke,
 )
+from swarm_consensus.features.keyvalue.protocol.validation import key_bounds
 from swarm_consensus.msg import KeyEvent as KeyEventMessage
 from swarm_consensus.srv import Range
 
@@ -170,12 +170,12 @@ class KeyValueMethods(ClientMethods):
         return self._change(request, timeout)
 
     def _change(self, request: KeyRequest, timeout: float) -> PollingFuture[KeyChange]:
-        return self._connection.request(
-            request.endpoint,
+        return self._connection.ask(
+            request.kind,
             request.service,
+            request.message,
             value=request.value,
             result=request.result,
-            message=request.message,
             convert=request.convert,
             measure=measure_change,
             otherwise=_unknown_change,
@@ -244,12 +244,12 @@ class KeyValueMethods(ClientMethods):
                 raise TypeError('a key is not a text')
             return RangeRequest(0, *key_bounds(*keys), count_max, linearizable, timeout_ns)
 
-        return self._connection.request(
-            RANGE,
+        return self._connection.ask(
             Range,
+            'range',
+            message,
             value=value,
             result=key_range_of,
-            message=message,
             convert=key_range_from,
             otherwise=lambda why: KeyRange(Status.UNKNOWN, why),
             timeout=timeout,

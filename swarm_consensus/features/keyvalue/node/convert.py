@@ -7,12 +7,6 @@ from array import array
 from builtin_interfaces.msg import Time
 
 from swarm_consensus.core.ros.same_fields import to_message
-from swarm_consensus.features.keyvalue.channel import (
-    check_operation,
-    check_transaction,
-    key_bounds,
-    ttl_ms,
-)
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import (
     Check,
@@ -26,6 +20,12 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Put,
     Revoke,
     Transaction,
+)
+from swarm_consensus.features.keyvalue.protocol.validation import (
+    check_operation,
+    check_transaction,
+    key_bounds,
+    ttl_ms,
 )
 from swarm_consensus.msg import KeyEvent as KeyEventMessage
 from swarm_consensus.msg import KeyOperation as KeyOperationMessage

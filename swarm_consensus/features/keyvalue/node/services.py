@@ -52,9 +52,6 @@ class KeyValueServices(NodePart):
         self._serve(KeyValue, 'key_value', self._on_change)
         self._serve(Transaction, 'transaction', self._on_transaction)
         self._serve(Range, 'range', self._on_range)
-        for service in ('key_value', 'transaction', 'range'):
-            endpoint = f'swarm_consensus.features.keyvalue.channel:{service.upper()}'
-            self._serve_on_channel(service, endpoint)
         depth = context.values['key_events_depth']
         self._events = KeyEvents(self._node, depth) if depth else None
         # Number of changes not yet acknowledged to the runtime.

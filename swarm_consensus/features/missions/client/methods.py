@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable, Iterator
 from contextlib import aclosing, suppress
 from dataclasses import replace
-import json
+from functools import partial
 import math
 from typing import Any
 import uuid
@@ -24,7 +24,6 @@ from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited, iterated, played
 from swarm_consensus.core.client.watches import WatchIterator
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.features.missions.channel import CHANGE_MISSION, operation_from_request
 from swarm_consensus.features.missions.client.pages import MissionPages
 from swarm_consensus.features.missions.client.values import (
     MissionAnswer,
@@ -32,16 +31,29 @@ from swarm_consensus.features.missions.client.values import (
     MissionList,
     MissionReport,
     MissionRun,
+    answer_from,
     change_from,
     change_of,
     follows,
     list_from,
+    list_of,
     report_from,
     run_from,
 )
-from swarm_consensus.features.missions.messages import MissionRequest
+from swarm_consensus.features.missions.messages import (
+    MissionQueryRequest,
+    MissionRequest,
+    MissionsRequest,
+    UserOperation,
+)
 from swarm_consensus.features.missions.protocol import bounds
-from swarm_consensus.features.missions.protocol.operations import MissionResultStatus
+from swarm_consensus.features.missions.protocol.operations import (
+    BeginMission,
+    CancelMission,
+    ForgetMission,
+    MissionResultStatus,
+    Signal,
+)
 from swarm_consensus.msg import MissionState
 from swarm_consensus.srv import ChangeMission, ListMissions, QueryMission
 
@@ -73,8 +85,8 @@ class MissionMethods(ClientMethods):
             a new id.
         :returns: the `MissionChange`.
         """
-        operation = ChangeMission.Request.BEGIN
-        return self._change_mission(operation, mission, name, json_of(input), timeout, request_id)
+        begin = BeginMission(mission, name, json_of(input).encode())
+        return self._change_mission(begin, timeout, request_id)
 
     def run_mission(
         self,
@@ -162,35 +174,29 @@ class MissionMethods(ClientMethods):
         request_id: str = '',
     ) -> PollingFuture[MissionChange]:
         """Send a signal to a mission; it is delivered once per request id."""
-        operation = ChangeMission.Request.SIGNAL
-        return self._change_mission(operation, mission, name, json_of(payload), timeout, request_id)
+        signal = Signal(mission, name, json_of(payload).encode())
+        return self._change_mission(signal, timeout, request_id)
 
     def cancel_mission(
         self, mission: str, reason: str = '', *, timeout: float = 5.0, request_id: str = ''
     ) -> PollingFuture[MissionChange]:
         """Request cancellation of a mission; the request is applied once per request id."""
-        operation = ChangeMission.Request.CANCEL
-        return self._change_mission(operation, mission, '', reason, timeout, request_id)
+        return self._change_mission(CancelMission(mission, reason), timeout, request_id)
 
     def forget_mission(self, mission: str, *, timeout: float = 5.0) -> PollingFuture[MissionChange]:
         """Delete a mission that has ended."""
-        return self._change_mission(ChangeMission.Request.FORGET, mission, '', '', timeout, '')
+        return self._change_mission(ForgetMission(mission), timeout, '')
 
     def _change_mission(
-        self, operation: int, mission: str, name: str, payload: str, timeout: float, request_id: str
+        self, operation: UserOperation, timeout: float, request_id: str
     ) -> PollingFuture[MissionChange]:
         request_id = self._connection.request_id(request_id)
-        request = ChangeMission.Request(
-            operation=operation, mission=mission, name=name, payload=payload, request_id=request_id
-        )
-        return self._connection.request(
-            CHANGE_MISSION,
+        return self._connection.ask(
             ChangeMission,
-            value=lambda timeout_ns: MissionRequest(
-                0, operation_from_request(request), request_id, timeout_ns
-            ),
+            'change_mission',
+            partial(_change_to_message, operation, request_id),
+            value=lambda timeout_ns: MissionRequest(0, operation, request_id, timeout_ns),
             result=change_of,
-            message=lambda: request,
             measure=_measure_mission_change,
             convert=change_from,
             otherwise=lambda why: MissionChange(Status.UNKNOWN, f'{why}; it may yet be done'),
@@ -201,16 +207,13 @@ class MissionMethods(ClientMethods):
         self, mission: str, query: str, argument: object = None, *, timeout: float = 5.0
     ) -> PollingFuture[MissionAnswer]:
         """Send a query to the code of a mission; the robot must have that code."""
-
-        def convert(response: QueryMission.Response) -> MissionAnswer:
-            answer = json.loads(response.answer) if response.answered else None
-            return MissionAnswer(answer, response.reason)
-
+        text = json_of(argument)
         return self._connection.ask(
             QueryMission,
             'query_mission',
-            QueryMission.Request(mission=mission, query=query, argument=json_of(argument)),
-            convert=convert,
+            lambda: QueryMission.Request(mission=mission, query=query, argument=text),
+            value=lambda _: MissionQueryRequest(0, mission, query, text.encode()),
+            convert=answer_from,
             otherwise=lambda why: MissionAnswer(None, why),
             timeout=timeout,
         )
@@ -226,9 +229,7 @@ class MissionMethods(ClientMethods):
         :param count_max: maximum number of missions per page, up to 1000.
         :returns: the `MissionList`.
         """
-        return self._list_missions(
-            ListMissions.Request(prefix=prefix, history_from=first, count_max=count_max), timeout
-        )
+        return self._list_missions('', prefix, first, count_max, timeout)
 
     def mission(
         self, mission: str, *, history_from: int = 1, count_max: int = 1000, timeout: float = 5.0
@@ -236,10 +237,7 @@ class MissionMethods(ClientMethods):
         """Read one mission and its history, starting at event `history_from`."""
         if not mission:
             raise ValueError('the name of the mission is empty; missions() returns all missions')
-        return self._list_missions(
-            ListMissions.Request(mission=mission, history_from=history_from, count_max=count_max),
-            timeout,
-        )
+        return self._list_missions(mission, '', history_from, count_max, timeout)
 
     def mission_changes(
         self, prefix: str = '', *, past: bool = False
@@ -272,12 +270,16 @@ class MissionMethods(ClientMethods):
         )
 
     def _list_missions(
-        self, request: ListMissions.Request, timeout: float
+        self, mission: str, prefix: str, first: int, count_max: int, timeout: float
     ) -> PollingFuture[MissionList]:
         return self._connection.ask(
             ListMissions,
             'list_missions',
-            request,
+            lambda: ListMissions.Request(
+                mission=mission, prefix=prefix, history_from=first, count_max=count_max
+            ),
+            value=lambda _: MissionsRequest(0, mission, prefix, first - 1, count_max),
+            result=partial(list_of, mission, first),
             convert=list_from,
             otherwise=lambda why: MissionList(Status.UNKNOWN, why),
             timeout=timeout,
@@ -353,6 +355,21 @@ async def _wait(calls: Any, loop: Loop, mission: str, timeout: float) -> Mission
 
 async def _pass(loop: Loop, seconds: float) -> None:
     await loop.sleep(seconds)
+
+
+def _change_to_message(operation: UserOperation, request_id: str) -> ChangeMission.Request:
+    request = ChangeMission.Request(mission=operation.mission, request_id=request_id)
+    if isinstance(operation, BeginMission):
+        request.operation = request.BEGIN
+        request.name, request.payload = operation.name, operation.input.decode()
+    elif isinstance(operation, Signal):
+        request.operation = request.SIGNAL
+        request.name, request.payload = operation.name, operation.payload.decode()
+    elif isinstance(operation, CancelMission):
+        request.operation, request.payload = request.CANCEL, operation.reason
+    else:
+        request.operation = request.FORGET
+    return request
 
 
 def _measure_mission_change(request: ChangeMission.Request) -> Iterator[Measure]:

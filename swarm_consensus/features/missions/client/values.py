@@ -9,11 +9,16 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.same_fields import from_message
-from swarm_consensus.features.missions.messages import MissionResponse
+from swarm_consensus.features.missions.messages import (
+    MissionQueryResponse,
+    MissionResponse,
+    MissionsResponse,
+    MissionView,
+)
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.missions.protocol.operations import MissionResultStatus
 from swarm_consensus.msg import MissionState
-from swarm_consensus.srv import ChangeMission, ListMissions
+from swarm_consensus.srv import ChangeMission, ListMissions, QueryMission
 
 # Maximum history length in a mission's first report; distinguishes a reused name from a stale
 # report.
@@ -164,6 +169,29 @@ def run_from(result: RunMission.Result) -> MissionRun:
 def list_from(response: ListMissions.Response) -> MissionList:
     """Return a page of missions."""
     return from_message(MissionList, response, missions=tuple(map(report_from, response.missions)))
+
+
+def list_of(mission: str, first: int, response: MissionsResponse) -> MissionList:
+    """Return a page from the local channel; `first` is the number of its first event."""
+    # Every client imports this module, and few need the texts.
+    from swarm_consensus.features.missions.engine.texts import history_entries
+
+    return MissionList(
+        *response.status_for(mission),
+        tuple(map(_report_of, response.missions)),
+        tuple([MissionEntry(**each) for each in history_entries(response.history, first)]),
+        response.more,
+    )
+
+
+def _report_of(view: MissionView) -> MissionReport:
+    result = json.loads(view.result) if view.status is MissionStatus.COMPLETED else None
+    return from_message(MissionReport, view, result=result, **view.state_fields())
+
+
+def answer_from(response: QueryMission.Response | MissionQueryResponse) -> MissionAnswer:
+    """Return the answer in the response to a query."""
+    return MissionAnswer(None if response.reason else json.loads(response.answer), response.reason)
 
 
 def report_from(state: MissionState) -> MissionReport:

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from typing import Any
+
 from swarm_consensus.features.missions.protocol.events import (
     ActivityCancelled,
     ActivityCancelRequested,
@@ -21,6 +24,7 @@ from swarm_consensus.features.missions.protocol.events import (
     MissionContinued,
     MissionFailed,
     MissionStarted,
+    Recorded,
     SideEffectRecorded,
     SignalReceived,
     TimerCancelled,
@@ -31,6 +35,19 @@ from swarm_consensus.features.missions.protocol.events import (
 )
 
 _PAYLOAD_SHOWN = 60
+
+
+def history_entries(history: Sequence[Recorded], first: int) -> list[dict[str, Any]]:
+    """Return the fields of msg/MissionEvent.msg for each event, numbered from `first`."""
+    return [
+        {
+            'number': number,
+            'time': recorded.time_ms / 1000,
+            'kind': type(recorded.event).__name__,
+            'text': describe(recorded.event),
+        }
+        for number, recorded in enumerate(history, start=first)
+    ]
 
 
 def describe(event: Event) -> str:

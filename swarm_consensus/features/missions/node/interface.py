@@ -31,9 +31,6 @@ class MissionInterface(LazyPart['MissionServices']):
         self._serve(ChangeMission, 'change_mission', self._forward(lambda part: part.on_change))
         self._serve(QueryMission, 'query_mission', self._forward(lambda part: part.on_query))
         self._serve(ListMissions, 'list_missions', self._forward(lambda part: part.on_list))
-        self._serve_on_channel(
-            'change_mission', 'swarm_consensus.features.missions.channel:CHANGE_MISSION'
-        )
         # Publish only while there are subscribers, since every mission step is an event.
         self._listened = False
         self._events = self._advertise(

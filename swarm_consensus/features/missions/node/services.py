@@ -24,7 +24,6 @@ from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.core.runtime.driver import Driver
-from swarm_consensus.features.missions.channel import operation_from_request, payload
 from swarm_consensus.features.missions.engine.registry import Registry, RegistryError, named_entry
 from swarm_consensus.features.missions.messages import (
     ActivityJob,
@@ -43,6 +42,7 @@ from swarm_consensus.features.missions.messages import (
 from swarm_consensus.features.missions.node import EVENTS_KEY, GOALS_DIRECTORY, convert
 from swarm_consensus.features.missions.node.actions import RosActions
 from swarm_consensus.features.missions.node.activities import ActivityThreads
+from swarm_consensus.features.missions.node.convert import operation_from_request, payload
 from swarm_consensus.features.missions.node.recording import code_of
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.missions.protocol.operations import BeginMission, CancelMission
@@ -213,12 +213,8 @@ class MissionServices(NodePart):
         if found is None:
             response.status, response.reason = int(Status.REFUSED), INACTIVE
             return response
-        response.status = int(Status.DECIDED)
-        if found.reason:
-            response.status, response.reason = int(Status.REFUSED), found.reason
-        elif request.mission and not found.missions:
-            response.status = int(Status.REFUSED)
-            response.reason = f"this robot knows no mission '{request.mission}'"
+        status, response.reason = found.status_for(request.mission)
+        response.status = int(status)
         convert.fill_list_response(response, found, first)
         return response
 

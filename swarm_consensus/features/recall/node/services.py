@@ -180,7 +180,7 @@ class MemoryServices(NodePart):
             context.taps.add(name, partial(self._note, make))
         context.remember.append(self._add)
         self._serve(Remember, 'remember', self._on_remember)
-        self._serve(Recall, 'recall', self._on_recall)
+        self._serve(Recall, 'recall', self._on_recall, self._submit)
 
     # -- lifecycle --------------------------------------------------------------------------------
 
@@ -258,6 +258,17 @@ class MemoryServices(NodePart):
             response.status = int(Status.DECIDED)
         return response
 
+    def _completed(self, request: RecallRequest) -> RecallRequest:
+        """Add the stems of the words, and the default timeout."""
+        question = request.question
+        stems = word_stems(question.query.text, analyzer_for(self._format_in_force()))
+        timeout_ns = request.timeout_ns or TIMEOUT_DEFAULT_NS
+        return RecallRequest(request.key, replace(question, stems=stems), timeout_ns)
+
+    def _submit(self, request: RecallRequest, respond: Callable[[RecallResponse], None]) -> None:
+        """Serve `recall` on the local channel."""
+        self._requests.submit(self._completed(request), respond)
+
     async def _on_recall(
         self, request: Recall.Request, response: Recall.Response
     ) -> Recall.Response:
@@ -266,9 +277,7 @@ class MemoryServices(NodePart):
         except ValueError as error:
             answer = RecallResponse(0, Status.REFUSED, str(error))
         else:
-            stems = word_stems(question.query.text, analyzer_for(self._format_in_force()))
-            question = replace(question, stems=stems)
-            timeout_ns = duration_ns(request.timeout) or TIMEOUT_DEFAULT_NS
-            answer = await self._ask(lambda key: RecallRequest(key, question, timeout_ns))
+            asked = self._completed(RecallRequest(0, question, duration_ns(request.timeout)))
+            answer = await self._ask(lambda key: replace(asked, key=key))
         fill_recall_response(response, answer or RecallResponse(0, Status.REFUSED, INACTIVE))
         return response

@@ -15,7 +15,6 @@ from swarm_consensus.core.client.twins import Twin, asked, awaited, iterated
 from swarm_consensus.core.client.watches import Watch, WatchIterator
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.same_fields import to_message
-from swarm_consensus.features.shared_state.channel import SHARED_CHANGE, SHARED_READ
 from swarm_consensus.features.shared_state.client.values import (
     SharedEvent,
     SharedEventFilter,
@@ -118,18 +117,17 @@ class SharedState(ClientMethods):
     ) -> PollingFuture[SharedOutcome]:
         change = SharedOperation(action, carried(key), as_bytes(value), amount)
         request_id = self._connection.request_id(request_id)
-        return self._connection.request(
-            SHARED_CHANGE,
+        return self._connection.ask(
             SharedChange,
-            value=lambda timeout_ns: SharedRequest(0, change, timeout_ns, request_id),
-            result=outcome_from,
-            message=lambda: SharedChange.Request(
+            'shared_change',
+            lambda: SharedChange.Request(
                 operation=int(action),
                 key=key,
                 value=octets(change.content),
                 amount=amount,
                 request_id=request_id,
             ),
+            value=lambda timeout_ns: SharedRequest(0, change, timeout_ns, request_id),
             measure=_measure_change,
             convert=outcome_from,
             otherwise=lambda why: SharedOutcome(
@@ -167,12 +165,12 @@ class SharedState(ClientMethods):
         )
 
     def _read(self, request: SharedReadRequest, timeout: float) -> PollingFuture[SharedReading]:
-        return self._connection.request(
-            SHARED_READ,
+        return self._connection.ask(
             SharedRead,
+            'shared_read',
+            lambda: to_message(SharedRead.Request(), request, key=request.name),
             value=lambda _: request,
             result=lambda found: SharedReading(Status.DECIDED, '', found.items, found.more),
-            message=lambda: to_message(SharedRead.Request(), request, key=request.name),
             convert=reading_from,
             otherwise=lambda why: SharedReading(Status.UNKNOWN, why),
             timeout=timeout,

@@ -22,9 +22,6 @@ class SharedInterface(LazyPart['SharedServices']):
         super().__init__(context)
         self._serve(SharedChange, 'shared_change', self._forward(lambda part: part.on_change))
         self._serve(SharedRead, 'shared_read', self._forward(lambda part: part.on_read))
-        for service in ('shared_change', 'shared_read'):
-            endpoint = f'swarm_consensus.features.shared_state.channel:{service.upper()}'
-            self._serve_on_channel(service, endpoint)
         self._publisher = None
         if depth := context.values['shared_events_depth']:
             self._publisher = self._advertise(

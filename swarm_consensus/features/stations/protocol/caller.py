@@ -13,6 +13,13 @@ from itertools import count
 from random import Random
 
 from swarm_consensus.core.base.calls import CallStatus
+from swarm_consensus.core.transport.chunks import (
+    OPENING,
+    UnitFragment,
+    UnitKind,
+    end_unit,
+    read_end,
+)
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.stations.messages import (
     CallEnded,
@@ -22,13 +29,6 @@ from swarm_consensus.features.stations.messages import (
     RobotLost,
 )
 from swarm_consensus.features.stations.protocol.calls import CALL_BOUNDS, oversize
-from swarm_consensus.features.stations.protocol.chunks import (
-    OPENING,
-    UnitFragment,
-    UnitKind,
-    end_unit,
-    read_end,
-)
 from swarm_consensus.features.stations.protocol.messages import (
     SessionData,
     SessionEnd,

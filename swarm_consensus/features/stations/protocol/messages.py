@@ -9,10 +9,10 @@ from __future__ import annotations
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.calls import REASON_CHARACTERS_MAX
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.transport.pieces import BatchPiece, PieceAck
 
-REASON_CHARACTERS_MAX = 1_000
 _Reason = Annotated[str, Bounds(length_max=REASON_CHARACTERS_MAX)]
 
 

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from swarm_consensus.core.transport.budget import TokenBucket
-from swarm_consensus.core.transport.frame import TrafficClass
-from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane, OutgoingLane, PieceAck
-from swarm_consensus.features.stations.protocol.calls import CALL_BOUNDS
-from swarm_consensus.features.stations.protocol.chunks import (
+from swarm_consensus.core.transport.chunks import (
     CHUNK_BYTES_MAX,
     UnitAssembler,
     UnitFragment,
     UnitQueue,
     read_chunk,
 )
+from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane, OutgoingLane, PieceAck
+from swarm_consensus.features.stations.protocol.calls import CALL_BOUNDS
 from swarm_consensus.features.stations.protocol.messages import SessionData
 
 SECOND = 1_000_000_000

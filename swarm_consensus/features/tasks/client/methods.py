@@ -10,10 +10,9 @@ from rcl_interfaces.srv import GetParameters
 
 from swarm_consensus.core.base.size_limits import VALUE
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.channel.endpoint import ChannelEndpoint
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.client.follow import followed
-from swarm_consensus.core.client.given import carried, octets
+from swarm_consensus.core.client.given import as_bytes, carried, octets
 from swarm_consensus.core.client.limits import (
     NAME_CHARACTERS_MAX,
     Measure,
@@ -27,10 +26,9 @@ from swarm_consensus.core.client.twins import Twin, awaited, iterated, played
 from swarm_consensus.core.client.watches import WatchIterator
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.message_fields import fit
-from swarm_consensus.core.ros.same_fields import from_message
+from swarm_consensus.core.ros.same_fields import from_message, to_message
 from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
 from swarm_consensus.features.keyvalue.client.values import KeyRange
-from swarm_consensus.features.tasks.channel import ADD_TASK, ADD_TASK_WITH_DATA, CANCEL_TASK
 from swarm_consensus.features.tasks.client.worker import (
     AssignedTask,
     Handler,
@@ -38,18 +36,19 @@ from swarm_consensus.features.tasks.client.worker import (
     TaskWorker,
     WorkerCalls,
 )
-from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse
-from swarm_consensus.features.tasks.node.convert import (
-    operation_from_request,
-    pause_to_message,
-    worker_from_message,
+from swarm_consensus.features.tasks.messages import (
+    TaskAtObjectRequest,
+    TaskRequest,
+    TasksRequest,
+    TasksResponse,
 )
+from swarm_consensus.features.tasks.node.convert import pause_to_message, worker_from_message
+from swarm_consensus.features.tasks.protocol import operations
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX
 from swarm_consensus.features.tasks.protocol.operations import (
     REASON_CHARACTERS_MAX,
     REASONS,
     REASONS_WITH_DATA,
-    AddTaskAtObject,
     TaskResultStatus,
 )
 from swarm_consensus.features.tasks.protocol.record import TaskStatus, data_key
@@ -171,34 +170,42 @@ class Tasks(ClientMethods):
         """
         if bool(at) == (x is not None or y is not None) or (x is None) != (y is None):
             raise ValueError('give x and y, or the id of an object')
-        message = TaskMessage(
-            task=carried(task),
-            x=float(x or 0.0),
-            y=float(y or 0.0),
-            z=float(z),
-            work=float(work),
-            worth=float(worth),
-            payload=float(payload),
-            capabilities=[carried(name) for name in capabilities],
-            robots=robots,
-            opens_in=float(opens_in),
-            closes_in=float(closes_in),
-            deadline_in=float(deadline_in),
-            group=carried(group),
-            order=order,
-        )
+        fields: dict[str, Any] = {
+            'task': carried(task),
+            'x': float(x or 0.0),
+            'y': float(y or 0.0),
+            'z': float(z),
+            'work': float(work),
+            'worth': float(worth),
+            'payload': float(payload),
+            'capabilities': [carried(name) for name in capabilities],
+            'robots': robots,
+            'opens_in': float(opens_in),
+            'closes_in': float(closes_in),
+            'deadline_in': float(deadline_in),
+            'group': carried(group),
+            'order': order,
+        }
         request_id = self._connection.request_id(request_id)
-        if data or at:
-            with_data = AddTaskWithData.Request(
-                task=message,
-                data=octets(data),
-                object=carried(at),
-                attempts_max=attempts_max,
-                request_id=request_id,
+        has_data = bool(data or at)
+        kind = AddTaskWithData if has_data else AddTask
+
+        def value(timeout_ns: int) -> TaskRequest | TaskAtObjectRequest:
+            add = operations.AddTask(operations.new_task(**fields), attempts_max)
+            if at:
+                at_object = operations.AddTaskAtObject(add, at, as_bytes(data))
+                return TaskAtObjectRequest(0, at_object, request_id, timeout_ns)
+            operation = operations.AddTaskWithData(add, as_bytes(data)) if data else add
+            return TaskRequest(0, operation, request_id, timeout_ns)
+
+        def message() -> Any:
+            more = {'data': octets(data), 'object': carried(at)} if has_data else {}
+            return kind.Request(
+                task=TaskMessage(**fields), attempts_max=attempts_max, request_id=request_id, **more
             )
-            return self._ask(AddTaskWithData, ADD_TASK_WITH_DATA, with_data, timeout)
-        request = AddTask.Request(task=message, attempts_max=attempts_max, request_id=request_id)
-        return self._ask(AddTask, ADD_TASK, request, timeout)
+
+        service = 'add_task_with_data' if has_data else 'add_task'
+        return self._change(kind, service, message, value, timeout)
 
     def data(
         self, task: str, *, linearizable: bool = True, timeout: float = 2.0
@@ -221,30 +228,30 @@ class Tasks(ClientMethods):
 
         :param why: recorded as the reason.
         """
-        request = CancelTask.Request(
-            task=carried(task), why=carried(why), request_id=self._connection.request_id(request_id)
+        cancel = operations.CancelTask(carried(task), carried(why))
+        request_id = self._connection.request_id(request_id)
+        return self._change(
+            CancelTask,
+            'cancel_task',
+            lambda: CancelTask.Request(task=task, why=why, request_id=request_id),
+            lambda timeout_ns: TaskRequest(0, cancel, request_id, timeout_ns),
+            timeout,
         )
-        return self._ask(CancelTask, CANCEL_TASK, request, timeout)
 
-    def _ask(
+    def _change(
         self,
         kind: type,
-        endpoint: ChannelEndpoint[TaskRequest, TaskResponse],
-        request: AddTask.Request | AddTaskWithData.Request | CancelTask.Request,
+        service: str,
+        message: Callable[[], Any],
+        value: Callable[[int], TaskRequest | TaskAtObjectRequest],
         timeout: float,
     ) -> PollingFuture[TaskOutcome]:
-        def task_request(timeout_ns: int) -> TaskRequest:
-            operation = operation_from_request(request)
-            if isinstance(operation, AddTaskAtObject):
-                raise ValueError('only the service checks that the robot has a map of objects')
-            return TaskRequest(0, operation, request.request_id, timeout_ns)
-
-        return self._connection.request(
-            endpoint,
+        return self._connection.ask(
             kind,
-            value=task_request,
+            service,
+            message,
+            value=value,
             result=lambda x: _outcome(x.status, x.reason, x.result.index if x.result else 0),
-            message=lambda: request,
             measure=_MEASURES[kind],
             convert=lambda x: _outcome(Status(x.status), x.reason, x.index),
             otherwise=lambda why: TaskOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),
@@ -274,16 +281,13 @@ class Tasks(ClientMethods):
         :raises ValueError: a name contains a NUL character, or a number is out of the range of its
             type.
         """
+        request = TasksRequest(0, carried(task), ended, carried(prefix), carried(after), count_max)
         return self._connection.ask(
             ListTasks,
             'list_tasks',
-            ListTasks.Request(
-                task=carried(task),
-                prefix=carried(prefix),
-                after=carried(after),
-                ended=ended,
-                count_max=count_max,
-            ),
+            lambda: to_message(ListTasks.Request(), request, task=task),
+            value=lambda _: request,
+            result=_list_of,
             convert=partial(from_message, TaskList),
             otherwise=lambda why: TaskList(Status.UNKNOWN, why),
             timeout=timeout,
@@ -441,6 +445,11 @@ class AsyncioTasks(Twin):
     _tell = awaited(Tasks._tell)
     _stop_time = awaited(Tasks._stop_time)
     _report = awaited(Tasks._report)
+
+
+def _list_of(response: TasksResponse) -> TaskList:
+    tasks = [from_message(TaskState, each, **each.state_fields()) for each in response.records]
+    return TaskList(Status.DECIDED, '', response.applied_index, tuple(tasks), response.more)
 
 
 def _outcome(status: Status, reason: str, index: int) -> TaskOutcome:

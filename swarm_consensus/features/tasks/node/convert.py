@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-import math
-
-from swarm_consensus.core.ros.same_fields import to_message
+from swarm_consensus.core.ros.same_fields import fields_of, to_message
 from swarm_consensus.features.tasks.messages import TaskEnded, TaskRenewal, TaskStop
 from swarm_consensus.features.tasks.protocol import operations
-from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.features.tasks.protocol.operations import ATTEMPTS_MAX, AddTask, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.msg import Task as TaskMessage
@@ -60,31 +57,7 @@ def add_from_request(request: AddTaskService.Request | AddTaskWithData.Request) 
     """
     if not 1 <= request.attempts_max <= ATTEMPTS_MAX:
         raise ValueError(f'attempts_max is {request.attempts_max}, give 1..{ATTEMPTS_MAX}')
-    message = request.task
-    task = Task(
-        message.task,
-        message.x,
-        message.y,
-        message.z,
-        message.work,
-        message.worth,
-        message.payload,
-        tuple(message.capabilities),
-        message.robots,
-        _milliseconds('opens_in', message.opens_in),
-        _milliseconds('closes_in', message.closes_in),
-        _milliseconds('deadline_in', message.deadline_in),
-        message.group,
-        message.order,
-    )
-    return AddTask(task, request.attempts_max)
-
-
-def _milliseconds(name: str, seconds: float) -> int:
-    if not (math.isfinite(seconds) and 0 <= seconds <= 1e9):
-        raise AllocationError(f'{name} is {seconds:g} s, give 0..1e+09')
-    # Round up so that a positive duration never becomes 0.
-    return math.ceil(seconds * 1e3)
+    return AddTask(operations.new_task(**fields_of(request.task)), request.attempts_max)
 
 
 def worker_from_message(robot: str, message: WorkerState) -> Worker | None:
@@ -132,16 +105,7 @@ def report_from_request(request: ReportTask.Request) -> TaskEnded:
 
 def state_to_message(record: TaskRecord) -> TaskState:
     """Convert a task record to a `TaskState` message."""
-    return to_message(
-        TaskState(),
-        record,
-        task=record.name,
-        index=record.changed_index,
-        robots=[robot for robot, _ in record.robots],
-        x=record.task.x_m,
-        y=record.task.y_m,
-        z=record.task.z_m,
-    )
+    return to_message(TaskState(), record, **record.state_fields())
 
 
 def go_to_message(go: TaskRenewal, valid_s: float) -> TaskOrder:

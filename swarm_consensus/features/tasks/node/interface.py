@@ -26,13 +26,15 @@ class TaskInterface(LazyPart['TaskServices']):
         super().__init__(context)
         on_change = self._forward(lambda part: part.on_change)
         self._serve(AddTask, 'add_task', on_change)
-        self._serve(AddTaskWithData, 'add_task_with_data', on_change)
+        self._serve(
+            AddTaskWithData,
+            'add_task_with_data',
+            on_change,
+            lambda *call: self.load().submit(*call),
+        )
         self._serve(CancelTask, 'cancel_task', on_change)
         self._serve(ListTasks, 'list_tasks', self._forward(lambda part: part.on_list))
         self._serve(ReportTask, 'report_task', self._forward(lambda part: part.on_report))
-        for service in ('add_task', 'add_task_with_data', 'cancel_task'):
-            endpoint = f'swarm_consensus.features.tasks.channel:{service.upper()}'
-            self._serve_on_channel(service, endpoint)
 
         self._events = self._advertise(TaskState, 'task_events', reliable_qos(EVENTS_DEPTH))
         self._orders = self._advertise(TaskOrder, 'task_order', reliable_qos(ORDERS_DEPTH))

@@ -28,6 +28,7 @@ from swarm_consensus.features.tasks.messages import (
     TaskResponse,
     TasksRequest,
     TaskStop,
+    TaskWithDataRequest,
     WorkerPause,
     WorkerUpdate,
 )
@@ -110,6 +111,13 @@ class TaskServices(NodePart):
         driver.put(WorkerPause() if task_convert.is_pause(message) else WorkerUpdate(worker))
         for record in self._positions:
             record(None if worker is None else (message.x, message.y, message.z))
+
+    def submit(self, request: TaskWithDataRequest, respond: Callable[[TaskResponse], None]) -> None:
+        """Serve `add_task_with_data` on the local channel."""
+        if isinstance(request, TaskAtObjectRequest) and not self._has_objects:
+            respond(TaskResponse(0, Status.REFUSED, NO_MAP))
+        else:
+            self._requests.submit(request, respond)
 
     async def on_change(
         self, request: AddTask.Request | AddTaskWithData.Request | CancelTask.Request, response: Any

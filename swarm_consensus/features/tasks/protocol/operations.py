@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from enum import IntEnum
+import math
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
@@ -38,6 +40,45 @@ class AddTask:
 
     task: Task
     attempts_max: Annotated[int, Bounds(minimum=1, maximum=ATTEMPTS_MAX)] = 3
+
+
+def new_task(
+    *,
+    task: str,
+    x: float,
+    y: float,
+    z: float,
+    work: float,
+    worth: float,
+    payload: float,
+    capabilities: Sequence[str],
+    robots: int,
+    opens_in: float,
+    closes_in: float,
+    deadline_in: float,
+    group: str,
+    order: int,
+) -> Task:
+    """
+    Return the task with the fields of msg/Task.msg.
+
+    :raises AllocationError: a field is invalid; the message says what to change.
+    """
+    return Task(
+        *(task, x, y, z, work, worth, payload, tuple(capabilities), robots),
+        opens_ms=_milliseconds('opens_in', opens_in),
+        closes_ms=_milliseconds('closes_in', closes_in),
+        deadline_ms=_milliseconds('deadline_in', deadline_in),
+        group=group,
+        order=order,
+    )
+
+
+def _milliseconds(name: str, seconds: float) -> int:
+    if not (math.isfinite(seconds) and 0 <= seconds <= 1e9):
+        raise AllocationError(f'{name} is {seconds:g} s, give 0..1e+09')
+    # Round up so that a positive duration never becomes 0.
+    return math.ceil(seconds * 1e3)
 
 
 @value

@@ -77,6 +77,12 @@ class TaskRecord:
         """Return the name of the task."""
         return self.task.task
 
+    def state_fields(self) -> dict[str, object]:
+        """Return the fields of msg/TaskState.msg that are not fields of the record."""
+        task, robots = self.task, tuple([robot for robot, _ in self.robots])
+        place = {'x': task.x_m, 'y': task.y_m, 'z': task.z_m}
+        return {'task': task.task, 'index': self.changed_index, 'robots': robots, **place}
+
 
 def data_key(task: str) -> str:
     """Return the key that holds the data of a task."""

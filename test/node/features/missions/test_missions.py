@@ -82,6 +82,7 @@ def test_the_worker_is_killed_at_every_step_of_ten(swarm, tmp_path):
         assert len(effects) <= 1 + lost[str(number)], (number, effects)
 
 
+@pytest.mark.usefixtures('each_path')
 def test_services_action_client_and_command_line(swarm, tmp_path, capfd):
     """Every interface works, and a cancelled mission is compensated."""
     goal = {'folder': str(tmp_path), 'takes': 0.05}

@@ -50,6 +50,7 @@ def swarm(processes: ProcessGroup) -> RobotProcesses:
     return robots
 
 
+@pytest.mark.usefixtures('each_path')
 def test_robots_answer_as_one_and_keep_their_secrets(swarm, probe, capsys, tmp_path):
     async def everything() -> None:
         async with SwarmClient.connect('robot_1') as one, SwarmClient.connect('robot_2') as two:

@@ -59,6 +59,7 @@ def press(robot: str) -> None:
         assert button.wait_for_all_acked(rclpy.duration.Duration(seconds=WAIT_S))
 
 
+@pytest.mark.usefixtures('each_path')
 def test_stops_by_all_ways_and_their_release(swarm):
     async def by_client():
         async with SwarmClient.connect('robot_1') as client:

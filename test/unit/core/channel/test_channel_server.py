@@ -19,14 +19,15 @@ from swarm_testing.seeds import seeds
 from swarm_consensus.core.base.calls import HELD_BYTES_MAX, CallStatus
 from swarm_consensus.core.channel.server import CLIENTS_MAX, OPEN_CALLS_MAX, ChannelServer
 from swarm_consensus.core.channel.wire import (
-    HEADER,
+    PACKET_BYTES_MAX,
     REQUEST_BYTES_MAX,
     SECRET_BYTES,
-    CallReader,
     ChannelOffer,
+    UnitReader,
 )
 from swarm_consensus.core.client.channel_socket import ChannelSocket
 from swarm_consensus.core.node.local_channel import is_offered
+from swarm_consensus.core.transport.chunks import OPENING, UnitKind, UnitQueue
 from swarm_consensus.core.transport.errors import MalformedError
 
 ECHO, HOLD = 1, 2
@@ -51,7 +52,7 @@ class Served:
             self.respond(call, payload)
 
     def respond(self, call: Any, payload: bytes) -> None:
-        self.server.respond(call, CallStatus.OK, payload)
+        self.server.respond(call, UnitKind.ITEM, payload)
         self.server.flush()
 
     def connect(self, secret: bytes | None = None) -> BareChannel:
@@ -78,25 +79,36 @@ def test_a_payload_larger_than_the_buffers_of_the_socket_arrives_whole(served: S
 
 
 def test_a_wrong_secret_ends_the_connection_before_any_call_or_answer(served: Served) -> None:
-    client = served.connect(served.server.offer.robot_secret + HEADER.pack(0, 1, HOLD))
+    client = served.connect(served.server.offer.robot_secret)
     assert client.socket.recv(100) == b''
     wait_for(lambda: served.warnings)
     assert served.held.empty() and 'the secret is wrong' in served.warnings[0]
 
 
-def test_an_oversized_call_is_refused_by_its_header(served: Served) -> None:
+@pytest.mark.parametrize(
+    ('kind', 'size', 'warning'),
+    [
+        (UnitKind.OPEN, OPENING.size + REQUEST_BYTES_MAX + 1, 'and the limit is'),
+        (UnitKind.OPEN, OPENING.size - 1, 'does not open a call'),
+        (UnitKind.ITEM, OPENING.size, 'does not open a call'),
+    ],
+)
+def test_an_invalid_unit_ends_the_connection_at_its_first_chunk(
+    served: Served, kind: UnitKind, size: int, warning: str
+) -> None:
     client = served.connect()
-    client.socket.sendall(HEADER.pack(REQUEST_BYTES_MAX + 1, 1, ECHO))
+    client.units.put(1, kind, bytes(size))
+    client.socket.send(client.units.chunk(PACKET_BYTES_MAX))
     assert list(client.responses()) == []
     wait_for(lambda: served.warnings)
-    assert f'the limit is {REQUEST_BYTES_MAX}' in served.warnings[0]
+    assert warning in served.warnings[0]
 
 
 def test_a_client_with_too_many_open_calls_is_paused_and_loses_none(served: Served) -> None:
     client, count = served.connect(), OPEN_CALLS_MAX + 100
-    client.socket.sendall(HEADER.pack(0, 1, HOLD) * OPEN_CALLS_MAX)
+    client.send([(HOLD, b'')] * OPEN_CALLS_MAX)
     wait_for(lambda: served.held.qsize() == OPEN_CALLS_MAX)
-    client.socket.sendall(HEADER.pack(0, 1, HOLD) * 100)
+    client.send([(HOLD, b'')] * 100)
     other = served.connect()
     assert [other.call(ECHO, b'')[0] for _ in range(3)] == [CallStatus.OK] * 3
     assert served.held.qsize() == OPEN_CALLS_MAX
@@ -109,7 +121,7 @@ def test_a_client_with_too_many_open_calls_is_paused_and_loses_none(served: Serv
 def test_only_the_client_that_does_not_read_is_disconnected(served: Served) -> None:
     reading, stuck = served.connect(), served.connect()
     count = (HELD_BYTES_MAX >> 20) + 2
-    stuck.socket.sendall(HEADER.pack(0, 1, HOLD) * count)
+    stuck.send([(HOLD, b'')] * count)
     for _ in range(count):
         served.respond(served.held.get(timeout=WAIT_S), bytes(1 << 20))
         assert reading.call(ECHO, b'x') == (CallStatus.OK, b'x')
@@ -129,9 +141,9 @@ def test_closing_ends_the_connections_and_frees_the_address() -> None:
     with ExitStack() as stack:
         served = Served(stack)
         client = BareChannel(served.server.offer)
-        client.socket.sendall(HEADER.pack(0, 1, HOLD))
+        client.send([(HOLD, b'')])
         call = served.held.get(timeout=WAIT_S)
-    with client, socket.socket(socket.AF_UNIX) as late:
+    with client, socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as late:
         served.respond(call, b'too late')
         assert list(client.responses()) == []
         with pytest.raises(ConnectionRefusedError):
@@ -150,17 +162,26 @@ def test_a_client_gives_up_a_robot_that_does_not_read(served: Served) -> None:
 
 
 @seeds(200)
-def test_the_calls_do_not_depend_on_how_the_bytes_are_split(seed: int) -> None:
+def test_calls_arrive_in_order_whatever_the_size_of_the_chunks(seed: int) -> None:
     random = Random(seed)
-    secret = random.randbytes(SECRET_BYTES)
-    calls = [(n, n % 3, random.randbytes(random.choice((0, 1, 15, 16, 90)))) for n in range(20)]
-    data = secret + b''.join(HEADER.pack(len(x), n, code) + x for n, code, x in calls)
-    reader, found = CallReader(secret, 90), []
-    while data:
-        size = random.choice((1, 7, 16, 40, 500))
-        found += reader.feed(data[:size])
-        data = data[size:]
+    calls = [(n, UnitKind.OPEN, random.randbytes(random.choice((0, 1, 16, 90)))) for n in range(20)]
+    units, reader = UnitQueue(in_order=True), UnitReader(b'secret', 90)
+    for call in calls:
+        units.put(*call)
+    found = reader.feed(b'secret')
+    while units:
+        found += reader.feed(units.chunk(random.choice((24, 40, 500))))
     assert found == calls
+
+
+def test_interleaved_units_are_refused() -> None:
+    """Otherwise a client could make the robot hold any number of incomplete units."""
+    units, reader = UnitQueue(), UnitReader(b'secret', 100)
+    for call in (1, 2):
+        units.put(call, UnitKind.OPEN, bytes(100))
+    assert reader.feed(b'secret') == reader.feed(units.chunk(50)) == []
+    with pytest.raises(MalformedError, match='before the previous one is complete'):
+        reader.feed(units.chunk(50))
 
 
 @pytest.mark.parametrize('address', ['other', '', f'swarm_consensus/{"0" * 32}\n'])

@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 from rclpy.task import Future
 
 from swarm_consensus.core.client import calls as client_calls
-from swarm_consensus.core.client.calls import ServiceCall
+from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.errors import RobotNotFoundError
+from swarm_consensus.core.client.failover import Robots
 from swarm_consensus.core.client.open_calls import OpenCalls
+from swarm_consensus.core.client.service_calls import ServiceCall, ServiceRoutes
+from swarm_consensus.srv import Read
 
 
 class Timer:
@@ -63,12 +67,17 @@ def test_an_answer_that_waits_where_the_program_was_held_up_is_taken(
     now_s = 100.0
     monkeypatch.setattr(client_calls.time, 'monotonic', lambda: now_s)
     service: Any = Service()
+    channels = Channels(Node(), 1, SimpleNamespace(subscribe_at=print), None)
     call = ServiceCall[str](
-        lambda _: service,
-        request=lambda left: left,
+        ServiceRoutes(None, [service], ['/read'], channels, Robots(['/']), lambda _: 'unknown'),
+        message=Read.Request(),
         convert=str,
-        otherwise=lambda: 'unknown',
+        value=None,
+        result=str,
+        otherwise=str,
+        anywhere=True,
         timeout=1.0,
+        timeout_share=1.0,
         discovery_timeout=1.0,
         missing=lambda: RobotNotFoundError('nobody there'),
     )

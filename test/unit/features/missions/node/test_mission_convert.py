@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from swarm_consensus import msg, srv
-from swarm_consensus.features.missions.channel import operation_from_request
 from swarm_consensus.features.missions.engine.texts import describe
 from swarm_consensus.features.missions.messages import MissionsResponse, MissionView
 from swarm_consensus.features.missions.node import convert
+from swarm_consensus.features.missions.node.convert import operation_from_request
 from swarm_consensus.features.missions.protocol.events import (
     COMMANDS,
     FACTS,

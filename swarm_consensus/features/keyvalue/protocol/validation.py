@@ -1,17 +1,12 @@
-"""The requests of the key-value store on the local channel, and their validation on both paths."""
+"""Validation of a user's requests to the key-value store, for the services and the channel."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 import math
 
-from swarm_consensus.core.channel.endpoint import ChannelEndpoint, check_no_nul
-from swarm_consensus.features.keyvalue.messages import (
-    KeyValueRequest,
-    KeyValueResponse,
-    RangeRequest,
-    RangeResponse,
-    TransactionRequest,
-)
+from swarm_consensus.core.base.bounds import COMMAND_OVERHEAD_BYTES
+from swarm_consensus.core.base.size_limits import VALUE, SizeLimit
 from swarm_consensus.features.keyvalue.protocol.operations import (
     ANY,
     KEY_CHARACTERS_MAX,
@@ -26,6 +21,22 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     key_after,
     prefix_end,
 )
+
+CHANGE = SizeLimit(
+    VALUE.maximum + COMMAND_OVERHEAD_BYTES,
+    'bytes of keys and values',
+    described=f'about {COMMAND_OVERHEAD_BYTES:,} more than {VALUE.described}',
+)
+
+
+def check_size(operations: Iterable[KeyOperation]) -> None:
+    """Raise ValueError if no robot takes a change of this size."""
+    size = 0
+    for each in operations:
+        size += len(each.key.encode()) + len(each.expected.value or b'')
+        size += len(each.value) if type(each) is Put else 0
+    if size > CHANGE.maximum:
+        raise ValueError(CHANGE.exceeded('the change', size))
 
 
 def check_operation(operation: Operation) -> None:
@@ -77,7 +88,6 @@ def _check_key(what: str, operation: KeyOperation) -> None:
         raise ValueError(
             f'{what} has {len(key)} characters, it must have 1 to {KEY_CHARACTERS_MAX}'
         )
-    check_no_nul(key)
     version, index = expected.version, expected.modified_index
     if version < ANY or index < ANY:
         raise ValueError(f'expected version {version} and index {index} must not be below -1')
@@ -88,18 +98,3 @@ def _check_ttl(ttl_s: float) -> None:
         raise ValueError(
             f'the ttl is {ttl_s} s, it must be above 0 s and at most {TTL_MS_MAX // 1000} s'
         )
-
-
-def _check_change(request: KeyValueRequest) -> None:
-    check_operation(request.operation)
-    check_no_nul(request.request_id)
-
-
-def _check_changes(request: TransactionRequest) -> None:
-    check_transaction(request.operation)
-    check_no_nul(request.request_id)
-
-
-KEY_VALUE = ChannelEndpoint('key_value', KeyValueRequest, KeyValueResponse, _check_change)
-TRANSACTION = ChannelEndpoint('transaction', TransactionRequest, KeyValueResponse, _check_changes)
-RANGE = ChannelEndpoint('range', RangeRequest, RangeResponse)

@@ -1,5 +1,5 @@
 """
-Requests that take the local channel if the robot has one, and its service otherwise.
+Requests to a service, which take the local channel if the robot offers the service there.
 
 The channel carries only valid requests. Any other goes to the service, so errors and refusals are
 the same on both paths.
@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 from rclpy.client import Client
 from rclpy.task import Future
 
-from swarm_consensus.core.base.calls import CallStatus, duration_ns
+from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE, INTERRUPTED
 from swarm_consensus.core.channel.endpoint import ChannelEndpoint
 from swarm_consensus.core.client.calls import GRACE_S, Call
@@ -29,15 +29,12 @@ from swarm_consensus.core.transport.errors import EncodeError, MalformedError
 
 T = TypeVar('T')
 
-_OK = int(CallStatus.OK)
-# A smaller request that is valid on the channel is within every size limit of the client.
-_MEASURED_BYTES = 16_384
-
 
 class ServiceRoutes:
     """
-    The two paths to one service, for each robot.
+    The paths to one service, for each robot.
 
+    :param endpoint: None if the local channel does not carry the service.
     :param clients: the service's client for each robot.
     :param names: their full ROS names. A channel is used only if it offers that same name, so a
         remapping of the service applies to both paths.
@@ -46,7 +43,7 @@ class ServiceRoutes:
 
     def __init__(
         self,
-        endpoint: ChannelEndpoint[Any, Any],
+        endpoint: ChannelEndpoint | None,
         clients: Sequence[Client],
         names: Sequence[str],
         channels: Channels,
@@ -62,6 +59,8 @@ class ServiceRoutes:
 
     def has_channel(self, robot: RobotChannel) -> bool:
         """Return whether an open channel to a robot carries the service."""
+        if self.endpoint is None:
+            return False
         return robot.services.get(self.endpoint.service) == self._names[robot.place]
 
     def is_ready(self, robot: RobotChannel) -> bool:
@@ -77,9 +76,9 @@ class ServiceRoutes:
         return self._robots.choose(robots, self.is_ready, attempts)
 
 
-class ChannelCall(Call[T]):
+class ServiceCall(Call[T]):
     """
-    One request on either path; see `RobotConnection.request` for the parameters.
+    One request on either path; see `RobotConnection.ask` for the parameters.
 
     :ivar in_loop: whether it was started in the program's event loop, where it then also ends.
     """
@@ -87,27 +86,30 @@ class ChannelCall(Call[T]):
     def __init__(
         self,
         routes: ServiceRoutes,
-        value: Callable[[int], Any],
-        result: Callable[[Any], T],
-        message: Callable[[], Any],
+        message: Any,
         convert: Callable[[Any], T],
+        value: Callable[[int], Any] | None,
+        result: Callable[[Any], T],
         otherwise: Callable[[str], T],
         anywhere: bool,
         timeout: float,
+        timeout_share: float,
         discovery_timeout: float,
         missing: Callable[[], RobotNotFoundError],
     ) -> None:
+        self._message = message
         if type(timeout) not in (float, int):
             # This raises the usual error, unless the type is another kind of number.
-            maker(message(), timeout)
+            maker(self._built_message(), timeout)
         super().__init__(timeout, discovery_timeout, missing)
         self._routes = routes
-        self._value: Callable[[int], Any] | None = value
-        self._result = result
-        self._message = message
         self._convert = convert
+        # None keeps the call on the service.
+        self._value = value
+        self._result = result
         self._otherwise = otherwise
         self._anywhere = anywhere
+        self._timeout_share = timeout_share
         self._number = next(routes.channels.numbers)
         self.in_loop = get_ident() == routes.channels.loop_thread
         self._make: Callable[[float], Any] | None = None
@@ -123,12 +125,15 @@ class ChannelCall(Call[T]):
         :raises ValueError: a field of the request has an invalid value.
         """
         if self._routes.has_channel(self._routes.choose(0)):
-            payload = self._first_payload = self._payload(self._timeout)
-            if payload is not None and len(payload) <= _MEASURED_BYTES:
+            self._first_payload = self._payload(self._timeout)
+            if self._first_payload is not None:
                 return None
-        request = self._message()
-        self._make = maker(request, self._timeout)
-        return None if measure is None else refusal(kind, request, measure(request))
+        message = self._built_message()
+        self._make = maker(message, self._timeout)
+        return None if measure is None else refusal(kind, message, measure(message))
+
+    def _built_message(self) -> Any:
+        return self._message() if callable(self._message) else self._message
 
     def is_ready(self) -> bool:
         return self._first_payload is not None or self._routes.is_ready(self._routes.choose(0))
@@ -154,7 +159,9 @@ class ChannelCall(Call[T]):
     def resend(self, robot: RobotChannel) -> Step | None:
         """Send the request again, after the path to a robot has changed."""
         assert self._deadline is not None
-        if self._pending and not self._routes.endpoint.movable:
+        endpoint = self._routes.endpoint
+        if self._pending and not (self._value and endpoint and endpoint.idempotent):
+            # The service has the request already, and must not get a second copy so soon.
             self._value = None
             return None
         try:
@@ -164,38 +171,46 @@ class ChannelCall(Call[T]):
 
     def _send_to(self, robot: RobotChannel, left: float) -> Step | None:
         """Send under the lock of the channels; return the step that must run without it."""
-        routes = self._routes
+        routes, endpoint = self._routes, self._routes.endpoint
         payload, self._first_payload = self._first_payload, None
-        if routes.has_channel(robot) and (payload := payload or self._payload(left)):
+        if endpoint is None or not routes.has_channel(robot):
+            return self._send_to_service(robot, left)
+        is_behind = len(robot.calls) > 1
+        if endpoint.urgent and is_behind and routes.clients[robot.place].service_is_ready():
+            # The robot may have paused reading the channel, and a stop must not wait for that.
+            self._value = None
+        elif payload := payload or self._payload(left):
             assert robot.socket is not None
-            gather = len(robot.calls) > 1 and get_ident() == routes.channels.loop_thread
-            robot.socket.send(self._number, routes.endpoint.number, payload, gather=gather)
+            gather = is_behind and get_ident() == routes.channels.loop_thread
+            robot.socket.send(self._number, endpoint.number, payload, gather=gather)
             self._was_on_channel = True
             return None
         return self._send_to_service(robot, left)
 
     def _send_to_service(self, robot: RobotChannel, left: float) -> Step | None:
         if self._make is None:
-            self._make = maker(self._message(), self._timeout)
+            self._make = maker(self._built_message(), self._timeout)
         client = self._routes.clients[robot.place]
-        pending = client.call_async(self._make(left))
+        pending = client.call_async(self._make(left * self._timeout_share))
         self._pending.append((client, pending))
         return partial(pending.add_done_callback, self._answered)
 
     def _payload(self, left: float) -> bytes | None:
-        if self._value is None:
+        endpoint = self._routes.endpoint
+        if self._value is None or endpoint is None:
             return None
         try:
-            return self._routes.endpoint.encode_request(self._value(duration_ns(left)))
-        except (EncodeError, ValueError, TypeError):
+            return endpoint.encode_request(self._value(duration_ns(left * self._timeout_share)))
+        except (EncodeError, ValueError, TypeError, AttributeError):
             # The service gives the error or the refusal.
             self._value = None
             return None
 
-    def responded(self, robot: RobotChannel, status: int, payload: bytes) -> None:
+    def responded(self, robot: RobotChannel, item: bytes | None) -> None:
         """End with the response of the channel, or turn to the service if there is none."""
+        assert self._routes.endpoint is not None
         try:
-            response = self._routes.endpoint.responses.decode(payload) if status == _OK else None
+            response = None if item is None else self._routes.endpoint.responses.decode(item)
         except MalformedError:
             # The robot is of a release with other values.
             response = None

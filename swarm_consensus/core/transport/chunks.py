@@ -1,8 +1,8 @@
 """
 Multiplexing of calls into one ordered sequence of chunks (docs/wire.md, "Calls").
 
-A *unit* is the opening of a call, an item or an end. Units are cut into fragments, and the calls
-take turns in filling a chunk, so a small response does not wait for the end of an image.
+Stations send the chunks in frames, and the local channel sends them over a socket. A *unit* is the
+opening of a call, an item or an end. Units are cut into fragments, which fill the chunks.
 """
 
 from __future__ import annotations
@@ -12,10 +12,9 @@ from dataclasses import dataclass
 from enum import IntEnum
 import struct
 
-from swarm_consensus.core.base.calls import CallStatus
+from swarm_consensus.core.base.calls import REASON_CHARACTERS_MAX, CallStatus
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.features.stations.protocol.messages import REASON_CHARACTERS_MAX
 
 CHUNK_BYTES_MAX = 8_192
 # Endpoint and the robot's clock, in front of a payload.
@@ -33,6 +32,10 @@ class UnitKind(IntEnum):
     OPEN = 0
     ITEM = 1
     END = 2
+
+
+# Indexing is several times faster than calling the enum.
+_KINDS = tuple(UnitKind)
 
 
 @value
@@ -79,9 +82,9 @@ def read_chunk(chunk: bytes, number: int) -> list[UnitFragment]:
             raise MalformedError('a chunk ends within the head of a fragment')
         call, kind, rest, length = _HEAD.unpack_from(chunk, start)
         start += _HEAD.size + length
-        if start > len(chunk) or kind >= len(UnitKind) or (kind == UnitKind.END and rest):
+        if start > len(chunk) or kind >= len(_KINDS) or (kind == UnitKind.END and rest):
             raise MalformedError('a fragment is invalid')
-        fragments.append(UnitFragment(call, UnitKind(kind), rest, chunk[start - length : start]))
+        fragments.append(UnitFragment(call, _KINDS[kind], rest, chunk[start - length : start]))
     return fragments
 
 
@@ -97,11 +100,14 @@ class UnitQueue:
     """
     The units that wait for one lane.
 
+    :param in_order: send the calls one after another. By default they take turns in filling a
+        chunk, so a small response does not wait for the end of an image.
     :ivar bytes: size of all waiting units, with UNIT_OVERHEAD_BYTES each.
     :ivar backlog: the same for each call that has waiting units.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, *, in_order: bool = False) -> None:
+        self._in_order = in_order
         self.bytes = 0
         self.backlog: Counter[int] = Counter()
         # Round-robin order: the first call is served next.
@@ -134,6 +140,11 @@ class UnitQueue:
             self._slots.pop((call, unit.slot), None)
         self.bytes -= self.backlog.pop(call, 0)
 
+    def clear(self) -> None:
+        """Discard all waiting units."""
+        for call in tuple(self._calls):
+            self.drop(call)
+
     def chunk(self, size: int) -> bytes:
         """Remove and return the next chunk, of at most `size` bytes."""
         chunk = bytearray(_NUMBER.pack(self._chunks))
@@ -145,10 +156,11 @@ class UnitQueue:
             while units and self._write(call, units[0], chunk, size):
                 self._count(call, units.popleft(), -1)
             if units:
-                if len(chunk) > before:
+                if len(chunk) > before and not self._in_order:
                     self._calls[call] = self._calls.pop(call)
                 break
-            del self._calls[call], self.backlog[call]
+            del self._calls[call]
+            self.backlog.pop(call)
         return bytes(chunk)
 
     def _write(self, call: int, unit: _Unit, chunk: bytearray, size: int) -> bool:
@@ -156,7 +168,7 @@ class UnitQueue:
         room = size - len(chunk) - _HEAD.size
         if room < (len(unit.data) if unit.kind is UnitKind.END else 1):
             return False
-        if not unit.sent:
+        if unit.slot and not unit.sent:
             self._slots.pop((call, unit.slot), None)
         data = unit.data[unit.sent : unit.sent + room]
         unit.sent += len(data)
@@ -166,7 +178,7 @@ class UnitQueue:
     def _count(self, call: int, unit: _Unit, sign: int) -> None:
         size = sign * (len(unit.data) + UNIT_OVERHEAD_BYTES)
         self.bytes += size
-        self.backlog[call] += size
+        self.backlog[call] = self.backlog.get(call, 0) + size
 
 
 class UnitAssembler:
