@@ -298,7 +298,7 @@ def test_a_change_that_deactivation_interrupts_is_unknown(processes, local_chann
 
 
 def test_a_stop_does_not_wait_behind_other_calls(processes):
-    """The robot has no quorum, so the puts stay open and it pauses reading the channel."""
+    """The robot has no quorum, so it keeps even cancelled puts open and stops reading."""
     RobotProcesses(processes, 2, QUICK).start('robot_1')
 
     async def main():
@@ -311,9 +311,12 @@ def test_a_stop_does_not_wait_behind_other_calls(processes):
                     await asyncio.sleep(0.02)
             puts = [asyncio.create_task(swarm.put('k', b'')) for _ in range(2 * OPEN_CALLS_MAX)]
             await asyncio.sleep(0)
-            assert (await swarm.fleet.stop(timeout=1.0)).stops
             for put in puts:
                 put.cancel()
+            async with asyncio.timeout(WAIT_S):
+                while connection.channels.robots[0].calls:  # noqa: ASYNC110
+                    await asyncio.sleep(0.02)
+            assert (await swarm.fleet.stop(timeout=3.0)).stops
 
     asyncio.run(main())
 

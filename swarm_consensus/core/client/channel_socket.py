@@ -21,6 +21,7 @@ class ChannelSocket:
     :param watching_loop: returns the loop; called only if the robot is reachable.
     :param ready: called in the loop when there may be something to read or to write.
     :raises OSError: the robot is on another host, or is gone.
+    :ivar unanswered: the calls that the robot has not ended, including those that were cancelled.
     """
 
     def __init__(
@@ -31,6 +32,7 @@ class ChannelSocket:
     ) -> None:
         self.offer = offer
         self.reader = UnitReader(offer.robot_secret, ITEM_BYTES_MAX)
+        self.unanswered = 0
         self._ready = ready
         self._queued = 0
         self._awaits_room = False
@@ -54,6 +56,7 @@ class ChannelSocket:
         """
         self._writer.units.put(number, UnitKind.OPEN, OPENING.pack(endpoint, 0) + payload)
         self._queued += 1
+        self.unanswered += 1
         if self._writer.units.bytes > HELD_BYTES_MAX:
             # The robot does not read, so the calls must go to its services.
             self._give_up()
@@ -82,19 +85,22 @@ class ChannelSocket:
         self._writer.units.clear()
         self._socket.shutdown(socket.SHUT_RDWR)
 
-    def receive(self) -> bytes:
+    def receive(self) -> list[tuple[int, UnitKind, bytes]] | None:
         """
-        Return the next packet, or b'' if none has arrived.
+        Read one packet and return the units that it completes; None if no packet has arrived.
 
         :raises OSError: the connection has ended.
+        :raises MalformedError: the packet is invalid.
         """
         try:
-            data = self._socket.recv(PACKET_BYTES_MAX)
+            packet = self._socket.recv(PACKET_BYTES_MAX)
         except BlockingIOError:
-            return b''
-        if not data:
+            return None
+        if not packet:
             raise ConnectionResetError('the robot has closed the local channel')
-        return data
+        units = self.reader.feed(packet)
+        self.unanswered -= len(units)
+        return units
 
     def close(self) -> None:
         """Close the socket, once the loop no longer watches it."""

@@ -168,7 +168,7 @@ class Channels:
     def _pump(self, robot: RobotChannel, in_loop: bool) -> bool:
         """Write and read once; return whether anything arrived."""
         steps: Sequence[Step] = ()
-        data, responses = b'', []
+        responses = None
         with self.lock:
             connection = robot.socket
             if connection is None:
@@ -176,8 +176,7 @@ class Channels:
             was_open = connection.reader.trusted
             try:
                 connection.flush()
-                data = connection.receive()
-                responses = connection.reader.feed(data) if data else []
+                responses = connection.receive()
             except (OSError, MalformedError):
                 self._disconnect(robot)
                 # A new offer may have come before the end of the old connection.
@@ -190,7 +189,7 @@ class Channels:
                     robot.services = connection.offer.services
                     steps = _resend_all(robot)
         self._for_executor += steps
-        for number, kind, unit in responses:
+        for number, kind, unit in responses or ():
             call = robot.calls.get(number)
             if call is None:
                 continue
@@ -201,7 +200,7 @@ class Channels:
                 self._for_executor.append(partial(call.responded, robot, item))
         if in_loop and self._for_executor and (executor := self._node.executor) is not None:
             executor.create_task(self._run_steps)
-        return bool(data)
+        return responses is not None
 
     def _run_steps(self) -> None:
         while True:

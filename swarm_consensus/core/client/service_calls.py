@@ -51,6 +51,7 @@ class ServiceRoutes:
         unanswered: Callable[[float], str],
     ) -> None:
         self.endpoint = endpoint
+        self.urgent = endpoint is not None and endpoint.urgent
         self.clients = clients
         self.channels = channels
         self.unanswered = unanswered
@@ -148,7 +149,10 @@ class ServiceCall(Call[T]):
             is_pinned = self._robots and not self._anywhere
             robot = self._robots[0] if is_pinned else routes.choose(len(self._robots))
             self._robots.append(robot)
-            if self._number in robot.calls and self._value and routes.has_channel(robot):
+            is_on_channel = (
+                self._number in robot.calls and self._value and routes.has_channel(robot)
+            )
+            if is_on_channel and not routes.urgent:
                 # The channel loses nothing.
                 return
             robot.calls[self._number] = self
@@ -175,13 +179,16 @@ class ServiceCall(Call[T]):
         payload, self._first_payload = self._first_payload, None
         if endpoint is None or not routes.has_channel(robot):
             return self._send_to_service(robot, left)
-        is_behind = len(robot.calls) > 1
-        if endpoint.urgent and is_behind and routes.clients[robot.place].service_is_ready():
+        assert robot.socket is not None
+        if (
+            routes.urgent
+            and robot.socket.unanswered
+            and routes.clients[robot.place].service_is_ready()
+        ):
             # The robot may have paused reading the channel, and a stop must not wait for that.
             self._value = None
         elif payload := payload or self._payload(left):
-            assert robot.socket is not None
-            gather = is_behind and get_ident() == routes.channels.loop_thread
+            gather = len(robot.calls) > 1 and get_ident() == routes.channels.loop_thread
             robot.socket.send(self._number, endpoint.number, payload, gather=gather)
             self._was_on_channel = True
             return None
