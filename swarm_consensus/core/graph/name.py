@@ -32,8 +32,8 @@ class ChannelValues:
     """
     The classes in which the local channel carries a service (docs/wire.md, "The local channel").
 
-    :param request: a `FeatureInput` or a union of them. Its bounds and its `validate` must reject
-        every request that the client or the service would refuse.
+    :param request: a value class, or a union of them. Its bounds and its method `validate` must
+        reject every request that the client or the service would refuse.
     :param module: the module that has both classes, relative to the feature.
     :param idempotent: whether a second copy of a request has no effect and gets the same response.
     """

@@ -14,7 +14,6 @@ from swarm_consensus.core.base.bounds import SIGNED, Bounds, Uint32
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.channel.wire import REQUEST_BYTES_MAX
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.feature_values import FeatureInput
 from swarm_consensus.features.event_log.protocol.records import (
     KEY_BYTES_MAX,
     PRODUCER_CHARACTERS_MAX,
@@ -25,7 +24,7 @@ _Key = Annotated[str, Bounds(length_max=KEY_BYTES_MAX)]
 
 
 @value
-class AppendRecordsRequest(FeatureInput):
+class AppendRecordsRequest:
     """Records to write; see srv/AppendRecords.srv."""
 
     stream: str
@@ -64,7 +63,7 @@ class ReadStart(IntEnum):
 
 
 @value
-class ReadRecordsRequest(FeatureInput):
+class ReadRecordsRequest:
     """A page to read, or the list of streams if `stream` is empty; see srv/ReadRecords.srv."""
 
     stream: str = ''
@@ -74,6 +73,9 @@ class ReadRecordsRequest(FeatureInput):
     time_ns: Annotated[int, Bounds(maximum=2**31 * 10**9 - 1)] = 0
     count_max: Uint32 = 0
     wait: float = 0.0
+
+    def validate(self) -> None:
+        """Do nothing; the streams check a read on both paths."""
 
 
 @value
