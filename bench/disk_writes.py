@@ -23,7 +23,7 @@ from typing import Any
 
 from bench.decision import LABELS, Probe
 from bench.load import KEYS, VALUE
-from bench.rows import row
+from bench.rows import median_rows, row
 from bench.swarm_processes import Robots, loopback
 
 ENTRIES_PER_S = 7
@@ -38,8 +38,12 @@ _FILES = (
 )
 
 
-def rows(span_s: float = SPAN_S) -> list[dict[str, Any]]:
+def rows(rounds: int = 3) -> list[dict[str, Any]]:
     """Measure and return the rows."""
+    return median_rows(lambda _: _round(SPAN_S), rounds)
+
+
+def _round(span_s: float) -> list[dict[str, Any]]:
     log, default, everything = _measure(round(span_s * ENTRIES_PER_S))
     name = f'written to disk per robot at {ENTRIES_PER_S} entries a second'
     floor = ENTRIES_PER_S * 4096 / 1e3
@@ -141,5 +145,5 @@ def _written(pid: int) -> int:
 
 
 if __name__ == '__main__':
-    for each in rows(float(sys.argv[1])):
+    for each in _round(float(sys.argv[1])):
         print(f'{each["name"]}: {each["value"]:.1f} {each["unit"]}')

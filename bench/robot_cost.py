@@ -18,7 +18,7 @@ import time
 from typing import Any
 
 from bench.decision import LABELS, Probe
-from bench.rows import percentile, row
+from bench.rows import median_rows, percentile, row
 from bench.swarm_processes import Robots, loopback
 
 ROBOTS = 5
@@ -32,9 +32,9 @@ START_TIMEOUT_S = 30.0
 BARE = 'a bare rclpy node'
 
 
-def rows() -> list[dict[str, Any]]:
+def rows(rounds: int = 3) -> list[dict[str, Any]]:
     """Measure and return the rows."""
-    return _idle_rows() + _start_rows()
+    return median_rows(lambda _: _idle_rows(), rounds) + _start_rows()
 
 
 def _idle_rows() -> list[dict[str, Any]]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import numpy as np
@@ -54,6 +54,20 @@ def sampled(name: str, samples: Sequence[float], unit: str) -> dict[str, Any]:
     """Create a row that has the median of a few samples, and keeps them."""
     kept = [round(each, 4) for each in samples]
     return row(name, percentile(samples, 50), unit) | {'samples': kept}
+
+
+def median_rows(
+    measure: Callable[[int], list[dict[str, Any]]], rounds: int
+) -> list[dict[str, Any]]:
+    """
+    Measure several rounds, and return each row from the round in which it was the median.
+
+    :param measure: takes the number of the round. Rows with a ratio are ordered by that ratio.
+    """
+    return [
+        sorted(same, key=lambda each: each.get('ratio') or each['value'])[rounds // 2]
+        for same in zip(*map(measure, range(rounds)), strict=True)
+    ]
 
 
 def percentile(values: Sequence[float], share: float) -> float:

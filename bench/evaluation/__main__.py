@@ -23,7 +23,7 @@ from bench.evaluation import page, plots
 from bench.evaluation.results import PAGE, PARTS, Results
 
 # More than twice the time of the longest part on two quiet cores.
-PART_S = 300
+PART_S = 700
 CLEAN_UP_S = 30
 PACKAGES = {
     'etcd': 'etcd-server',

@@ -18,17 +18,18 @@ METHODS = (
     members; median of three rounds. aetcd is an ordinary client library. The hand-built client
     costs almost nothing, and shows what the server can do.""",
     """**Append.** Two robots have the 100 bytes on disk. Redis Streams has a replica, syncs each
-    write, and is asked with `WAIT`.""",
+    write, and is asked with `WAIT`. Median of three rounds.""",
     """**Decision.** Each robot gets a belief, and all publish the `committed` decision; median of
     three rounds. The ping-pong is a round trip between two rclpy processes.""",
     """**Demo.** 140 signs; median of three seeds. An unclear sign misses the policy's confidence,
     and waits for its deadline of 0.5 s whether or not a robot has died.""",
-    """**Object.** Detections arrive at 10 Hz, without the model's time. Percentiles are over all
-    rounds together.""",
+    """**Object.** Detections arrive at 10 Hz, without the model's time. Median of three
+    rounds, each with 147 objects.""",
     """**Memory.** A whole robot is `swarm up` with a small classifier. The figure is the
-    proportional set size that it would have alone on its computer.""",
+    proportional set size that it would have alone on its computer. Median of three rounds.""",
     """**Disk.** The kernel counts the pages that the process dirties for decisions, puts and tasks.
-    That omits the journal of the file system and the write amplification of the device.""",
+    That omits the journal of the file system and the write amplification of the device. Median of
+    three rounds of 90 s.""",
 )
 
 

@@ -3,8 +3,8 @@ Latency from a detection at one robot to the new object in all maps, over DDS.
 
 The camera runs at 10 Hz, and an object is added every one to three images, up to fifty. A robot
 confirms an object after several images (`tracks_existence_min`), so latency is measured from both
-the first and the confirming image, excluding inference. Each round starts a new swarm. Percentiles
-are taken over all rounds together, because one round has too few objects for a p99.
+the first and the confirming image, excluding inference. A round has several swarms, because
+one swarm has too few objects for a p99.
 """
 
 from __future__ import annotations
@@ -16,13 +16,14 @@ from typing import Any
 
 import numpy as np
 
-from bench.rows import percentile, row
+from bench.rows import median_rows, percentile, row
 from bench.swarm_processes import Robots, loopback
 from swarm_consensus.core.ros.cdr import ORDERS, CdrReader
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.inference.node.detection_messages import Things, things_to_serialized
 
 ROBOTS, OBJECTS = 5, 50
+SWARMS_PER_ROUND = 3
 # The period is not a multiple of any robot timer period, so that all phases occur.
 PERIOD_S = 0.103
 IMAGES_BETWEEN_MAX = 3
@@ -31,9 +32,14 @@ READY_S = 120.0
 P50_GOAL_MS, P99_GOAL_MS = 60.0, 150.0
 
 
-def rows(rounds: int = 6) -> list[dict[str, Any]]:
+def rows(rounds: int = 3) -> list[dict[str, Any]]:
     """Measure and return the rows."""
-    times = [each for seed in range(rounds) for each in _round(Random(seed))]
+    return median_rows(_round, rounds)
+
+
+def _round(seed: int) -> list[dict[str, Any]]:
+    random = Random(seed)
+    times = [each for _ in range(SWARMS_PER_ROUND) for each in _latencies(random)]
     first, confirming = (1e3 * np.array(times)).T.tolist()
     name = f'image to the object on all {ROBOTS} robots'
     return [
@@ -44,7 +50,7 @@ def rows(rounds: int = 6) -> list[dict[str, Any]]:
     ]
 
 
-def _round(random: Random) -> list[tuple[float, float]]:
+def _latencies(random: Random) -> list[tuple[float, float]]:
     """Return each object's latency in seconds from the first and from the confirming image."""
     with loopback(robots=ROBOTS), Robots(ROBOTS, {'objects': 'true'}) as swarm:
         camera = Camera(swarm.names)
