@@ -129,9 +129,10 @@ def test_a_role_without_rights_can_stop_although_the_audit_cannot_be_written(tmp
         robots = SwarmProcesses(group, tmp_path, text + keys)
         robots.start()
         robots.wait_for_quorum()
-        # A file where the stream needs its directory.
-        for streams in (tmp_path / 'storage').rglob('streams'):
-            (streams / 'audit').write_text('')
+        # A file where the stream needs its directory. A robot may not have written any stream yet.
+        for log in (tmp_path / 'storage').rglob('log.sqlite'):
+            log.with_name('streams').mkdir(exist_ok=True)
+            (log.with_name('streams') / 'audit').write_text('')
         with station_of('vic', group, tmp_path):
             _, out, errors = swarm('stop', '--timeout', '3')
             assert 'stops in force: r' in out
