@@ -2,8 +2,7 @@
 Slow decisions in `swarm demo` after the leader is killed, until the demo ends.
 
 One is expected: the decision that waits for the election. A sign that misses the policy's
-confidence also waits, until its deadline; the second row leaves those out. The demo runs with
-fewer signs than usual, but enough for the killed robot to return.
+confidence also waits, until its deadline; the second row leaves those out.
 """
 
 from __future__ import annotations
@@ -17,7 +16,8 @@ from typing import Any
 
 from bench.rows import row
 
-SIGNS = 140
+# As in `make demo`: more signs have more unclear ones among them.
+SIGNS = 200
 
 
 def rows(rounds: int = 3) -> list[dict[str, Any]]:

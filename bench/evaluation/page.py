@@ -21,7 +21,7 @@ METHODS = (
     write, and is asked with `WAIT`. Median of three rounds.""",
     """**Decision.** Each robot gets a belief, and all publish the `committed` decision; median of
     three rounds. The ping-pong is a round trip between two rclpy processes.""",
-    """**Demo.** 140 signs; median of three seeds. An unclear sign misses the policy's confidence,
+    """**Demo.** 200 signs; median of three seeds. An unclear sign misses the policy's confidence,
     and waits for its deadline of 0.5 s whether or not a robot has died.""",
     """**Object.** Detections arrive at 10 Hz, without the model's time. Median of three
     rounds, each with 147 objects.""",
