@@ -16,6 +16,7 @@ from swarm_testing.bare_channel import BareChannel
 from swarm_testing.client_paths import CHANNEL, SERVICES, only_path
 from swarm_testing.mission_robots import PARAMETERS, MissionRobots, ended
 from swarm_testing.node_probe import NodeProbe
+from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import SWARM
 from swarm_testing.seeds import BASE, TIMES
@@ -26,6 +27,8 @@ from swarm_consensus.client import AsyncioSwarmClient, Status, SwarmClient
 from swarm_consensus.core.base.calls import CallStatus
 from swarm_consensus.core.channel.endpoint import channel_endpoints
 from swarm_consensus.core.channel.wire import ChannelOffer
+from swarm_consensus.core.client import calls as client_calls
+from swarm_consensus.core.client import service_calls
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.key_files import write_keys
@@ -34,7 +37,7 @@ from swarm_consensus.features.access.history.messages import KeyringChange
 # These depend on the time, or on the entries that a robot writes by itself.
 VARYING = {
     *('index', 'applied_index', 'applied_digest', 'modified_index', 'created_index', 'term'),
-    *('stamp_ns', 'time_ns', 'published_ns', 'latency_s', 'size', 'time', 'format'),
+    *('stamp_ns', 'time_ns', 'published_ns', 'latency_s', 'size', 'format'),
 }
 # The numbers of boots and of leases.
 LONG_NUMBER = re.compile(r'\d{10,}')
@@ -53,6 +56,8 @@ def start_robot(processes: ProcessGroup, directory) -> Any:
         write_keys(keys, deal(SWARM, ['robot_1'], 0))
     parameters = {
         **PARAMETERS,
+        # A lease that expires on busy cores would add events to the history.
+        'mission_lease': 60.0,
         'streams': ['notes'],
         'event_streams': False,
         'memory': True,
@@ -150,6 +155,9 @@ def requests(swarm: AsyncioSwarmClient, steps: str) -> list[Callable[[], Awaitab
 def comparable(result: Any) -> Any:
     """Reduce the fields that vary to whether they are set."""
     if isinstance(result, dict):
+        # The committed time of a mission's event may still be 0.
+        if 'number' in result:
+            result.pop('time', None)
         return {k: bool(v) if k in VARYING else comparable(v) for k, v in result.items()}
     if isinstance(result, tuple):
         return tuple(map(comparable, result))
@@ -167,7 +175,10 @@ async def results(steps: str) -> list[Any]:
     return found
 
 
-def test_results_refusals_and_request_ids_are_the_same(processes: ProcessGroup, tmp_path) -> None:
+def test_results_refusals_and_request_ids_are_the_same(processes, tmp_path, monkeypatch) -> None:
+    # The robot answers a stop only at its timeout, so the client must allow for busy cores.
+    for module in (client_calls, service_calls):
+        monkeypatch.setattr(module, 'GRACE_S', WAIT_S)
     found = {}
     for path in (CHANNEL, SERVICES):
         robot = start_robot(processes, tmp_path / path)
