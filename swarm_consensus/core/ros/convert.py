@@ -48,6 +48,11 @@ def stamp_to_ns(stamp: Time) -> int:
     return int(stamp.sec) * 1_000_000_000 + int(stamp.nanosec)
 
 
+def seconds_to_ns(seconds: float) -> int:
+    """Convert a time since 1970; `seconds * 1e9` would lose digits."""
+    return int(seconds) * 1_000_000_000 + int(seconds % 1 * 1e9)
+
+
 def stamp_from_ns(time_ns: int) -> Time:
     """Return nanoseconds as a ROS time."""
     sec, nanosec = divmod(time_ns, 1_000_000_000)

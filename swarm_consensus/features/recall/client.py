@@ -15,7 +15,7 @@ from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.ros.convert import stamp_from_ns, stamp_to_ns
+from swarm_consensus.core.ros.convert import seconds_to_ns, stamp_from_ns, stamp_to_ns
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.features.recall.protocol import messages as recall
 from swarm_consensus.msg import MemoryRelation
@@ -266,7 +266,7 @@ def _texts(given: Sequence[str]) -> list[str]:
 def _time_ns(seconds: float) -> int:
     if not 0.0 <= seconds < 2**31:
         raise ValueError(f'the time is {seconds}, give s since 1970')
-    return int(seconds) * 1_000_000_000 + int(seconds % 1 * 1e9)
+    return seconds_to_ns(seconds)
 
 
 def _memory_from(source: Any, time_ns: int, **others: object) -> RecalledMemory:

@@ -21,6 +21,7 @@ from numpy.typing import NDArray
 from sensor_msgs.msg import CameraInfo, Image, LaserScan
 
 from swarm_consensus.core.geometry.occupancy import grid_of_walls
+from swarm_consensus.core.ros.convert import stamp_from_ns
 from swarm_consensus.msg import RadioLinks, RadioReach
 from swarm_consensus.simulation.embedded.arena import Arena, Place, Pose
 from swarm_consensus.simulation.embedded.model import (
@@ -38,8 +39,7 @@ ODOM, BASE, LIDAR, CAMERA, PICTURE = 'odom', 'base_link', 'lidar', 'camera', 'ca
 
 def stamp(seconds: float) -> Time:
     """Convert simulated seconds to a Time message."""
-    nanoseconds = round(seconds * 1e9)
-    return Time(sec=nanoseconds // 1_000_000_000, nanosec=nanoseconds % 1_000_000_000)
+    return stamp_from_ns(round(seconds * 1e9))
 
 
 def frame(robot: str, name: str) -> str:

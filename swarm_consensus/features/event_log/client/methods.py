@@ -18,6 +18,7 @@ from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, asked, awaited, unchanged
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.ros.convert import seconds_to_ns
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.ros.message_fields import utf8
 from swarm_consensus.core.ros.same_fields import to_message
@@ -351,7 +352,7 @@ def _read_request(
     if offset is not None:
         begin = ReadStart.OFFSET
     elif since is not None:
-        begin, time_ns = ReadStart.TIME, int(since) * 1_000_000_000 + int(since % 1 * 1e9)
+        begin, time_ns = ReadStart.TIME, seconds_to_ns(since)
     offset = 0 if offset is None else offset
     return ReadRecordsRequest(carried(stream), begin, offset, time_ns, count_max, wait)
 
