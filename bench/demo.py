@@ -16,7 +16,7 @@ from typing import Any
 
 from bench.rows import row
 
-# As in `make demo`: more signs have more unclear ones among them.
+# The same as in `make demo`, because the count of slow decisions grows with it.
 SIGNS = 200
 
 

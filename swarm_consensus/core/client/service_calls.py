@@ -105,7 +105,7 @@ class ServiceCall(Call[T]):
         super().__init__(timeout, discovery_timeout, missing)
         self._routes = routes
         self._convert = convert
-        # None keeps the call on the service.
+        # Builds the request for the channel; if None, only the ROS service is used.
         self._value = value
         self._result = result
         self._otherwise = otherwise

@@ -75,7 +75,7 @@ class ReadRecordsRequest:
     wait: float = 0.0
 
     def validate(self) -> None:
-        """Do nothing; the streams check a read on both paths."""
+        """Do nothing; the stream store validates reads from the channel and the service."""
 
 
 @value

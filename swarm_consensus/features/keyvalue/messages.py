@@ -28,7 +28,7 @@ from swarm_consensus.features.keyvalue.protocol.validation import (
 )
 
 _OPERATIONS = Kinds(((1, Put), (2, Delete), (3, Grant), (4, KeepAlive), (5, Revoke)))
-# The bound after a key is that key followed by a NUL.
+# The smallest key greater than a given key is that key followed by a NUL.
 _Bound = Annotated[str, Bounds(length_max=KEY_CHARACTERS_MAX + 1, allow_nul=True)]
 
 

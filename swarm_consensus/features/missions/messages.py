@@ -188,7 +188,7 @@ class MissionView:
     length: int
 
     def state_fields(self) -> dict[str, object]:
-        """Return the fields of msg/MissionState.msg that differ from these, except `result`."""
+        """Return the fields of msg/MissionState.msg that have another name or form here."""
         under_way = [
             f'{name}, attempt {attempt}{f" on {robot}" if robot else ""}'
             for name, attempt, robot in self.under_way

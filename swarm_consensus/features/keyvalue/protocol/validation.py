@@ -30,7 +30,7 @@ CHANGE = SizeLimit(
 
 
 def check_size(operations: Iterable[KeyOperation]) -> None:
-    """Raise ValueError if no robot takes a change of this size."""
+    """Raise ValueError if the keys and values exceed the size limit of one change."""
     size = 0
     for each in operations:
         size += len(each.key.encode()) + len(each.expected.value or b'')

@@ -173,7 +173,7 @@ def list_from(response: ListMissions.Response) -> MissionList:
 
 def list_of(mission: str, first: int, response: MissionsResponse) -> MissionList:
     """Return a page from the local channel; `first` is the number of its first event."""
-    # Every client imports this module, and few need the texts.
+    # Imported on first use, so that clients start faster.
     from swarm_consensus.features.missions.engine.texts import history_entries
 
     return MissionList(

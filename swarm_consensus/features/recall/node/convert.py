@@ -87,7 +87,7 @@ def question_from_request(request: Recall.Request) -> Question:
 
 
 def _time(name: str, stamp: Time) -> int:
-    # Nanoseconds above 1e9 must not make up for negative seconds.
+    # Negative seconds are invalid even if a large `nanosec` makes the sum positive.
     return valid_time(name, -1 if stamp.sec < 0 else stamp_to_ns(stamp))
 
 

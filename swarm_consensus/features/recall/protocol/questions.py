@@ -73,7 +73,7 @@ def new_question(
 
 
 def check_question(question: Question) -> None:
-    """Raise ValueError unless `new_question` could have returned the question."""
+    """Raise ValueError if a question is invalid, or sets fields that only a robot may set."""
     query = question.query
     rebuilt = new_question(
         text=query.text,
