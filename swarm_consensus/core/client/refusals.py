@@ -15,8 +15,7 @@ from rclpy.node import Node
 from rclpy.subscription import Subscription
 
 from swarm_consensus.core.client.errors import TopicRefusedError
-from swarm_consensus.core.client.watches import NO_EVENTS
-from swarm_consensus.core.ros.qos import reliable_qos
+from swarm_consensus.core.ros.qos import NO_EVENTS, reliable_qos
 
 REFUSALS_TOPIC = '/swarm/refused_topics'
 

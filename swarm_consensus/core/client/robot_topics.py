@@ -16,7 +16,7 @@ from rclpy.subscription import Subscription
 
 from swarm_consensus.core.client.failover import Robots
 from swarm_consensus.core.client.refusals import TopicRefusals
-from swarm_consensus.core.client.watches import NO_EVENTS
+from swarm_consensus.core.ros.qos import NO_EVENTS
 
 _failed: ContextVar[Callable[[Exception], object] | None] = ContextVar('failed', default=None)
 

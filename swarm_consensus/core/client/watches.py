@@ -8,7 +8,6 @@ import inspect
 import threading
 from typing import Any, Generic, TypeVar
 
-from rclpy.event_handler import SubscriptionEventCallbacks
 from rclpy.node import Node
 from rclpy.task import Future
 
@@ -21,10 +20,6 @@ T = TypeVar('T')
 
 # Maximum number of values that an iterator buffers for a slow consumer.
 BACKLOG_MAX = 10_000
-# For subscriptions destroyed while the node spins. In a MultiThreadedExecutor, another thread may
-# be building its wait set; rclpy tolerates a destroyed subscription there, but a destroyed event
-# handler makes spin() raise.
-NO_EVENTS = SubscriptionEventCallbacks(use_default_callbacks=False)
 
 
 def concerns(decision: Decision, subject: str) -> bool:

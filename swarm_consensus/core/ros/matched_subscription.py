@@ -19,7 +19,7 @@ from rclpy.qos import DurabilityPolicy, ReliabilityPolicy
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.ros.offered_qos import matching_qos
-from swarm_consensus.core.ros.sensor_subscription import NO_EVENTS
+from swarm_consensus.core.ros.qos import NO_EVENTS
 
 
 class MatchedSubscription:

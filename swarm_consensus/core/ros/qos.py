@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from rclpy.event_handler import SubscriptionEventCallbacks
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 
@@ -25,3 +26,8 @@ def latched_qos(depth: int) -> QoSProfile:
 # request only after a second, and other clients never do.
 REQUESTS_DEPTH = 1000
 REQUESTS = reliable_qos(REQUESTS_DEPTH)
+
+# For subscriptions destroyed while the node spins. In a MultiThreadedExecutor, another thread may
+# be building its wait set; rclpy tolerates a destroyed subscription there, but a destroyed event
+# handler makes spin() raise.
+NO_EVENTS = SubscriptionEventCallbacks(use_default_callbacks=False)

@@ -20,9 +20,9 @@ from rclpy.qos import HistoryPolicy, QoSPolicyKind, QoSProfile, ReliabilityPolic
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
 from swarm_consensus.core.ros.parameters import FOREIGN_PREFIX, NodeParameters
+from swarm_consensus.core.ros.qos import NO_EVENTS
 
 AUTO = 'auto'
-NO_EVENTS = SubscriptionEventCallbacks(use_default_callbacks=False)
 
 
 class SensorSubscription:

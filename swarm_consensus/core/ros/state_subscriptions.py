@@ -18,7 +18,7 @@ from rclpy.clock import Clock, ClockType
 from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
-from swarm_consensus.core.ros.sensor_subscription import NO_EVENTS
+from swarm_consensus.core.ros.qos import NO_EVENTS
 
 _Policies = tuple[ReliabilityPolicy, DurabilityPolicy]
 

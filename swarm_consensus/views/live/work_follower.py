@@ -22,8 +22,7 @@ from swarm_consensus.client import (
     SwarmClientError,
     TaskState,
 )
-from swarm_consensus.core.client.watches import NO_EVENTS
-from swarm_consensus.core.ros.qos import reliable_qos
+from swarm_consensus.core.ros.qos import NO_EVENTS, reliable_qos
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.runtime.events import RobotStatus
 from swarm_consensus.features.missions.client.pages import MissionPages

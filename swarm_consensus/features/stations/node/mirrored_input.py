@@ -16,8 +16,7 @@ from typing import Any
 from rclpy.node import Node
 from rclpy.serialization import serialize_message
 
-from swarm_consensus.core.ros.qos import reliable_qos
-from swarm_consensus.core.ros.sensor_subscription import NO_EVENTS
+from swarm_consensus.core.ros.qos import NO_EVENTS, reliable_qos
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
 from swarm_consensus.features.stations.endpoints import Endpoint
 from swarm_consensus.features.stations.inputs import MESSAGES, MESSAGES_MAX, STATE, pack_input

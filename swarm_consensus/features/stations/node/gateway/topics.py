@@ -12,7 +12,7 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy
 
 from swarm_consensus.core.ros.offered_qos import matching_qos
-from swarm_consensus.core.ros.sensor_subscription import NO_EVENTS
+from swarm_consensus.core.ros.qos import NO_EVENTS
 from swarm_consensus.features.stations.endpoints import Endpoint
 from swarm_consensus.features.stations.node.gateway.permission import CallRefusedError
 from swarm_consensus.features.stations.node.gateway.untrusted import read_request
