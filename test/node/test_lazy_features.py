@@ -28,6 +28,7 @@ ON_REQUEST = (
 BEHAVIOUR = (
     *ON_REQUEST,
     *('inference', 'simulation', 'views', 'client', 'core.client'),
+    *('core.node.simulated_radio', 'core.ros.simulated_time', 'core.ros.sensor_subscription'),
     *[
         f'features.{name}.{role}'
         for name in ('agreed', 'models', 'recall', 'objects', 'shared_state', 'event_log')

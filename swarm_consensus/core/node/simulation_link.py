@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from rclpy.clock import Clock as RosClock
 from rclpy.clock import ClockType
 from rclpy.lifecycle import LifecycleNode
 from rclpy.timer import Timer
 
-from swarm_consensus.core.node.simulated_radio import SimulatedRadio
-from swarm_consensus.core.ros.simulated_time import SimulatedClock, SimulatedInbox
 from swarm_consensus.core.runtime.driver import MonotonicClock
 from swarm_consensus.core.runtime.ports import Clock, Inbox
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.node.simulated_radio import SimulatedRadio
+    from swarm_consensus.core.ros.simulated_time import SimulatedInbox
 
 # Delay before a simulated robot warns about missing simulation topics.
 PATIENCE_S = 5.0
@@ -29,7 +32,11 @@ class SimulationLink:
     def __init__(self, node: LifecycleNode, radio: str, robot: str) -> None:
         self._node = node
         self._radio_topic = radio
-        self._radio = SimulatedRadio(node, radio, robot) if radio else None
+        self._radio: SimulatedRadio | None = None
+        if radio:
+            from swarm_consensus.core.node import simulated_radio
+
+            self._radio = simulated_radio.SimulatedRadio(node, radio, robot)
         self._inbox: SimulatedInbox | None = None
         self._patience: Timer | None = None
 
@@ -44,6 +51,8 @@ class SimulationLink:
         inbox = frames
         ros_clock = self._node.get_clock()
         if self._node.get_parameter('use_sim_time').value:
+            from swarm_consensus.core.ros.simulated_time import SimulatedClock, SimulatedInbox
+
             clock = simulated = SimulatedClock(ros_clock)
             inbox = self._inbox = SimulatedInbox(frames, simulated, ros_clock)
         if self._inbox is not None or self._radio is not None:
