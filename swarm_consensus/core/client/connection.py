@@ -117,7 +117,7 @@ class RobotConnection:
         result: Callable[[Any], T] | None = None,
         measure: Callable[[Any], Iterable[Measure]] | None = None,
         anywhere: bool = True,
-        timeout_share: float = 1.0,
+        attempt_timeout: Callable[[float], float] = float,
     ) -> PollingFuture[T]:
         """
         Ask a service, on the local channel if possible. A request past a size limit is refused.
@@ -133,7 +133,7 @@ class RobotConnection:
         :param result: builds the result from the runtime's response; by default, `convert` does.
         :param measure: returns the sizes and limits of the parts of the ROS request.
         :param anywhere: whether to retry on another robot if the first does not respond.
-        :param timeout_share: the share of the remaining time that the request gets as its timeout.
+        :param attempt_timeout: returns the timeout of each attempt, given the remaining time, s.
         :raises ValueError: a field of the request has an invalid value.
         :raises ClientClosedError: the client was closed.
         """
@@ -141,7 +141,7 @@ class RobotConnection:
         call = ServiceCall(
             self._routes.get(name) or self._add_routes(kind, name),
             *(message, convert, value, result or convert, otherwise, anywhere),
-            *(timeout, timeout_share, self._discovery_timeout, self._missing),
+            *(timeout, attempt_timeout, self._discovery_timeout, self._missing),
         )
         if (refused := call.prepare(kind, measure)) is not None:
             return self._completed(convert(refused))

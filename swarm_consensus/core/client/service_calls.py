@@ -94,7 +94,7 @@ class ServiceCall(Call[T]):
         otherwise: Callable[[str], T],
         anywhere: bool,
         timeout: float,
-        timeout_share: float,
+        attempt_timeout: Callable[[float], float],
         discovery_timeout: float,
         missing: Callable[[], RobotNotFoundError],
     ) -> None:
@@ -110,7 +110,7 @@ class ServiceCall(Call[T]):
         self._result = result
         self._otherwise = otherwise
         self._anywhere = anywhere
-        self._timeout_share = timeout_share
+        self._attempt_timeout = attempt_timeout
         self._number = next(routes.channels.numbers)
         self.in_loop = get_ident() == routes.channels.loop_thread
         self._make: Callable[[float], Any] | None = None
@@ -198,7 +198,7 @@ class ServiceCall(Call[T]):
         if self._make is None:
             self._make = maker(self._built_message(), self._timeout)
         client = self._routes.clients[robot.place]
-        pending = client.call_async(self._make(left * self._timeout_share))
+        pending = client.call_async(self._make(self._attempt_timeout(left)))
         self._pending.append((client, pending))
         return partial(pending.add_done_callback, self._answered)
 
@@ -207,7 +207,7 @@ class ServiceCall(Call[T]):
         if self._value is None or endpoint is None:
             return None
         try:
-            return endpoint.encode_request(self._value(duration_ns(left * self._timeout_share)))
+            return endpoint.encode_request(self._value(duration_ns(self._attempt_timeout(left))))
         except (EncodeError, ValueError, TypeError, AttributeError):
             # The service gives the error or the refusal.
             self._value = None

@@ -174,7 +174,7 @@ class ModelMethods(ClientMethods):
             ),
             otherwise=otherwise,
             timeout=timeout,
-            timeout_share=0.5,
+            attempt_timeout=lambda left: left / 2,
         )
 
 

@@ -20,6 +20,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.client import FleetMotion, Motion, Status, SwarmClient
+from swarm_consensus.core.client.calls import RESEND_S
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.features.stop.node.velocity_gate import STAMPED
 
@@ -60,16 +61,24 @@ def press(robot: str) -> None:
 
 
 @pytest.mark.usefixtures('each_path')
+def test_a_retry_at_the_deadline_does_not_report_reachable_robots_as_not_heard(swarm):
+    async def stop_repeatedly():
+        async with SwarmClient.connect('robot_1') as client:
+            await client.fleet.motion(timeout=WAIT_S)
+            # Without gates, each stop waits for its deadline, which is close to the first retry.
+            timeouts = [RESEND_S + number * 0.001 for number in range(40)]
+            return [await client.fleet.stop(timeout=each) for each in timeouts]
+
+    for stopped in asyncio.run(stop_repeatedly()):
+        assert [each.motion for each in stopped.robots] == [Motion.UNKNOWN] * 3
+
+
+@pytest.mark.usefixtures('each_path')
 def test_stops_by_all_ways_and_their_release(swarm):
     async def by_client():
         async with SwarmClient.connect('robot_1') as client:
             free = await client.fleet.motion(timeout=WAIT_S)
             stopped = await client.fleet.stop(timeout=5.0)
-            # A robot's report is valid for one second, and a busy machine may delay one.
-            end = time.monotonic() + WAIT_S
-            while {each.motion for each in stopped.robots} != {Motion.UNKNOWN}:
-                assert time.monotonic() < end, stopped
-                stopped = await client.fleet.motion(timeout=1.0)
             bad = await client.fleet.release(['no stop'])
             released = await client.fleet.release(stopped.stops, timeout=WAIT_S)
             return free, stopped, bad, released

@@ -14,6 +14,7 @@ from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import Robots
 from swarm_consensus.core.client.open_calls import OpenCalls
 from swarm_consensus.core.client.service_calls import ServiceCall, ServiceRoutes
+from swarm_consensus.features.stop.client import Fleet
 from swarm_consensus.srv import Read
 
 
@@ -47,16 +48,50 @@ class Service:
 
     def __init__(self) -> None:
         self.asked: list[Future[str]] = []
+        self.timeouts: list[float] = []
 
     def service_is_ready(self) -> bool:
         return True
 
-    def call_async(self, request: object) -> Future[str]:
+    def call_async(self, request: Any) -> Future[str]:
+        self.timeouts.append(request.timeout)
         self.asked.append(Future())
         return self.asked[-1]
 
     def remove_pending_request(self, pending: Future[str]) -> None:
         """Nobody waits for it any more."""
+
+
+def service_call(service, message, *, timeout, attempt_timeout=float, **_) -> ServiceCall[str]:
+    channels = Channels(Node(), 1, SimpleNamespace(subscribe_at=print), None)
+    return ServiceCall[str](
+        ServiceRoutes(None, [service], ['/read'], channels, Robots(['/']), lambda _: 'unknown'),
+        message=message,
+        convert=str,
+        value=None,
+        result=str,
+        otherwise=str,
+        anywhere=True,
+        timeout=timeout,
+        attempt_timeout=attempt_timeout,
+        discovery_timeout=1.0,
+        missing=lambda: RobotNotFoundError('nobody there'),
+    )
+
+
+@pytest.mark.parametrize(
+    ('timeout', 'expected'), [(2.0, [2.0, 1.0, 0.25]), (0.125, [0.125])], ids=['long', 'short']
+)
+def test_the_last_retry_of_a_stop_has_time_to_poll_the_robots(timeout, expected) -> None:
+    service = Service()
+    connection = SimpleNamespace(
+        request_id=str,
+        ask=lambda _kind, _name, *given, **more: service_call(service, *given, **more),
+    )
+    call = Fleet(connection).stop(timeout=timeout)
+    for now_s in (100.0, 101.0, 102.0):
+        call.advance(now_s)
+    assert service.timeouts == expected
 
 
 @pytest.mark.parametrize('answered', [True, False])
@@ -67,20 +102,7 @@ def test_an_answer_that_waits_where_the_program_was_held_up_is_taken(
     now_s = 100.0
     monkeypatch.setattr(client_calls.time, 'monotonic', lambda: now_s)
     service: Any = Service()
-    channels = Channels(Node(), 1, SimpleNamespace(subscribe_at=print), None)
-    call = ServiceCall[str](
-        ServiceRoutes(None, [service], ['/read'], channels, Robots(['/']), lambda _: 'unknown'),
-        message=Read.Request(),
-        convert=str,
-        value=None,
-        result=str,
-        otherwise=str,
-        anywhere=True,
-        timeout=1.0,
-        timeout_share=1.0,
-        discovery_timeout=1.0,
-        missing=lambda: RobotNotFoundError('nobody there'),
-    )
+    call = service_call(service, Read.Request(), timeout=1.0)
     call.advance(now_s)
     now_s += 60.0
     call.advance(now_s)
