@@ -35,6 +35,16 @@ RENEW_S = 5.0
 RENEW_LASTING_S = 30.0
 
 
+def poll_timeout(timeout: float, left: float) -> float:
+    """
+    Return the timeout of one attempt of a call for which the robot polls its peers.
+
+    Without time for their responses, a retry at the deadline could finish before the first
+    attempt, and report reachable robots as silent.
+    """
+    return max(left, min(timeout, GRACE_S / 2))
+
+
 class Call(ABC, Generic[T]):
     """
     One request.

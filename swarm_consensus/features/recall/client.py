@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Iterator, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.client.calls import poll_timeout
 from swarm_consensus.core.client.given import carried, octets
 from swarm_consensus.core.client.limits import Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
@@ -248,6 +250,7 @@ class Memories(ClientMethods):
             convert=_memories_from,
             otherwise=lambda why: MemoryList(Status.UNKNOWN, why),
             timeout=timeout,
+            attempt_timeout=partial(poll_timeout, timeout),
         )
 
 

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Outcome
-from swarm_consensus.core.client.calls import GRACE_S
+from swarm_consensus.core.client.calls import poll_timeout
 from swarm_consensus.core.client.given import carried
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
@@ -19,10 +20,6 @@ from swarm_consensus.srv import ReleaseStop, Stop
 # Every client imports this module, so the runtime's values are imported on first use.
 if TYPE_CHECKING:
     from swarm_consensus.features.stop.messages import ReleaseResponse, StopResponse
-
-# A retry polls all robots again. Without time for their reports, a retry at the deadline could
-# answer first and list them as not heard.
-RETRY_TIMEOUT_S_MIN = GRACE_S / 2
 
 
 @value
@@ -91,7 +88,7 @@ class Fleet(ClientMethods):
             convert=_motion_from,
             otherwise=lambda why: FleetMotion(False, why),
             timeout=timeout,
-            attempt_timeout=lambda left: max(left, min(timeout, RETRY_TIMEOUT_S_MIN)),
+            attempt_timeout=partial(poll_timeout, timeout),
         )
 
     def release(

@@ -14,6 +14,7 @@ from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import Robots
 from swarm_consensus.core.client.open_calls import OpenCalls
 from swarm_consensus.core.client.service_calls import ServiceCall, ServiceRoutes
+from swarm_consensus.features.recall.client import Memories
 from swarm_consensus.features.stop.client import Fleet
 from swarm_consensus.srv import Read
 
@@ -82,13 +83,14 @@ def service_call(service, message, *, timeout, attempt_timeout=float, **_) -> Se
 @pytest.mark.parametrize(
     ('timeout', 'expected'), [(2.0, [2.0, 1.0, 0.25]), (0.125, [0.125])], ids=['long', 'short']
 )
-def test_the_last_retry_of_a_stop_has_time_to_poll_the_robots(timeout, expected) -> None:
+@pytest.mark.parametrize(('methods', 'name'), [(Fleet, 'stop'), (Memories, 'recall')])
+def test_the_last_retry_has_time_to_poll_the_robots(methods, name, timeout, expected) -> None:
     service = Service()
     connection = SimpleNamespace(
         request_id=str,
         ask=lambda _kind, _name, *given, **more: service_call(service, *given, **more),
     )
-    call = Fleet(connection).stop(timeout=timeout)
+    call = getattr(methods(connection), name)(timeout=timeout)
     for now_s in (100.0, 101.0, 102.0):
         call.advance(now_s)
     assert service.timeouts == expected
