@@ -28,7 +28,6 @@ from swarm_consensus.core.base.calls import CallStatus
 from swarm_consensus.core.channel.endpoint import channel_endpoints
 from swarm_consensus.core.channel.wire import ChannelOffer
 from swarm_consensus.core.client import calls as client_calls
-from swarm_consensus.core.client import service_calls
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.key_files import write_keys
@@ -177,8 +176,7 @@ async def results(steps: str) -> list[Any]:
 
 def test_results_refusals_and_request_ids_are_the_same(processes, tmp_path, monkeypatch) -> None:
     # The robot answers a stop only at its timeout, so the client must allow for busy cores.
-    for module in (client_calls, service_calls):
-        monkeypatch.setattr(module, 'GRACE_S', WAIT_S)
+    monkeypatch.setattr(client_calls, 'GRACE_S', WAIT_S)
     found = {}
     for path in (CHANNEL, SERVICES):
         robot = start_robot(processes, tmp_path / path)

@@ -121,7 +121,12 @@ class Call(ABC, Generic[T]):
                 self._overdue = True
             elif now >= self._resend_at:
                 self._resend_at = now + RESEND_S
-                self.send(max(0.001, self._deadline - GRACE_S - now))
+                self.send(self._time_left(now))
+
+    def _time_left(self, now: float) -> float:
+        """Return the remaining timeout; never 0, which some services read as their default."""
+        assert self._deadline is not None
+        return max(0.001, self._deadline - GRACE_S - now)
 
     def finish(self, make: Callable[[], T]) -> None:
         """Complete the call with the result or exception of `make`, unless it has ended."""

@@ -19,7 +19,7 @@ from rclpy.task import Future
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE, INTERRUPTED
 from swarm_consensus.core.channel.endpoint import ChannelEndpoint
-from swarm_consensus.core.client.calls import GRACE_S, Call
+from swarm_consensus.core.client.calls import Call
 from swarm_consensus.core.client.channels import Channels, RobotChannel, Step
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import Robots
@@ -162,14 +162,13 @@ class ServiceCall(Call[T]):
 
     def resend(self, robot: RobotChannel) -> Step | None:
         """Send the request again, after the path to a robot has changed."""
-        assert self._deadline is not None
         endpoint = self._routes.endpoint
         if self._pending and not (self._value and endpoint and endpoint.idempotent):
             # The service has the request already, and must not get a second copy so soon.
             self._value = None
             return None
         try:
-            return self._send_to(robot, max(0.001, self._deadline - GRACE_S - time.monotonic()))
+            return self._send_to(robot, self._time_left(time.monotonic()))
         except Exception as error:  # noqa: BLE001 -- handed to the caller of this request
             return partial(self.fail, error)
 
