@@ -199,7 +199,7 @@ def extreme(part: Any, random: Random) -> Any:
 
 @pytest.mark.seeds
 def test_no_request_on_the_channel_stops_the_robot(processes: ProcessGroup, tmp_path) -> None:
-    """The channel bypasses the checks of the services, so its own must be as strict."""
+    """Requests on the channel bypass ROS, so the channel must validate them itself."""
     robot, random, calls = start_robot(processes, tmp_path / 'robot'), Random(BASE), []
     for endpoint in channel_endpoints().values():
         codec = endpoint.requests

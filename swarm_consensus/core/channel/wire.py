@@ -59,7 +59,7 @@ class ChannelOffer(msgspec.Struct, frozen=True):
 
 class UnitReader:
     """
-    Takes the packets from the other side, and returns its units.
+    Reassembles units (requests or responses) from received packets.
 
     :param secret: the packet that the other side must send first.
     :ivar trusted: whether it has sent that packet.
@@ -113,7 +113,7 @@ class UnitWriter:
 
     def flush(self) -> bool:
         """
-        Send as much as the socket takes, and return whether that was everything.
+        Send until the socket would block; return whether the queue is empty.
 
         :raises OSError: the connection has ended.
         """

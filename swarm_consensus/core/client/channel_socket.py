@@ -58,7 +58,7 @@ class ChannelSocket:
         self._queued += 1
         self.unanswered += 1
         if self._writer.units.bytes > HELD_BYTES_MAX:
-            # The robot does not read, so the calls must go to its services.
+            # The robot has stopped reading. Disconnect, so the calls fall back to its services.
             self._give_up()
         elif not gather or self._queued >= _CALLS_TOGETHER:
             self.flush()

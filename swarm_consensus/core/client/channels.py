@@ -47,7 +47,7 @@ class RoutedCall(Protocol):
         """Send it again, under the lock; return a step to run after the lock is released."""
 
     def responded(self, robot: RobotChannel, item: bytes | None) -> None:
-        """Take the response, or None if the robot has ended the call; the lock is not held."""
+        """Handle the response, or None if the call failed; the lock is not held."""
 
 
 class RobotChannel:

@@ -173,6 +173,7 @@ class RobotConnection:
         """
         Send an action goal; see `ask` for the other parameters.
 
+        :param goal: the goal, or a function that builds it from the remaining time in seconds.
         :param rejected: builds the result from the reason if the robot rejects the goal.
         :param feedback: callback for each feedback message, or None.
         :param call: the `GoalCall` class to use.

@@ -164,7 +164,7 @@ class ServiceCall(Call[T]):
         """Send the request again, after the path to a robot has changed."""
         endpoint = self._routes.endpoint
         if self._pending and not (self._value and endpoint and endpoint.idempotent):
-            # The service has the request already, and must not get a second copy so soon.
+            # The request is pending at the ROS service; do not send a duplicate.
             self._value = None
             return None
         try:

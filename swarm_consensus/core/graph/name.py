@@ -30,12 +30,12 @@ class InterfaceKind(Enum):
 @dataclass(frozen=True)
 class ChannelValues:
     """
-    The classes in which the local channel carries a service (docs/wire.md, "The local channel").
+    Request and response classes of a channel service (docs/wire.md, "The local channel").
 
     :param request: a value class, or a union of them. Its bounds and its method `validate` must
         reject every request that the client or the service would refuse.
     :param module: the module that has both classes, relative to the feature.
-    :param idempotent: whether a second copy of a request has no effect and gets the same response.
+    :param idempotent: whether a duplicate request has no effect and gets the same response.
     """
 
     request: str

@@ -166,7 +166,7 @@ class NodePart:
         """
         Create a service; call this in the constructor.
 
-        :param on_channel: takes the requests from the local channel, if the manifest declares
+        :param on_channel: handles requests from the local channel, if the manifest declares
             `channel`. By default they go straight to the runtime.
         """
         service = self._node.create_service(kind, name, callback, callback_group=self._group)

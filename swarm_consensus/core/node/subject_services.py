@@ -85,7 +85,7 @@ class SubjectServices(NodePart):
     # -- services ---------------------------------------------------------------------------------
 
     def _submit(self, stamped: type, request: Any, respond: Callable[[Any], None]) -> None:
-        """Pass on a request of the local channel, and add the time to its response."""
+        """Submit a request from the local channel, and add a timestamp to its response."""
         clock = self._node.get_clock()
         self._requests.submit(request, lambda x: respond(stamped(x, clock.now().nanoseconds)))
 

@@ -9,7 +9,7 @@ class FeatureInput:
     __slots__ = ()
 
     def validate(self) -> None:
-        """Raise ValueError if the runtime must not get this request from the local channel."""
+        """Raise ValueError if the request is invalid; called by the local channel."""
 
     def refused_without_log(self, reason: str) -> FeatureOutput | None:
         """Return the response of a robot that is cut off from the log; None to handle it anyway."""

@@ -188,7 +188,7 @@ class MissionView:
     length: int
 
     def state_fields(self) -> dict[str, object]:
-        """Return the fields of msg/MissionState.msg that have another name or form here."""
+        """Return the fields of msg/MissionState.msg that need renaming or conversion."""
         under_way = [
             f'{name}, attempt {attempt}{f" on {robot}" if robot else ""}'
             for name, attempt, robot in self.under_way
@@ -219,7 +219,7 @@ class MissionsResponse(FeatureOutput):
     reason: str = ''
 
     def status_for(self, mission: str) -> tuple[Status, str]:
-        """Return the status and the reason for the user who asked for `mission`, or for all."""
+        """Return the status and reason of a request for `mission`; '' means all missions."""
         reason = self.reason
         if not reason and mission and not self.missions:
             reason = f"this robot knows no mission '{mission}'"

@@ -35,7 +35,7 @@ class BareChannel:
         self.socket.close()
 
     def send(self, calls: Iterable[tuple[int, bytes]]) -> None:
-        """Open calls, each given as its endpoint and its payload."""
+        """Send requests, given as (endpoint number, payload) pairs."""
         for number, (endpoint, payload) in enumerate(calls):
             self.units.put(number, UnitKind.OPEN, OPENING.pack(endpoint, 0) + payload)
         while self.units:

@@ -41,7 +41,7 @@ from swarm_consensus.srv import KeyValue, Transaction
 
 
 class KeyRequest(ABC):
-    """One change; its methods are the arguments of `RobotConnection.ask`."""
+    """A write request; its methods are passed as callbacks to `RobotConnection.ask`."""
 
     __slots__ = ('_request_id',)
     kind: ClassVar[Any] = KeyValue

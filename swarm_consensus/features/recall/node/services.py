@@ -259,7 +259,7 @@ class MemoryServices(NodePart):
         return response
 
     def _completed(self, request: RecallRequest) -> RecallRequest:
-        """Add the stems of the words, and the default timeout."""
+        """Return the request with the word stems of its query and the default timeout."""
         question = request.question
         stems = word_stems(question.query.text, analyzer_for(self._format_in_force()))
         timeout_ns = request.timeout_ns or TIMEOUT_DEFAULT_NS

@@ -175,7 +175,7 @@ def test_calls_arrive_in_order_whatever_the_size_of_the_chunks(seed: int) -> Non
 
 
 def test_interleaved_units_are_refused() -> None:
-    """Otherwise a client could make the robot hold any number of incomplete units."""
+    """Interleaving would let a client fill the memory with incomplete requests."""
     units, reader = UnitQueue(), UnitReader(b'secret', 100)
     for call in (1, 2):
         units.put(call, UnitKind.OPEN, bytes(100))
