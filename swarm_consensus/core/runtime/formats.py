@@ -26,7 +26,7 @@ from swarm_consensus.core.transport.frame import MAC_FORMAT
 
 # The first release has format 1. Later types declare their format in wire.py or a manifest; only a
 # change that no manifest declares raises CORE_FORMAT.
-CORE_FORMAT = 17
+CORE_FORMAT = 18
 NEWEST_FORMAT = max(
     CORE_FORMAT,
     *(kind.format for each in manifests() for kind in each.messages),
