@@ -9,12 +9,14 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Mapping, Sequence
+import heapq
 import itertools
 from operator import attrgetter
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.reasons import OTHER_REVISION
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import (
     ANY_REVISION,
@@ -85,6 +87,11 @@ class Ledger:
         """Return a read-only view of the current decision for each subject."""
         return self._by_subject
 
+    def newest_in_force(self) -> tuple[Decision, ...]:
+        """Return the current decisions of the last HISTORY_MAX subjects, in log order."""
+        newest = heapq.nlargest(HISTORY_MAX, self._by_subject.values(), key=attrgetter('index'))
+        return tuple(reversed(newest))
+
     def revision(self, subject: str) -> int:
         """Return the revision of a subject, or 0 if it is undecided."""
         decision = self._by_subject.get(subject)
@@ -119,7 +126,7 @@ class Ledger:
         revision = 0 if current is None else current.revision
         if command.expected_revision not in (ANY_REVISION, revision):
             reason = (
-                f"'{command.subject}' stands at revision {revision}, "
+                f"'{command.subject}' {OTHER_REVISION} {revision}, "
                 f'the proposal expected {command.expected_revision}'
             )
             return self.refused(command, reason), False
