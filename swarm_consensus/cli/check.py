@@ -17,6 +17,7 @@ from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.problems import Problem, SwarmFileError
 from swarm_consensus.core.settings.schema import schemas
 from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.settings.swarm_checks import mistaken_settings
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.operations.file_findings import check_findings, start_warnings, warning_line
@@ -63,6 +64,7 @@ def run(arguments: argparse.Namespace) -> int:
     for doubt in (*(_shown(swarm, each) for each in nodes.warnings), *models.doubtful):
         print(doubt, file=sys.stderr)
     wrong = [_shown(swarm, each) for each in nodes.errors] + models.wrong
+    wrong += [f'{swarm.file.name}: {each}' for each in mistaken_settings(swarm)]
     if wrong:
         print('\n'.join(wrong), file=sys.stderr)
         print(_counted(len(wrong)), file=sys.stderr)

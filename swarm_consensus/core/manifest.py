@@ -16,6 +16,7 @@ from typing import Any
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.graph.access import Right
 from swarm_consensus.core.graph.name import Name
+from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.features import FEATURES, PACKAGES
 
@@ -218,6 +219,7 @@ class Manifest:
     :param requires: features whose modules it may import.
     :param schema: its `YamlSchema`: sections and checks of swarm.yaml.
     :param rights: further rights that stations need at names of other features, by `Name.key`.
+    :param reserved: the subjects, keys, streams, memory kinds and tasks that it uses internally.
     """
 
     name: str
@@ -235,6 +237,7 @@ class Manifest:
     executables: tuple[Executable, ...] = ()
     names: tuple[Name, ...] = ()
     rights: tuple[tuple[str, Right], ...] = ()
+    reserved: tuple[ReservedName, ...] = ()
 
     def own_records(self, records: Iterable[Record]) -> list[Record]:
         """Return the records that belong to this feature."""

@@ -16,6 +16,17 @@ class Use(Enum):
     CHANGE = 'change'
 
 
+class NameSpace(Enum):
+    """A kind of name that users and features share."""
+
+    SUBJECT = 'subject'
+    KEY = 'key'
+    SHARED_KEY = 'key of the shared state'
+    STREAM = 'stream'
+    MEMORY_KIND = 'memory kind'
+    TASK = 'task'
+
+
 @dataclass(frozen=True)
 class Right:
     """
@@ -24,6 +35,8 @@ class Right:
     :param scope: the kind of name that may follow its colon in a role; '' if it takes none.
     :param scopes: takes a request and returns each name for which it needs the right; '' stands
         for all names. By default that is the request's field `scope`.
+    :param changes: the space of the names that it changes. A `ReservedName` there needs its own
+        right too, at every endpoint that has this one.
     """
 
     name: str
@@ -31,6 +44,7 @@ class Right:
     description: str
     scope: str = ''
     scopes: Callable[[Any], Iterable[str]] | None = None
+    changes: NameSpace | None = None
 
     def on(self, scopes: Callable[[Any], Iterable[str]]) -> Right:
         """Return this right with other `scopes`."""
@@ -91,4 +105,7 @@ READ_STATUS = Right(
 )
 READ_OBJECTS = Right('read_objects', Use.PUBLIC, 'See detections, tracks and the map of objects.')
 LOOK = Right('look', Use.PRIVATE, 'See camera images.')
+WRITE_HISTORY = Right(
+    'write_history', Use.CHANGE, 'Add to the records and memories that robots write themselves.'
+)
 READ_TOPICS = Right('read_topics', Use.PRIVATE, 'See the topics of `station_topics`.', 'topic')

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.graph.access import Right, Use, offer
+from swarm_consensus.core.graph.access import NameSpace, Right, Use, offer
 from swarm_consensus.core.graph.name import ChannelValues, Name, service
 
 READ_DECISIONS = Right('read_decisions', Use.PUBLIC, 'See beliefs and decisions.', 'subject')
+_PROPOSE = Right('propose', Use.CHANGE, 'Propose a value.', 'subject', changes=NameSpace.SUBJECT)
 
 CORE_SERVICES: tuple[Name, ...] = (
     service(
@@ -13,7 +14,7 @@ CORE_SERVICES: tuple[Name, ...] = (
         'Propose',
         'Propose a value.',
         rank=1,
-        stations=offer(Right('propose', Use.CHANGE, 'Propose a value.', 'subject')),
+        stations=offer(_PROPOSE),
         channel=ChannelValues(
             'ProposeRequest', 'StampedProposal', 'decisions.messages', idempotent=True
         ),

@@ -2,12 +2,26 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.graph.access import LOCAL, READ_STATUS, Right, Use, newest, offer
+from swarm_consensus.core.graph.access import (
+    LOCAL,
+    READ_STATUS,
+    NameSpace,
+    Right,
+    Use,
+    newest,
+    offer,
+)
 from swarm_consensus.core.graph.core_services import CORE_SERVICES, READ_DECISIONS
 from swarm_consensus.core.graph.name import BOTH, IN, OUT, InterfaceKind, action, topic
 from swarm_consensus.core.manifest import all_manifests
 
-_BELIEVE = Right('publish_beliefs', Use.CHANGE, 'Publish beliefs as those of a robot.', 'subject')
+_BELIEVE = Right(
+    'publish_beliefs',
+    Use.CHANGE,
+    'Publish beliefs as those of a robot.',
+    'subject',
+    changes=NameSpace.SUBJECT,
+)
 
 _CORE = (
     topic(

@@ -135,6 +135,8 @@ class YamlSchema:
     :param complete: adds to the draft before it is checked.
     :param checks: find parts of the file that do not fit together. Do not copy the rules of a node
         here: its validator runs before it is started.
+    :param mistakes: finds settings that are wrong, but that a release has accepted. `swarm check`
+        fails on them, and a start only warns.
     :param warnings: finds settings that are valid but probably mistaken.
     :param summary: returns lines for the summary of `swarm check`.
     :param consensus: derives parameters of a robot's consensus_node from its other nodes. The file
@@ -150,6 +152,7 @@ class YamlSchema:
     prepare: Callable[[Fields, ReadingState], Fields] = lambda tree, state: tree
     complete: Callable[[SwarmDraft, ReadingState], SwarmDraft] = lambda draft, state: draft
     checks: tuple[Callable[[SwarmDraft], Iterable[Problem]], ...] = ()
+    mistakes: Callable[[Swarm], Iterable[str]] = lambda swarm: ()
     warnings: Callable[[Swarm], Iterable[str]] = lambda swarm: ()
     summary: Callable[[Swarm], Iterable[str]] = lambda swarm: ()
     consensus: Callable[[Swarm, Robot], Values] = lambda swarm, robot: {}

@@ -47,9 +47,15 @@ def check_draft(draft: SwarmDraft) -> list[Problem]:
     return [problem for check in checks for problem in check(draft)]
 
 
+def mistaken_settings(swarm: Swarm) -> list[str]:
+    """Describe each setting that is wrong, but does not prevent a start."""
+    return [each for schema in schemas() for each in schema.mistakes(swarm)]
+
+
 def doubtful_settings(swarm: Swarm) -> list[str]:
-    """Describe each setting that is valid but probably mistaken."""
-    return [each for schema in schemas() for each in schema.warnings(swarm)]
+    """Describe each setting that allows a start, but is probably or certainly mistaken."""
+    doubts = (each for schema in schemas() for each in schema.warnings(swarm))
+    return [*mistaken_settings(swarm), *doubts]
 
 
 def file_warning(swarm: Swarm, text: str) -> str:

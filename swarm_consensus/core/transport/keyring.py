@@ -11,7 +11,14 @@ from collections.abc import Iterable, Mapping, Sequence
 from types import MappingProxyType
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.transport.rights import BUILT_IN_ROLES, ROBOT, STOP_ROBOTS, covers
+from swarm_consensus.core.transport.rights import (
+    BUILT_IN_ROLES,
+    ROBOT,
+    STOP_ROBOTS,
+    covers,
+    misspelling,
+    written,
+)
 
 
 @value
@@ -88,6 +95,8 @@ class Keyring:
             return f'the key of "{name}" {state}'
         if right in ('', STOP_ROBOTS) or covers(self.roles.get(role, ()), right, scope):
             return ''
-        missing = f'{right}:{scope}' if scope else right
+        missing = written(right, scope)
+        rules = (each for each in self.roles.get(role, ()) if each.startswith(f'{right}:'))
+        hint = next((f'; its right {each}' for each in map(misspelling, rules) if each), '')
         undefined = '' if role in self.roles else ", which this robot's swarm.yaml does not define,"
-        return f'"{name}" has the role {role}{undefined} and lacks the right `{missing}`'
+        return f'"{name}" has the role {role}{undefined} and lacks the right `{missing}`{hint}'

@@ -7,9 +7,12 @@ names below it, such as `mode/7`. The manifests declare the rights, with their R
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
+import re
+from typing import Any
 
 from swarm_consensus.core.graph.access import READ_TOPICS, Right, Use
+from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.manifest import all_manifests
 
@@ -18,6 +21,8 @@ ROBOT, OPERATOR, OBSERVER = 'robot', 'operator', 'observer'
 STOP_ROBOTS = 'stop_robots'
 MANAGE_KEYS = 'manage_keys'
 
+RESERVED_NAMES = tuple(each for manifest in all_manifests() for each in manifest.reserved)
+
 
 def _declared() -> Iterator[Right]:
     for name in NAMES:
@@ -25,6 +30,7 @@ def _declared() -> Iterator[Right]:
             yield from (*name.stations.rights, *name.stations.cancel, *name.stations.publish)
     for manifest in all_manifests():
         yield from (right for _, right in manifest.rights)
+    yield from (each.right for each in RESERVED_NAMES if each.right)
     yield READ_TOPICS
 
 
@@ -45,3 +51,64 @@ def covers(rights: Iterable[str], right: str, scope: str = '') -> bool:
         if granted == right and (not colon or scope == below or scope.startswith(f'{below}/')):
             return True
     return False
+
+
+def written(right: str, scope: str) -> str:
+    """Return a right as a role lists it."""
+    return f'{right}:{scope}' if scope else right
+
+
+def reserved_in_use(robots: Collection[Mapping[str, Any]]) -> list[ReservedName]:
+    """Return the names that are reserved on any of some robots, given their parameter values."""
+    return [x for x in RESERVED_NAMES if any(values.get(x.enabled_by, True) for values in robots)]
+
+
+def missing_right(
+    rights: Collection[str],
+    right: str,
+    name: str,
+    reserved: Iterable[ReservedName] = RESERVED_NAMES,
+) -> str:
+    """Return the further right that `rights` lack to use `right` on a reserved name, or ''."""
+    for each in reserved:
+        if each.right and each.space is DECLARED_RIGHTS[right].changes:
+            scope = each.scope_of(name)
+            if scope is not None and not covers(rights, each.right.name, scope):
+                return written(each.right.name, scope)
+    return ''
+
+
+def incomplete(rule: str, rights: Collection[str], reserved: Iterable[ReservedName]) -> str:
+    """Return a warning if a rule is for a reserved name and `rights` lack its right, or ''."""
+    right, _, name = rule.partition(':')
+    missing = missing_right(rights, right, name, reserved)
+    return f'"{rule}" is for a reserved name, and needs "{missing}" too' if missing else ''
+
+
+def meant_by(rule: str) -> list[str]:
+    """Return the rules that a rule with `*`, commas or a final slash is probably meant to be."""
+    right, _, scope = rule.partition(':')
+    if not re.search(r'[*,]|/$', scope):
+        return [rule]
+    names = (each.strip().removeprefix(f'{right}:') for each in scope.split(','))
+    # A rule covers the names below it, so the part before a wildcard is the nearest one.
+    meant = [written(right, name.partition('*')[0].rstrip('/ ')) for name in names if name]
+    return list(dict.fromkeys(meant)) or [right]
+
+
+def misspelling(rule: str) -> str:
+    """
+    Return how to correct a rule with `*`, commas or a final slash; '' for any other rule.
+
+    Such a rule stays literal. Otherwise an update would widen the rights in existing files.
+    """
+    meant = meant_by(rule)
+    if meant == [rule]:
+        return ''
+    spelling = ', '.join(f'"{each}"' for each in meant)
+    if ',' in rule:
+        return f'"{rule}" is read as one name; write one rule for each name: {spelling}'
+    return (
+        f'"{rule}" is taken literally: there are no wildcards, and a name also covers those below '
+        f'it; did you mean {spelling}?'
+    )

@@ -11,7 +11,15 @@ from swarm_consensus.core.settings.schema import NamedSection, ParameterTable, Y
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.yaml_tree import Fields, YamlField, YamlList
 from swarm_consensus.core.transport.keyring import Keyring
-from swarm_consensus.core.transport.rights import BUILT_IN_ROLES, MANAGE_KEYS, RIGHTS, ROBOT
+from swarm_consensus.core.transport.rights import (
+    BUILT_IN_ROLES,
+    MANAGE_KEYS,
+    RIGHTS,
+    ROBOT,
+    incomplete,
+    misspelling,
+    reserved_in_use,
+)
 
 MEMBER = NamedSection(
     'members',
@@ -128,7 +136,18 @@ def _keys_are_valid(draft: SwarmDraft) -> Iterator[Problem]:
             yield Problem(setting.line, f'{setting.path} {message}')
 
 
+def _misspelt_rights(swarm: Swarm) -> Iterator[str]:
+    for role, given in swarm.roles.items():
+        problems = map(misspelling, RoleSettings.from_values(given).rights)
+        yield from (f'roles.{role}: {each}' for each in problems if each)
+
+
 def _warnings(swarm: Swarm) -> Iterator[str]:
+    in_use = reserved_in_use([robot.consensus for robot in swarm.robots])
+    for role, given in swarm.roles.items():
+        rights = RoleSettings.from_values(given).rights
+        problems = (incomplete(rule, rights, in_use) for rule in rights)
+        yield from (f'roles.{role}: {each}' for each in problems if each)
     if not swarm.members:
         return
     # Imported late, as above.
@@ -167,6 +186,7 @@ SCHEMA = YamlSchema(
     tables=_TABLES,
     prepare=_expand_roles,
     checks=(_keys_are_used, _rights_exist, _roles_exist, _keys_are_valid),
+    mistakes=_misspelt_rights,
     warnings=_warnings,
     summary=_summary,
 )

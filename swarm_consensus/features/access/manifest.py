@@ -1,7 +1,8 @@
 """Manifest of roles and key management."""
 
-from swarm_consensus.core.graph.access import READ_STATUS, Right, Use, offer
+from swarm_consensus.core.graph.access import READ_STATUS, NameSpace, Right, Use, offer
 from swarm_consensus.core.graph.name import ChannelValues, service
+from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Diagnostic,
@@ -42,6 +43,7 @@ MANIFEST = Manifest(
     diagnostics=(Diagnostic('keys', 'key_problems', separator='; '),),
     client=ClientAttribute('keys', 'client:KeyMethods', 'client:AsyncioKeyMethods'),
     schema='checks:SCHEMA',
+    reserved=(ReservedName(NameSpace.KEY, 'swarm_consensus/keys/...', None),),
     names=(
         service(
             'change_keys',

@@ -9,6 +9,13 @@ from swarm_consensus.core.settings.draft import SwarmDraft, texts
 from swarm_consensus.core.settings.problems import Problem, did_you_mean, listed, similar
 from swarm_consensus.core.settings.schema import ParameterTable, Section, YamlSchema
 from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.transport.rights import (
+    DECLARED_RIGHTS,
+    RESERVED_NAMES,
+    RIGHTS,
+    incomplete,
+    misspelling,
+)
 from swarm_consensus.features.agents.judge.checks import JUDGE, JUDGE_CHECKS
 from swarm_consensus.features.agents.settings import AGENT_PARAMETERS, CHANGES
 from swarm_consensus.features.recall.checks import BUILT_IN_KINDS
@@ -17,29 +24,46 @@ AGENTS = Section(
     'agents', 'What language models may change through `swarm mcp`.', AGENT_PARAMETERS, rank=90
 )
 
+# The rights of the reserved names that a tool can change; `grants` may list them too.
+_FURTHER_RIGHTS = {
+    each.right.name
+    for each in RESERVED_NAMES
+    if each.right and any(DECLARED_RIGHTS[tool].changes is each.space for tool in CHANGES)
+}
+
 
 def _grants_are_tools(draft: SwarmDraft) -> Iterator[Problem]:
-    for grants in map(draft.sections[AGENTS.key].get, ('grants', 'confirm')):
+    for key, known in (('grants', {*CHANGES, *_FURTHER_RIGHTS}), ('confirm', {*CHANGES})):
+        grants = draft.sections[AGENTS.key].get(key)
         if grants is None:
             continue
         for grant in texts(grants):
             tool, colon, _ = grant.partition(':')
             problem = ''
-            if tool not in CHANGES:
+            if tool not in known:
                 hint = did_you_mean(tool, CHANGES) or f'; there are {listed(CHANGES)}'
                 problem = f'there is no tool "{tool}" to grant{hint}'
-            elif colon and not CHANGES[tool]:
+            elif colon and not RIGHTS[tool]:
                 problem = f'{tool} takes no name; write `{tool}` alone'
             if problem:
                 yield Problem(grants.line, f'{grants.path}: {problem}')
+
+
+def _misspelt_rules(swarm: Swarm) -> Iterator[str]:
+    for key in ('grants', 'confirm'):
+        problems = map(misspelling, swarm.agents.get(key, ()))
+        yield from (f'agents.{key}: {each}' for each in problems if each)
 
 
 def _warnings(swarm: Swarm) -> Iterator[str]:
     """Find rules that probably match nothing. Programs may use any name, so they are valid."""
     for key in ('grants', 'confirm'):
         for rule in swarm.agents.get(key, ()):
-            doubt = _doubt(swarm, rule)
-            if doubt:
+            if misspelling(rule):
+                continue
+            if lack := incomplete(rule, swarm.agents.get('grants', ()), RESERVED_NAMES):
+                yield f'agents.{key}: {lack} under `grants`'
+            elif doubt := _doubt(swarm, rule):
                 yield f'agents.{key}: "{rule}" {doubt}'
 
 
@@ -51,13 +75,10 @@ def _doubt(swarm: Swarm, rule: str) -> str:
         return 'has no effect without `consensus: {memory: true}`'
     if not colon:
         return ''
-    # Rules support no wildcards or lists; a rule already covers the names below it.
-    if ',' in name:
-        return 'is read as one name; write one rule for each name'
-    tidy = '/'.join(filter(None, (part.strip(' \t*') for part in name.split('/'))))
+    tidy = '/'.join(filter(None, (part.strip() for part in name.split('/'))))
     if tidy != name or not name:
         meant = f'{tool}:{tidy}' if tidy else tool
-        return f'has a space, `*` or empty part, which is taken literally; did you mean "{meant}"?'
+        return f'has a space or an empty part, which is taken literally; did you mean "{meant}"?'
     if tool == 'begin_mission':
         known = sorted({_mission(entry) for each in robots for entry in each.get('missions', ())})
         if name in known:
@@ -108,5 +129,6 @@ SCHEMA = YamlSchema(
         ),
     ),
     checks=(_grants_are_tools, *JUDGE_CHECKS),
+    mistakes=_misspelt_rules,
     warnings=_warnings,
 )

@@ -2,8 +2,9 @@
 
 from functools import partial
 
-from swarm_consensus.core.graph.access import Right, Use, offer
+from swarm_consensus.core.graph.access import WRITE_HISTORY, NameSpace, Right, Use, offer
 from swarm_consensus.core.graph.name import ChannelValues, service
+from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Manifest,
@@ -17,6 +18,16 @@ from swarm_consensus.core.transport.frame import TrafficClass
 
 _message = partial(MessageKind, traffic_class=TrafficClass.BULK, format=12)
 
+_APPEND = Right(
+    'append_events', Use.CHANGE, 'Write into the event log.', 'stream', changes=NameSpace.STREAM
+)
+_READ = Right('read_events', Use.PRIVATE, 'Read the event log.', 'stream')
+_BUILT_IN = (
+    *('decisions', 'evidence', 'members', 'mission_steps', 'missions'),
+    *('objects', 'positions', 'stops', 'tasks'),
+)
+# The position, the lock and the members of a consumer, whose name may contain slashes.
+_CONSUMER_KEYS = r'log/(?!@shared/).+?/(?P<stream>[^/]+)/(@members/[^/]+|[^/]+(/holder)?)'
 
 MANIFEST = Manifest(
     name='event_log',
@@ -48,23 +59,32 @@ MANIFEST = Manifest(
     client=ClientAttribute('log', 'client.methods:EventLog', 'client.methods:AsyncioEventLog'),
     part=Part('node.interface:StreamInterface', validator='node.validation:validate', taps=True),
     schema='checks:SCHEMA',
+    reserved=(
+        ReservedName(NameSpace.STREAM, 'audit', None),
+        *(
+            ReservedName(NameSpace.STREAM, name, WRITE_HISTORY, enabled_by='event_streams')
+            for name in _BUILT_IN
+        ),
+        ReservedName(NameSpace.KEY, 'log/@shared/<stream>/...', _APPEND),
+        ReservedName(NameSpace.KEY, 'log/<consumer>/<stream>/<robot>', _READ, _CONSUMER_KEYS),
+    ),
     names=(
         service(
             'append_records',
             'AppendRecords',
             'Write records into a stream of this robot.',
             rank=10,
-            stations=offer(
-                Right('append_events', Use.CHANGE, 'Write into the event log.', 'stream')
+            stations=offer(_APPEND),
+            channel=ChannelValues(
+                'AppendRecordsRequest', 'AppendRecordsResponse', 'channel', large=True
             ),
-            channel=ChannelValues('AppendRecordsRequest', 'AppendRecordsResponse', 'channel'),
         ),
         service(
             'read_records',
             'ReadRecords',
             'Read records of a stream of this robot.',
             rank=11,
-            stations=offer(Right('read_events', Use.PRIVATE, 'Read the event log.', 'stream')),
+            stations=offer(_READ),
             channel=ChannelValues(
                 'ReadRecordsRequest', 'ReadRecordsResponse', 'channel', idempotent=True
             ),

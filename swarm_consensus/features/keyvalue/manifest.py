@@ -2,12 +2,15 @@
 
 from typing import Any
 
-from swarm_consensus.core.graph.access import Right, Use, offer
+from swarm_consensus.core.graph.access import NameSpace, Right, Use, offer
 from swarm_consensus.core.graph.name import OUT, ChannelValues, service, topic
+from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import Manifest, NodeSettings, Part, RuntimePart, Verb
 
 _READ = Right('read_keys', Use.PRIVATE, 'Read the key-value store.', 'key')
-_WRITE = Right('write_keys', Use.CHANGE, 'Change the key-value store.', 'key')
+_WRITE = Right(
+    'write_keys', Use.CHANGE, 'Change the key-value store.', 'key', changes=NameSpace.KEY
+)
 _LEASE = Right('hold_leases', Use.CHANGE, 'Create leases and keep them alive.')
 
 
@@ -37,6 +40,7 @@ MANIFEST = Manifest(
     ),
     verbs=(Verb('kv', 'cli'),),
     part=Part('node.services:KeyValueServices'),
+    reserved=(ReservedName(NameSpace.KEY, 'swarm_consensus/...', None),),
     names=(
         topic(
             'key_events',

@@ -1,7 +1,8 @@
 """Manifest of missions."""
 
-from swarm_consensus.core.graph.access import Right, Use, offer
+from swarm_consensus.core.graph.access import NameSpace, Right, Use, offer
 from swarm_consensus.core.graph.name import OUT, ChannelValues, action, service, topic
+from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import Manifest, NodeSettings, Part, RuntimePart, Verb
 
 _READ = Right('read_missions', Use.PUBLIC, 'See missions and their history.')
@@ -33,6 +34,8 @@ MANIFEST = Manifest(
     verbs=(Verb('missions', 'cli.missions'),),
     part=Part('node.interface:MissionInterface', replay='node.recording:replay_arguments'),
     schema='checks:SCHEMA',
+    # The searches for a robot. A task of the same name would interfere with the mission.
+    reserved=(ReservedName(NameSpace.TASK, 'swarm_consensus/...', _CANCEL),),
     names=(
         topic(
             'mission_events',

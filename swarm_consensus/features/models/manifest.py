@@ -2,8 +2,9 @@
 
 from functools import partial
 
-from swarm_consensus.core.graph.access import LOCAL, Right, Use, offer
+from swarm_consensus.core.graph.access import LOCAL, NameSpace, Right, Use, offer
 from swarm_consensus.core.graph.name import IN, OUT, service, topic
+from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import Manifest, MessageKind, NodeSettings, Part, RuntimePart
 from swarm_consensus.core.transport.frame import TrafficClass
 
@@ -38,6 +39,7 @@ MANIFEST = Manifest(
         validator='node.validation:validate',
     ),
     schema='checks:SCHEMA',
+    reserved=(ReservedName(NameSpace.SUBJECT, 'model/<model>', _CHANGE),),
     names=(
         topic(
             'model_version',

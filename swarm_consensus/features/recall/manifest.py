@@ -1,9 +1,11 @@
 """Manifest of recall."""
 
 from functools import partial
+import re
 
-from swarm_consensus.core.graph.access import Right, Use, offer
+from swarm_consensus.core.graph.access import WRITE_HISTORY, NameSpace, Right, Use, offer
 from swarm_consensus.core.graph.name import ChannelValues, service
+from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Manifest,
@@ -17,6 +19,9 @@ from swarm_consensus.core.transport.frame import TrafficClass
 
 _message = partial(MessageKind, traffic_class=TrafficClass.BULK, format=11, named_only=True)
 
+_REMEMBER = Right('remember', Use.CHANGE, 'Store a memory.', 'kind', changes=NameSpace.MEMORY_KIND)
+# An event is stored once, so a memory of any kind with such an event would suppress the robot's.
+_OWN_EVENT = re.compile(r'(decision|mission|task)/.+/\d+', re.DOTALL)
 
 MANIFEST = Manifest(
     name='recall',
@@ -48,13 +53,18 @@ MANIFEST = Manifest(
         taps=True,
     ),
     schema='checks:SCHEMA',
+    reserved=tuple(
+        ReservedName(NameSpace.MEMORY_KIND, kind, WRITE_HISTORY)
+        for kind in ('decision', 'mission', 'object', 'task')
+    ),
+    rights=(('remember', WRITE_HISTORY.when(lambda r: bool(_OWN_EVENT.fullmatch(r.event)))),),
     names=(
         service(
             'remember',
             'Remember',
             'Have this robot remember something; with `memory`.',
             rank=12,
-            stations=offer(Right('remember', Use.CHANGE, 'Store a memory.', 'kind')),
+            stations=offer(_REMEMBER),
         ),
         service(
             'recall',

@@ -1,7 +1,8 @@
 """Manifest of the shared state."""
 
-from swarm_consensus.core.graph.access import Right, Use, offer
+from swarm_consensus.core.graph.access import NameSpace, Right, Use, offer
 from swarm_consensus.core.graph.name import OUT, ChannelValues, service, topic
+from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Manifest,
@@ -15,6 +16,9 @@ from swarm_consensus.core.manifest import (
 from swarm_consensus.core.transport.frame import TrafficClass
 
 _READ = Right('read_shared', Use.PRIVATE, 'Read the shared state.', 'key')
+_WRITE = Right(
+    'write_shared', Use.CHANGE, 'Change the shared state.', 'key', changes=NameSpace.SHARED_KEY
+)
 
 MANIFEST = Manifest(
     name='shared_state',
@@ -46,6 +50,7 @@ MANIFEST = Manifest(
         'shared', 'client.methods:SharedState', 'client.methods:AsyncioSharedState'
     ),
     part=Part('node.interface:SharedInterface'),
+    reserved=(ReservedName(NameSpace.KEY, 'swarm_consensus/shared_state/settled', None),),
     names=(
         topic(
             'shared_events',
@@ -60,7 +65,7 @@ MANIFEST = Manifest(
             'SharedChange',
             'Change the shared state.',
             rank=14,
-            stations=offer(Right('write_shared', Use.CHANGE, 'Change the shared state.', 'key')),
+            stations=offer(_WRITE),
             channel=ChannelValues('SharedRequest', 'SharedResponse', idempotent=True),
         ),
         service(

@@ -7,20 +7,22 @@ services and two topics. A call names its endpoint by number, so no name travels
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum
-from functools import cached_property
+from functools import cached_property, partial
 from importlib import import_module
 import re
 from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.calls import endpoint_number
-from swarm_consensus.core.graph.access import LOOK, READ_TOPICS, Offer, newest
+from swarm_consensus.core.graph.access import LOOK, READ_TOPICS, Offer, Right, newest
 from swarm_consensus.core.graph.name import InterfaceKind, Name
+from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.graph.topic_names import validate_topic
 from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.manifest import all_manifests, check_unique
+from swarm_consensus.core.transport.rights import RESERVED_NAMES, reserved_in_use
 from swarm_consensus.inference.image_topics import PICTURES
 
 if TYPE_CHECKING:
@@ -96,15 +98,21 @@ _ACTION_TYPES = {
 }
 
 
-def endpoints(topics: Iterable[str], renames: Mapping[str, str]) -> dict[int, Endpoint]:
+def endpoints(
+    topics: Iterable[str],
+    renames: Mapping[str, str],
+    reserved: Sequence[ReservedName] = RESERVED_NAMES,
+) -> dict[int, Endpoint]:
     """
     Return the endpoints of a robot by number.
 
     :param topics: further topics, written as in `station_topics`.
     :param renames: new names by `Name.key`.
+    :param reserved: the names that need the right of their feature.
     :raises ValueError: an entry of `topics` is invalid.
     """
     found = [each for name in NAMES for each in _declared(name, renames.get(name.key) or name.name)]
+    found = [replace(each, offer=_protected(each.offer, reserved)) for each in found]
     taken = {each.name for each in found}
     # Cameras come first: `look` takes the best image topic that it has discovered so far, and a
     # station announces its topics in this order.
@@ -122,9 +130,8 @@ def gateway_endpoints(values: Mapping[str, Any], *_: object) -> dict[int, Endpoi
     renamed = dict(entry.partition(':')[::2] for entry in values.get('station_renames', ()))
     for name in renamed.values():
         validate_topic('station_renames', name)
-    return endpoints(
-        [*values.get('station_topics', ()), *values.get('station_cameras', ())], renamed
-    )
+    topics = [*values.get('station_topics', ()), *values.get('station_cameras', ())]
+    return endpoints(topics, renamed, reserved_in_use([values]))
 
 
 def mirrored_endpoints(swarm: Swarm, robot: Robot) -> dict[int, Endpoint]:
@@ -189,6 +196,24 @@ def _declared(name: Name, graph_name: str) -> Iterator[Endpoint]:
             name.key,
             part,
         )
+
+
+def _protected(offer: Offer, reserved: Sequence[ReservedName]) -> Offer:
+    """Add the rights of the reserved names that the requests of an endpoint can change."""
+
+    def scopes(right: Right, name: ReservedName, request: Any) -> Iterator[str]:
+        found = map(name.scope_of, right.needed_for(request))
+        return (scope for scope in found if scope is not None)
+
+    def extended(rights: tuple[Right, ...]) -> tuple[Right, ...]:
+        return rights + tuple(
+            name.right.on(partial(scopes, right, name))
+            for right in rights
+            for name in reserved
+            if name.right and name.space is right.changes
+        )
+
+    return replace(offer, rights=extended(offer.rights), cancel=extended(offer.cancel))
 
 
 def _chosen(entry: str) -> Endpoint:

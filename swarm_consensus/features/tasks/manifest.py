@@ -2,8 +2,9 @@
 
 from functools import partial
 
-from swarm_consensus.core.graph.access import LOCAL, Right, Use, newest, offer
+from swarm_consensus.core.graph.access import LOCAL, NameSpace, Right, Use, newest, offer
 from swarm_consensus.core.graph.name import IN, OUT, ChannelValues, action, service, topic
+from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     Diagnostic,
@@ -23,7 +24,15 @@ NAV_WORKER = 'nav_worker'
 
 _READ = Right('read_tasks', Use.PUBLIC, 'See tasks and workers.')
 _WORK = Right('publish_worker', Use.CHANGE, 'Report the state of the worker of a robot.')
-_ADD = Right('add_task', Use.CHANGE, 'Add a task.', 'task', lambda request: (request.task.task,))
+_ADD = Right(
+    'add_task',
+    Use.CHANGE,
+    'Add a task.',
+    'task',
+    lambda request: (request.task.task,),
+    NameSpace.TASK,
+)
+_CANCEL = Right('cancel_task', Use.CHANGE, 'Cancel a task.', 'task', changes=NameSpace.TASK)
 
 MANIFEST = Manifest(
     name='tasks',
@@ -70,6 +79,10 @@ MANIFEST = Manifest(
             subscribes=('stop_state', 'task_order', 'battery_state', 'tf', 'tf_static'),
             services=('range', 'report_task', 'navigate_to_pose'),
         ),
+    ),
+    reserved=(
+        ReservedName(NameSpace.KEY, 'swarm_consensus/tasks/...', None),
+        ReservedName(NameSpace.KEY, 'swarm_consensus/task_objects/...', None),
     ),
     names=(
         topic(
@@ -125,7 +138,7 @@ MANIFEST = Manifest(
             'CancelTask',
             'Cancel a task.',
             rank=18,
-            stations=offer(Right('cancel_task', Use.CHANGE, 'Cancel a task.', 'task')),
+            stations=offer(_CANCEL),
             channel=ChannelValues('TaskRequest', 'TaskResponse', idempotent=True),
         ),
         service(

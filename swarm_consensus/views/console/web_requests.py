@@ -8,6 +8,7 @@ from aiohttp import web
 import msgspec
 
 from swarm_consensus.core.base.json_text import json_text
+from swarm_consensus.core.transport.rights import missing_right
 
 
 def json_response(content: object) -> web.Response:
@@ -18,6 +19,12 @@ def json_response(content: object) -> web.Response:
 def refusal(kind: type[web.HTTPException], reason: str) -> web.HTTPException:
     """Return an HTTP error to raise; the page shows its reason."""
     return kind(text=json_text({'error': reason}), content_type='application/json')
+
+
+def refuse_reserved(right: str, name: str) -> None:
+    """Refuse to use a right on a name of a feature; the token grants no right for such names."""
+    if missing_right((), right, name):
+        raise refusal(web.HTTPForbidden, f"the swarm uses '{name}' internally; choose another name")
 
 
 async def request_fields(request: web.Request, **kinds: type) -> dict[str, Any]:

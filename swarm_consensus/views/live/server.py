@@ -28,7 +28,12 @@ from swarm_consensus.views.console.panels.map import MapPanel
 from swarm_consensus.views.console.panels.overview import OverviewPanel
 from swarm_consensus.views.console.panels.robot import RobotPanel
 from swarm_consensus.views.console.panels.work import WorkPanel
-from swarm_consensus.views.console.web_requests import json_response, refusal, request_fields
+from swarm_consensus.views.console.web_requests import (
+    json_response,
+    refusal,
+    refuse_reserved,
+    request_fields,
+)
 from swarm_consensus.views.fleet_map.state import FleetMapOptions
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.client_pool import ClientPool
@@ -190,6 +195,7 @@ class Dashboard:
         subject, choice = fields.get('subject', ''), fields.get('choice', '')
         if not subject or not choice:
             raise refusal(web.HTTPBadRequest, 'subject and choice must not be empty')
+        refuse_reserved('propose', subject)
         revision = fields.get('expected_revision', ANY_REVISION)
         robot, answer = await self._context.ask(
             fields.get('robot', ''),

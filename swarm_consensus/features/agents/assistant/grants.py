@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarm_consensus.core.base.names import folded
-from swarm_consensus.core.transport.rights import covers
+from swarm_consensus.core.transport.rights import covers, meant_by, missing_right, written
 from swarm_consensus.features.agents.texts import quoted
 
 
@@ -14,14 +14,16 @@ class Grants:
     The changes that an assistant is allowed to make.
 
     :param granted: names of tools, such as `stop_robots`, or `propose:target`, which also grants
-        subjects below it, such as `target/7`.
+        subjects below it, such as `target/7`. A reserved name needs its feature's right too.
     :param confirmed: grants in the same format that need human approval each time, even if also in
         `granted`. They require approval for any spelling of a name, but grant only the exact one.
     """
 
     def __init__(self, granted: Iterable[str] = (), confirmed: Iterable[str] = ()) -> None:
-        self._confirmed = tuple(confirmed)
-        self._granted = (*granted, *self._confirmed)
+        rules = tuple(confirmed)
+        self._granted = (*granted, *rules)
+        # A misspelt rule must not let a change pass without approval.
+        self._confirmed = (*rules, *(each for rule in rules for each in meant_by(rule)))
 
     def refusal(self, tool: str, name: str = '') -> str:
         """
@@ -29,12 +31,15 @@ class Grants:
 
         :param name: name of the object to change.
         """
-        if covers(self._granted, tool, name):
+        if not covers(self._granted, tool, name):
+            missing, why = written(tool, name), ''
+        elif missing := missing_right(self._granted, tool, name):
+            why = f' The swarm uses the name {quoted(name)} internally; choose another one.'
+        else:
             return ''
-        what = quoted(f'{tool}:{name}' if name else tool)
         return (
-            f'NOT GRANTED, and nothing has changed. Only a person can grant it, by '
-            f'`agents: {{grants: [{what}]}}` in swarm.yaml'
+            f'NOT GRANTED, and nothing has changed.{why} Only a person can grant it, by '
+            f'`agents: {{grants: [{quoted(missing)}]}}` in swarm.yaml'
         )
 
     def needs_yes(self, tool: str, name: str = '') -> bool:

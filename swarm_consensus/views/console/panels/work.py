@@ -27,7 +27,12 @@ from swarm_consensus.client import (
     TaskStatus,
 )
 from swarm_consensus.views.console.panel import Collections, Panel, PanelContext
-from swarm_consensus.views.console.web_requests import json_response, refusal, request_fields
+from swarm_consensus.views.console.web_requests import (
+    json_response,
+    refusal,
+    refuse_reserved,
+    request_fields,
+)
 from swarm_consensus.views.mission_timeline import timeline
 from swarm_consensus.views.values import MissionLine, SwarmView, TaskLine, WorkView
 from swarm_consensus.views.work import Line
@@ -171,6 +176,7 @@ class WorkPanel(Panel):
         )
         if not all(isinstance(each, str) and each for each in fields.get('capabilities', ())):
             raise refusal(web.HTTPBadRequest, "'capabilities' must be a list of names")
+        refuse_reserved('add_task', fields['task'])
         at = fields.pop('object', '')
         try:
             outcome = await self.context.ask_any(lambda client: client.tasks.add(at=at, **fields))
@@ -180,6 +186,7 @@ class WorkPanel(Panel):
 
     async def _cancel_task(self, request: web.Request) -> web.StreamResponse:
         fields = await self._fields(request, ['task'], task=str, reason=str)
+        refuse_reserved('cancel_task', fields['task'])
         why = fields.pop('reason', '') or CANCEL_REASON
         return _outcome_response(
             await self.context.ask_any(lambda client: client.tasks.cancel(why=why, **fields))

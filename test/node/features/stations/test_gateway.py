@@ -23,16 +23,21 @@ from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
 
 from swarm_consensus.action import Decide, RunMission
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.graph.access import NameSpace
 from swarm_consensus.core.ros.context import make_context
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.core.transport.rights import RESERVED_NAMES
 from swarm_consensus.features.stations.endpoints import WITH_HISTORY
-from swarm_consensus.msg import RobotMotion
+from swarm_consensus.msg import KeyOperation, RobotMotion
 from swarm_consensus.srv import ChangeMission, KeyValue
 
 ROBOTS = ['robot_1']
 STATIONS = {'olga': 'operator', 'otto': 'observer', 'pia': 'pilot', 'tom': 'observer'}
-ROLES = {'visitor': (), 'pilot': ('propose:mode', 'read_missions', 'begin_mission:decide_each')}
+ROLES = {
+    'visitor': (),
+    'pilot': ('propose:mode', 'propose:model', 'read_missions', 'begin_mission:decide_each'),
+}
 CAMERA = '/camera/image:sensor_msgs/msg/Image'
 NOTES = 'notes:std_msgs/msg/String'
 SWARM = f"""
@@ -134,6 +139,31 @@ def test_an_operator_cannot_write_the_audit(fleet):
     response = fleet.olga.ask('append_records', stream='audit', data=b'{}', sizes=[2])
     assert response.status == Status.REFUSED
     assert audit_of(fleet, 'append_records')[1]['outcome']['status'] == 'refused'
+
+
+def test_a_reserved_name_needs_the_right_of_its_feature(fleet):
+    with refused('lacks the right `change_models:signs`'):
+        fleet.pia.ask('propose', subject='model/signs', choice='old')
+
+
+@pytest.mark.parametrize(
+    'reserved', [each for each in RESERVED_NAMES if not each.right], ids=lambda each: each.form
+)
+def test_an_operator_cannot_change_a_name_that_is_reserved_for_the_robots(fleet, reserved):
+    name = reserved.form.replace('...', 'x')
+    if reserved.space is NameSpace.STREAM:
+        for stream in (name, f'@robot_1/{name}'):
+            response = fleet.olga.ask('append_records', stream=stream, data=b'{}', sizes=[2])
+            assert response.status == Status.REFUSED
+        return
+    assert reserved.space is NameSpace.KEY
+    for operation in (KeyOperation.PUT, KeyOperation.DELETE):
+        change = KeyOperation(operation=operation, key=name)
+        for response in (
+            fleet.olga.ask('key_value', operation=operation, key=name),
+            fleet.olga.ask('transaction', operations=[change]),
+        ):
+            assert response.status == Status.REFUSED and "the package's own" in response.reason
 
 
 def test_an_observer_reads_nothing_private(fleet):

@@ -39,6 +39,7 @@ def warnings(text: str) -> list[str]:
         ('agents: {grants: ["propose:Speed"]}', 'did you mean "propose:speed"?'),
         ('agents: {grants: ["propose: speed"]}', 'did you mean "propose:speed"?'),
         ('agents: {grants: ["add_task:clean/*"]}', 'did you mean "add_task:clean"?'),
+        ('agents: {grants: ["remember:object"]}', 'needs "write_history" too under `grants`'),
         ('agents: {grants: ["add_task:"]}', 'did you mean "add_task"?'),
         ('agents: {confirm: ["remember:notes"]}', 'did you mean "remember:note"?'),
         ('agents: {confirm: ["begin_mission:patrl"]}', 'did you mean "patrol"?'),

@@ -14,10 +14,13 @@ from swarm_testing.virtual_swarm import Swarm, names
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.runtime.config import MILLISECOND
 from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.swarm_checks import doubtful_settings
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
 from swarm_consensus.core.transport.errors import KeysError
+from swarm_consensus.core.transport.keyring import Keyring
 from swarm_consensus.core.transport.threshold_coin import ThresholdCoin
-from swarm_consensus.features.access.identity import station_keys
+from swarm_consensus.features.access.identity import roles_of, station_keys
+from swarm_consensus.operations.file_findings import start_warnings
 from swarm_consensus.simulation.network import Faults
 
 HEAD = 'swarm: team\nrobots: [a, b, c, d]\nsubjects: {mode: {}}\n'
@@ -65,6 +68,49 @@ def test_a_mistake_gets_one_message(text, message, tmp_path):
         parse_swarm(f'{HEAD}{text}\n', tmp_path / 'swarm.yaml')
     (line,) = str(caught.value).splitlines()
     assert message in line
+
+
+@pytest.mark.parametrize(
+    ('right', 'spelling'),
+    [
+        ('write_keys:orders/*', '"write_keys:orders"'),
+        ('write_keys:orders/**', '"write_keys:orders"'),
+        ('write_keys:orders/', '"write_keys:orders"'),
+        ('write_keys:*', '"write_keys"'),
+        ('propose:mode,route', '"propose:mode", "propose:route"'),
+        ('propose:mode/*, propose:route', '"propose:mode", "propose:route"'),
+    ],
+)
+def test_a_misspelt_right_fails_the_check_but_starts_and_grants_no_more(
+    right, spelling, file, capsys
+):
+    file.write_text(f'{HEAD}{KEYS}roles: {{clerk: ["{right}"]}}\n')
+    status, said = check(file, capsys)
+    assert status == 2 and f'roles.clerk: "{right}"' in said and spelling in said
+    swarm = parse_swarm(file.read_text(), file)
+    assert any(spelling in each for each in start_warnings(swarm, 1))
+    keyring = Keyring([holder('pia', 'clerk')], roles_of(swarm))
+    for name in ('orders/1', 'mode'):
+        assert spelling in keyring.refusal('pia', right.partition(':')[0], name)
+
+
+@pytest.mark.parametrize(
+    ('rights', 'warnings'),
+    [
+        ('"read_topics:/rear/scan", "write_keys:/a", propose', []),
+        ('"propose:model/signs", "change_models:signs"', []),
+        (
+            '"propose:model/signs"',
+            [
+                'roles.clerk: "propose:model/signs" is for a reserved name, and needs '
+                '"change_models:signs" too'
+            ],
+        ),
+    ],
+)
+def test_a_right_for_a_reserved_name_warns_without_the_right_of_its_feature(rights, warnings, file):
+    swarm = parse_swarm(f'{HEAD}{KEYS}roles: {{clerk: [{rights}]}}\n', file)
+    assert doubtful_settings(swarm) == warnings
 
 
 def test_a_swarm_needs_no_dealer(file, capsys):

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 import pytest
 
 from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.swarm_checks import mistaken_settings
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.agents.assistant.grants import Grants
 
@@ -48,6 +49,21 @@ def test_another_spelling_does_not_get_past_confirm(rule: str, name: str) -> Non
     grants = Grants(['propose'], [f'propose:{rule}'])
     assert grants.needs_yes('propose', name)
     assert not grants.needs_yes('propose', 'top_speeds')
+
+
+@pytest.mark.parametrize('rule', ['propose:mode,speed', 'propose:speed/*/max', 'propose:*'])
+def test_a_misspelt_rule_asks_for_approval_but_grants_no_more(rule: str) -> None:
+    assert Grants(['propose'], [rule]).needs_yes('propose', 'speed/left/max')
+    assert Grants([rule], [rule]).refusal('propose', 'speed/left/max')
+    swarm = parse_swarm(f'swarm: a\nrobots: 2\nagents: {{confirm: ["{rule}"]}}\n', '/x/swarm.yaml')
+    (mistake,) = mistaken_settings(swarm)
+    assert mistake.startswith(f'agents.confirm: "{rule}"')
+
+
+def test_the_right_of_a_reserved_name_can_be_granted_but_not_confirmed() -> None:
+    assert grants('grants: [remember, write_history, "change_models:signs"]')
+    with pytest.raises(SwarmFileError, match='no tool "write_history"'):
+        grants('confirm: [write_history]')
 
 
 def test_only_the_exact_spelling_is_granted() -> None:

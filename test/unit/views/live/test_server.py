@@ -270,6 +270,16 @@ def test_without_the_token_nothing_is_asked(
     talk(question, token)
 
 
+def test_the_token_does_not_allow_a_proposal_on_a_shared_model() -> None:
+    async def question(client: TestClient, made_up: MadeUp) -> None:
+        fields = PROPOSAL | {'subject': 'model/signs'}
+        async with client.post('/api/propose', json=fields, headers=WITH_TOKEN) as response:
+            assert response.status == 403 and 'model/signs' in (await response.json())['error']
+        assert made_up.asked == []
+
+    talk(question)
+
+
 def test_with_the_token_the_leader_is_asked_or_whom_one_names() -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
         async with client.post('/api/propose', json=PROPOSAL, headers=WITH_TOKEN) as response:

@@ -86,6 +86,8 @@ def test_tasks_are_searched_filtered_and_paged(panel, query, matching, first):
         ('/api/missions?status=OPEN', None, 400, "no status 'OPEN'"),
         ('/api/task?name=x', None, 404, "r1 has no task 'x'"),
         ('/api/task/add', {'x': 1, 'y': 2}, 400, "'task' must not be empty"),
+        ('/api/task/add', {'task': 'swarm_consensus/1'}, 403, 'internally'),
+        ('/api/task/cancel', {'task': 'swarm_consensus/1'}, 403, 'internally'),
         ('/api/task/add', {'task': 't', 'capabilities': [1]}, 400, 'list of names'),
         ('/api/mission/signal', {'mission': 'm', 'name': 'n', 'payload': 'hi'}, 400, 'JSON'),
         ('/api/mission/signal', {'mission': 'm', 'name': 'n', 'payload': 'NaN'}, 400, 'JSON'),
