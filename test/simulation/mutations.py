@@ -1,5 +1,5 @@
 """
-Known Raft and agreement bugs, each injected by replacing one method for one test.
+Known Raft, agreement and client bugs, each injected by replacing one method for one test.
 
 They are applied by monkeypatching, so swarm_consensus needs no hooks for them.
 """
@@ -11,6 +11,7 @@ from dataclasses import replace
 
 import pytest
 
+from swarm_consensus.core.client.attempts import Attempts
 from swarm_consensus.core.raft.changes import begin, finish
 from swarm_consensus.core.raft.effects import Effects
 from swarm_consensus.core.raft.election import Elector
@@ -25,9 +26,10 @@ from swarm_consensus.core.raft.replication import LogReplicator
 from swarm_consensus.core.raft.state import RaftState
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.robot import RobotRuntime
-from swarm_consensus.core.state.image import StateImage
+from swarm_consensus.core.state.deduplication import Deduplication
+from swarm_consensus.core.state.image import StateImage, StateImageWithClientIds
 from swarm_consensus.core.state.replicated import ReplicatedState
-from swarm_consensus.core.state.sessions import SessionAdmission, Sessions
+from swarm_consensus.core.state.sessions import SessionAdmission
 from swarm_consensus.features.agreed.protocol.ballots import EpochOutcome
 from swarm_consensus.features.agreed.protocol.effects import CaughtUp, Decided
 from swarm_consensus.features.agreed.protocol.instance import Instance
@@ -166,6 +168,8 @@ def session_table_left_out_of_the_snapshot(patch: pytest.MonkeyPatch) -> None:
 
     def image(state: ReplicatedState) -> StateImage:
         whole = original(state)
+        if isinstance(whole, StateImageWithClientIds):
+            whole = whole.state
         return replace(whole, given_up_index=0, sessions=(), decided=(), results=())
 
     patch.setattr(ReplicatedState, 'image', image)
@@ -173,8 +177,8 @@ def session_table_left_out_of_the_snapshot(patch: pytest.MonkeyPatch) -> None:
 
 def requests_applied_again(patch: pytest.MonkeyPatch) -> None:
     """The state machine does not remember the requests that it has applied."""
-    patch.setattr(Sessions, 'admit', lambda *_: (SessionAdmission.NEW, None))
-    patch.setattr(Sessions, 'finish', lambda *_: None)
+    patch.setattr(Deduplication, 'admit', lambda *_: (SessionAdmission.NEW, None))
+    patch.setattr(Deduplication, 'finish', lambda *_: None)
 
 
 def a_lost_robot_votes(patch: pytest.MonkeyPatch) -> None:
@@ -236,6 +240,28 @@ def agreed_before_what_was_caught_up(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(AgreedSubjects, 'decided', decided)
 
 
+def first_answer_of_any_attempt(patch: pytest.MonkeyPatch) -> None:
+    """End a call with its first response, although another attempt may still be applied."""
+    original = Attempts.answered
+
+    def answered(attempts: Attempts, result: object) -> object:
+        # Refusals of a repeated id stay correct, so that only concurrent attempts reveal this.
+        return original(attempts, result) if attempts._was_unknown() else result
+
+    patch.setattr(Attempts, 'answered', answered)
+
+
+def attempt_lost_in_a_crash_has_no_effect(patch: pytest.MonkeyPatch) -> None:
+    """Trust the refusal of a retry, although a crashed robot may have passed the request on."""
+    patch.setattr(Attempts, 'lost', Attempts.not_executed)
+
+
+def repeated_id_refused_after_unknown(patch: pytest.MonkeyPatch) -> None:
+    """Report the refusal of a repeated id, although its earlier call may have an effect."""
+    original = Attempts.__init__
+    patch.setattr(Attempts, '__init__', lambda attempts, unknown, _: original(attempts, unknown))
+
+
 MUTATIONS: tuple[Mutation, ...] = (
     commit_by_counting_an_old_term,
     vote_not_durable,
@@ -254,4 +280,7 @@ MUTATIONS: tuple[Mutation, ...] = (
     agreed_words_not_durable,
     agreed_proposal_put_in_again,
     agreed_before_what_was_caught_up,
+    first_answer_of_any_attempt,
+    attempt_lost_in_a_crash_has_no_effect,
+    repeated_id_refused_after_unknown,
 )

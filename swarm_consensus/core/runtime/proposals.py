@@ -235,9 +235,7 @@ class Proposals:
         self._users[kind] += 1
 
     def _is_repeated(self, request_id: str) -> bool:
-        return bool(request_id) and (
-            request_id in self._waiting or self._state.outcome(request_id) is not None
-        )
+        return bool(request_id) and (request_id in self._waiting or self._state.knows(request_id))
 
     def propose(
         self, kind: CommandKind, operation: object, ended: Ended, timeout_ns: int = 0
@@ -260,8 +258,9 @@ class Proposals:
         keys: list[Any],
         ended: Ended | None,
     ) -> None:
-        acked = 0
-        if not request_id:
+        if request_id:
+            acked = self._state.acked_for(request_id)
+        else:
             request_id = self._request_ids.new()
             acked = self._request_ids.acked
         command = kind.command(request_id, operation, acked, self._state.index)

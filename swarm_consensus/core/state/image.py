@@ -10,7 +10,9 @@ from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.ledger import DecisionRow, LedgerImage, decision_of_row
 from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.state.deduplication import CACHED_MAX, ClientIdsImage
 from swarm_consensus.core.state.replicated_type import OperationOutcome
+from swarm_consensus.core.state.seen_ids import BUCKETS
 from swarm_consensus.core.state.sessions import OUTCOMES_MAX, SessionRow
 from swarm_consensus.features.keyvalue.protocol.operations import Result, ResultStatus
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueImage
@@ -20,7 +22,8 @@ from swarm_consensus.features.tasks.protocol.book import BookImage
 from swarm_consensus.features.tasks.protocol.operations import TaskResult, TaskResultStatus
 
 DIGEST_BYTES = 16
-_OUTCOMES = Bounds(length_max=OUTCOMES_MAX)
+OUTCOME_ROWS_MAX = OUTCOMES_MAX + len(BUCKETS) * CACHED_MAX
+_OUTCOMES = Bounds(length_max=OUTCOME_ROWS_MAX)
 
 # session position, sequence number, status, index, version, modified index, lease, TTL in ms
 ResultRow = tuple[int, int, int, int, int, int, int, int]
@@ -91,7 +94,15 @@ class StateImageWithTypes:
     types: tuple[TypeImage, ...]
 
 
-AnyImage = StateImage | StateImageWithMissions | StateImageWithTypes
+@value
+class StateImageWithClientIds:
+    """State image used once a command has been applied in format 18 or later."""
+
+    state: StateImage | StateImageWithMissions | StateImageWithTypes
+    clients: ClientIdsImage
+
+
+AnyImage = StateImage | StateImageWithMissions | StateImageWithTypes | StateImageWithClientIds
 
 
 def result_row(place: int, sequence: int, result: Result) -> ResultRow:

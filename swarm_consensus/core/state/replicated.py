@@ -7,9 +7,8 @@ and equal states give equal images.
 
 Exactly-once semantics: a command may reach the log several times, through retries by the log or by
 a client that reuses its request ID. It is applied at most once, and duplicates get the first
-outcome while it is retained (see core/state/sessions.py for limits). After that, they are refused
-as expired. The exception is a retry with a fully forgotten ID and sequence number 1 (or none),
-which looks like a new request.
+outcome while it is retained. After that, they are refused as expired. docs/request-ids.md states
+the limits.
 """
 
 from __future__ import annotations
@@ -35,11 +34,13 @@ from swarm_consensus.core.state.commands import (
     TimeCommand,
     TransactionCommand,
 )
+from swarm_consensus.core.state.deduplication import Deduplication
 from swarm_consensus.core.state.image import (
     DIGEST_BYTES,
     AnyImage,
     MissionResultRow,
     StateImage,
+    StateImageWithClientIds,
     StateImageWithMissions,
     StateImageWithTypes,
     TypeImage,
@@ -53,7 +54,7 @@ from swarm_consensus.core.state.replicated_type import (
     OperationOutcome,
     ReplicatedType,
 )
-from swarm_consensus.core.state.sessions import SessionAdmission, Sessions, parse_request_id
+from swarm_consensus.core.state.sessions import SessionAdmission
 from swarm_consensus.features.keyvalue.protocol.operations import Event as Event
 from swarm_consensus.features.keyvalue.protocol.operations import Put, Result, ResultStatus
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
@@ -143,7 +144,7 @@ class ReplicatedState:
             kind: kind() for kind in self.types.values()
         }
         self._type_of = {kind.command: kind for kind in self.types.values()}
-        self._sessions = _no_sessions()
+        self._requests = Deduplication(_cost)
         self._digest = bytes(DIGEST_BYTES)
 
     def of(self, kind: type[TypeT]) -> TypeT:
@@ -172,7 +173,15 @@ class ReplicatedState:
 
     def outcome(self, request_id: str) -> Outcome | None:
         """Return the outcome of a request, or None if it was not applied or has expired."""
-        return self._sessions.outcome(request_id)
+        return self._requests.outcome(request_id)
+
+    def knows(self, request_id: str) -> bool:
+        """Return whether a request is a duplicate, even if its outcome has expired."""
+        return self._requests.knows(request_id)
+
+    def acked_for(self, request_id: str) -> int:
+        """Return `acked` for a command with a client's request id."""
+        return self._requests.acked_for(request_id)
 
     # -- the log ----------------------------------------------------------------------------------
 
@@ -198,9 +207,8 @@ class ReplicatedState:
             return None
         if type(command) is TimeCommand:
             return self._elapse(command)
-        session, sequence = parse_request_id(command.request_id)
-        admission, outcome = self._sessions.admit(
-            index, session, sequence, command.acked, command.base_index
+        admission, outcome = self._requests.admit(
+            index, self.format, command.request_id, command.acked, command.base_index
         )
         if admission is not _NEW:
             if admission is SessionAdmission.EXPIRED:
@@ -211,7 +219,7 @@ class ReplicatedState:
             if event.key == FORMAT_KEY:
                 self._take_format()
         if applied.outcome is not None:
-            self._sessions.finish(session, sequence, applied.outcome)
+            self._requests.finish(applied.outcome)
         return applied
 
     def skip(self, entries: int, terms: int, format_min: int) -> None:
@@ -302,7 +310,7 @@ class ReplicatedState:
         others: dict[type, list[tuple[int, int, OperationOutcome]]] = {
             kind.outcome: [] for kind in self.types.values()
         }
-        for place, sequence, outcome in self._sessions.outcomes():
+        for place, sequence, outcome in self._requests.outcomes():
             if isinstance(outcome, Decision):
                 decided.append((place, sequence, decision_row(outcome)))
             elif isinstance(outcome, TaskResult):
@@ -319,8 +327,8 @@ class ReplicatedState:
             self._digest,
             self.ledger.image(),
             self.keyvalue.image(),
-            self._sessions.given_up_index,
-            self._sessions.rows(),
+            self._requests.sessions.given_up_index,
+            self._requests.sessions.rows(),
             tuple(decided),
             tuple(results),
             self.tasks.image(),
@@ -334,7 +342,9 @@ class ReplicatedState:
             for number, kind in self.types.items()
         ]
         used = tuple([each for each in types if each.image is not None or each.outcomes])
-        return StateImageWithTypes(image, used) if used else image
+        whole = StateImageWithTypes(image, used) if used else image
+        clients = self._requests.image()
+        return whole if clients is None else StateImageWithClientIds(whole, clients)
 
     def restore(self, image: AnyImage) -> None:
         """
@@ -344,6 +354,9 @@ class ReplicatedState:
         """
         further = {kind: kind() for kind in self.types.values()}
         outcomes: list[tuple[int, int, Outcome]] = []
+        clients = None
+        if isinstance(image, StateImageWithClientIds):
+            clients, image = image.clients, image.state
         if isinstance(image, StateImageWithTypes):
             types, image = image.types, image.state
             index = (image.state if isinstance(image, StateImageWithMissions) else image).index
@@ -368,9 +381,9 @@ class ReplicatedState:
         tasks = TaskBook.restored(image.tasks, image.index, keyvalue.leases.time_ms)
         outcomes += outcomes_in(image, mission_results)
         outcomes.sort(key=lambda each: each[:2])
-        sessions = _no_sessions()
-        sessions.restore(image.index, image.given_up_index, image.sessions, outcomes)
-        self.ledger, self.keyvalue, self._sessions = ledger, keyvalue, sessions
+        requests = Deduplication(_cost)
+        requests.restore(image.index, image.given_up_index, image.sessions, outcomes, clients)
+        self.ledger, self.keyvalue, self._requests = ledger, keyvalue, requests
         self._missions, self.tasks = missions, tasks
         self._further = further
         self.index, self.term, self._digest = image.index, image.term, image.digest
@@ -390,10 +403,6 @@ def _format_of(keyvalue: KeyValueStore) -> int:
     if item is None or not item.value.isdigit() or len(item.value) > DIGITS_MAX:
         return 1
     return int(item.value)
-
-
-def _no_sessions() -> Sessions[Outcome]:
-    return Sessions(_cost)
 
 
 def _cost(outcome: Outcome) -> int:

@@ -9,7 +9,8 @@ The table is bounded. Outcomes are dropped when the proposer acknowledges them (
 session holds too many, or when the table is full and their session is the least recently used. A
 command whose outcome was dropped is rejected as expired. Sessions need no registration, because
 each command carries the applied index at its creation (`base_index`): if no session used after that
-index was evicted, no evicted session can have seen the command.
+index was evicted, no evicted session can have seen the command. That does not cover a client's
+retry, which becomes a new command; from format 18 on, deduplication.py handles the ids of clients.
 """
 
 from __future__ import annotations
@@ -101,6 +102,14 @@ class Sessions(Generic[OutcomeT]):
     def __len__(self) -> int:
         return len(self._sessions)
 
+    def __contains__(self, name: str) -> bool:
+        return name in self._sessions
+
+    def has_passed(self, name: str, sequence: int) -> bool:
+        """Return whether a session has dropped the outcomes up to this sequence number."""
+        session = self._sessions.get(name)
+        return session is not None and sequence < session.floor
+
     def outcome(self, request_id: str) -> OutcomeT | None:
         """Return the outcome of a command, or None if it was not applied or has expired."""
         name, sequence = parse_request_id(request_id)
@@ -160,6 +169,22 @@ class Sessions(Generic[OutcomeT]):
                 self._forget_half(session)
             else:
                 break
+
+    def take(self, chosen: Callable[[str], bool]) -> list[tuple[str, int, OutcomeT]]:
+        """
+        Remove the outcomes of the chosen sessions, and return them with name and sequence number.
+
+        A session stays in the table only if it has dropped outcomes, so that it rejects those.
+        """
+        taken = []
+        for name, session in tuple(self._sessions.items()):
+            if chosen(name):
+                sequences = sorted(session.outcomes)
+                taken += [(name, each, session.outcomes[each]) for each in sequences]
+                self._forget(session, sequences)
+                if session.floor == 1:
+                    del self._sessions[name]
+        return taken
 
     def _acknowledge(self, session: _Session[OutcomeT], acked: int) -> None:
         if acked <= session.floor:

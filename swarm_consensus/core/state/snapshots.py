@@ -5,7 +5,8 @@ Serializes the replicated state to and from snapshot bytes.
 
 The image is a StateImage, or a StateImageWithMissions once a mission has existed. Once a command of
 an extension type has been applied, it is an array of that image and each such type's number, state
-and outcomes.
+and outcomes. That is version 2. Version 3, from format 18 on, is an array of those bytes and the
+request ids of clients.
 
 Equal states produce equal bytes: the image order and the encoding are canonical.
 """
@@ -19,16 +20,18 @@ from typing import Annotated, Any
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.state.deduplication import ClientIdsImage
 from swarm_consensus.core.state.image import (
+    OUTCOME_ROWS_MAX,
     AnyImage,
     StateImage,
+    StateImageWithClientIds,
     StateImageWithMissions,
     StateImageWithTypes,
     TypeImage,
 )
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.replicated_type import OperationOutcome, ReplicatedType
-from swarm_consensus.core.state.sessions import OUTCOMES_MAX
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
 
@@ -46,6 +49,8 @@ def descends(newer: AnyImage, older: AnyImage) -> bool:
 
 
 def _state_of(image: AnyImage) -> StateImage:
+    if isinstance(image, StateImageWithClientIds):
+        image = image.state
     if isinstance(image, StateImageWithTypes):
         image = image.state
     return image.state if isinstance(image, StateImageWithMissions) else image
@@ -62,7 +67,9 @@ def _traces(image: AnyImage) -> Iterator[tuple[int, object, object]]:
         yield modified_index, key, content
 
 
-VERSION = 2
+VERSION = 3
+# Written while older releases may read the snapshot. They report any other version as newer.
+_VERSION_WITHOUT_CLIENT_IDS = 2
 
 _MAGIC = b'SWCS'
 _CHECK_BYTES = 16
@@ -75,7 +82,7 @@ _Part = Annotated[bytes, Bounds(length_max=2**31 - 1)]
 class _TypeRow:
     number: int
     state: _Part
-    outcomes: Annotated[tuple[tuple[int, int, _Part], ...], Bounds(length_max=OUTCOMES_MAX)]
+    outcomes: Annotated[tuple[tuple[int, int, _Part], ...], Bounds(length_max=OUTCOME_ROWS_MAX)]
 
 
 @value
@@ -84,7 +91,14 @@ class _ImageWithTypes:
     types: tuple[_TypeRow, ...]
 
 
+@value
+class _ImageWithClientIds:
+    image: _Part
+    clients: ClientIdsImage
+
+
 _IMAGES: Codec[Any] = Codec({1: StateImage, 2: StateImageWithMissions, 3: _ImageWithTypes})
+_WITH_CLIENT_IDS: Codec[_ImageWithClientIds] = Codec({4: _ImageWithClientIds})
 # Codec for the state and outcomes of each additional type, created on first use.
 _CODECS: dict[type[ReplicatedType], Codec[Any]] = {}
 
@@ -99,8 +113,13 @@ class NewerSnapshotError(SnapshotError):
 
 def encode_state(state: ReplicatedState) -> bytes:
     """Serialize a state as a snapshot."""
-    body = _bytes(state.image(), state.types)
-    return _MAGIC + bytes((VERSION,)) + _check(body) + body
+    image = state.image()
+    if isinstance(image, StateImageWithClientIds):
+        whole = _ImageWithClientIds(_bytes(image.state, state.types), image.clients)
+        version, body = VERSION, _WITH_CLIENT_IDS.encode(whole)
+    else:
+        version, body = _VERSION_WITHOUT_CLIENT_IDS, _bytes(image, state.types)
+    return _MAGIC + bytes((version,)) + _check(body) + body
 
 
 def restore_state(state: ReplicatedState, data: bytes) -> None:
@@ -152,7 +171,9 @@ def _bytes(image: AnyImage, types: Mapping[int, type[ReplicatedType]]) -> bytes:
     return _IMAGES.encode(_ImageWithTypes(_IMAGES.encode(image.state), tuple(rows)))
 
 
-def _opened(image: Any, types: Mapping[int, type[ReplicatedType]]) -> AnyImage:
+def _opened(
+    image: Any, types: Mapping[int, type[ReplicatedType]]
+) -> StateImage | StateImageWithMissions | StateImageWithTypes:
     """
     Decode the nested parts of a snapshot's image.
 
@@ -160,7 +181,7 @@ def _opened(image: Any, types: Mapping[int, type[ReplicatedType]]) -> AnyImage:
     :raises SnapshotError: if the image contains an unknown type.
     """
     if not isinstance(image, _ImageWithTypes):
-        opened: AnyImage = image
+        opened: StateImage | StateImageWithMissions = image
         return opened
     found = []
     for row in image.types:
@@ -182,7 +203,7 @@ def _image(data: bytes, types: Mapping[int, type[ReplicatedType]]) -> AnyImage:
     if len(data) < _HEADER_BYTES or data[: len(_MAGIC)] != _MAGIC:
         raise SnapshotError(f'{len(data)} bytes that are no snapshot of the replicated state')
     version = data[len(_MAGIC)]
-    if version != VERSION:
+    if version not in (_VERSION_WITHOUT_CLIENT_IDS, VERSION):
         raise NewerSnapshotError(
             f'a snapshot of version {version}, this robot reads version {VERSION}; bring it to '
             'the version of the other robots'
@@ -191,7 +212,10 @@ def _image(data: bytes, types: Mapping[int, type[ReplicatedType]]) -> AnyImage:
     if _check(body) != data[len(_MAGIC) + 1 : _HEADER_BYTES]:
         raise SnapshotError(f'the snapshot of {len(data)} bytes is damaged: its check is wrong')
     try:
-        return _opened(_IMAGES.decode(body), types)
+        if version == _VERSION_WITHOUT_CLIENT_IDS:
+            return _opened(_IMAGES.decode(body), types)
+        whole = _WITH_CLIENT_IDS.decode(body)
+        return StateImageWithClientIds(_opened(_IMAGES.decode(whole.image), types), whole.clients)
     except MalformedError as error:
         raise SnapshotError(f'the snapshot is whole but not of a valid state: {error}') from error
 

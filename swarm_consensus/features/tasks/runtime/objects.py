@@ -74,7 +74,7 @@ class TaskObjectFeature(Feature):
         if place is not None:
             task = replace(add.task, x_m=place.x_m, y_m=place.y_m, z_m=place.z_m)
             operation = replace(operation, add=replace(add, task=task), object=place.id)
-        elif not request.request_id or self._state.outcome(request.request_id) is None:
+        elif not request.request_id or not self._state.knows(request.request_id):
             refusal_reason = self._missing(asked)
         size, size_max = len(operation.data), self._config.value_bytes_max
         if size > size_max:

@@ -14,7 +14,7 @@ import pytest
 from swarm_consensus.core.decisions.types import Command, Status
 from swarm_consensus.core.state import sessions as sessions_module
 from swarm_consensus.core.state.commands import COMMANDS, TimeCommand, keyvalue_command
-from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.replicated import FORMAT_KEY, ReplicatedState
 from swarm_consensus.core.state.snapshots import SnapshotError, encode_state, restore_state
 from swarm_consensus.features.keyvalue.protocol.operations import (
     Delete,
@@ -26,7 +26,7 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
 
 
 def random_entries(seed: int, length: int) -> list[bytes]:
-    """Return random log entry payloads of all kinds, some duplicate and some empty."""
+    """Return random log entry payloads of all kinds; an odd seed starts format 18 halfway."""
     draw = Random(seed)
     entries: list[bytes] = []
     time_index = 0
@@ -35,7 +35,10 @@ def random_entries(seed: int, length: int) -> list[bytes]:
         request_id = f'{draw.choice(["r1:1", "r2:1", "user", "other"])}#{draw.randint(1, 99)}'
         acked, base = draw.choice([0, 1, 30]), max(0, index - draw.randint(1, 9))
         lease = draw.randint(1, 6)
-        if kind < 0.1:
+        if seed % 2 and index == length // 2:
+            upgrade = keyvalue_command('r3:1#1', Put(FORMAT_KEY, b'18'), 1, index - 1)
+            entries.append(COMMANDS.encode(upgrade))
+        elif kind < 0.1:
             entries.append(draw.choice([b'', *entries]))
         elif kind < 0.3:
             subject = f'object/{draw.randint(1, 30)}'
@@ -160,8 +163,8 @@ def test_a_damaged_snapshot_is_refused_and_leaves_the_state_alone(snapshot: byte
 def test_a_newer_snapshot_says_what_to_do(snapshot: bytes) -> None:
     """The error distinguishes a newer snapshot from data that is not a snapshot."""
     state = ReplicatedState()
-    with pytest.raises(SnapshotError, match='version 3, this robot reads version 2; bring it'):
-        restore_state(state, snapshot[:4] + b'\3' + snapshot[5:])
+    with pytest.raises(SnapshotError, match='version 4, this robot reads version 3; bring it'):
+        restore_state(state, snapshot[:4] + b'\4' + snapshot[5:])
     with pytest.raises(SnapshotError, match='no snapshot'):
         restore_state(state, b'')
     with pytest.raises(SnapshotError, match='no snapshot'):

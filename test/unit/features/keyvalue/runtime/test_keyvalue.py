@@ -9,7 +9,6 @@ import pytest
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import Swarm
 
-from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions import ledger as ledger_module
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.log_members import LogMembers
@@ -106,12 +105,10 @@ def test_a_repetition_gets_the_first_outcome_at_any_robot(robot: str) -> None:
     swarm.run(0.3)
     again = swarm.change(robot, Put('k', b'2'), 'mine#1')
     other = swarm.propose(robot, 'x', request_id='mine#1')
-    late = swarm.change(robot, Put('k', b'3'), 'yours#2')
     swarm.run(0.3)
     assert done(swarm, again).result == done(swarm, first).result
     refused = swarm.proposed(other)
     assert refused is not None and refused.reason == ID_USED
-    assert done(swarm, late).reason == EXPIRED
     read = swarm.range(robot)
     swarm.run(0.3)
     answer = swarm.ranged(read)

@@ -1,0 +1,207 @@
+"""A client's request id is applied once, within the limits of docs/request-ids.md."""
+
+from __future__ import annotations
+
+from random import Random
+
+import pytest
+from swarm_testing.seeds import seeds
+from swarm_testing.virtual_swarm import Swarm
+
+from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.reasons import EXPIRED
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.state import deduplication, seen_ids, sessions
+from swarm_consensus.core.state.commands import keyvalue_command
+from swarm_consensus.core.state.replicated import FORMAT_KEY, ReplicatedState
+from swarm_consensus.core.state.seen_ids import SeenIds, position_of
+from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.keyvalue.protocol.operations import Put, ResultStatus
+
+UUID = '9f1c2d3e4b5a46978877665544332211'
+
+
+class Log:
+    """A replicated state that applies puts as a robot proposes them."""
+
+    def __init__(self, format_=18):
+        self.state = ReplicatedState()
+        self.upgrade(format_)
+
+    def upgrade(self, format_):
+        put = Put(FORMAT_KEY, str(format_).encode())
+        self.apply(keyvalue_command(f'r1:1#{format_}', put, 1, self.state.index))
+
+    def command(self, request_id):
+        acked = self.state.acked_for(request_id)
+        return keyvalue_command(request_id, Put('k', b''), acked, self.state.index)
+
+    def apply(self, command):
+        applied = self.state.apply(self.state.index + 1, 1, b'', command)
+        if applied.outcome.status is ResultStatus.SESSION_EXPIRED:
+            return 'expired'
+        return 'applied' if applied.fresh else 'repeated'
+
+    def put(self, request_id):
+        return self.apply(self.command(request_id))
+
+    def restart(self):
+        data = encode_state(self.state)
+        self.state = ReplicatedState()
+        restore_state(self.state, data)
+        assert encode_state(self.state) == data
+
+
+@pytest.mark.parametrize(('mark', 'uuid_is'), [('~', 'repeated'), ('', 'expired')])
+def test_ordinary_calls_do_not_evict_named_ids(mark, uuid_is):
+    """Released clients do not mark their ids, so those share a class with a program's UUIDs."""
+    log = Log()
+    ordinary = [f'{mark}{2**100 + n:032x}' for n in range(10_500)]
+    assert {log.put(each) for each in ('dispatcher#1', 'plain', UUID, *ordinary)} == {'applied'}
+    log.restart()
+    assert [log.put(each) for each in ('dispatcher#1', 'plain')] == ['repeated', 'repeated']
+    assert log.put(UUID) == uuid_is
+    assert [log.put(ordinary[n]) for n in (0, -1)] == ['expired', 'repeated']
+
+
+def test_a_duplicate_is_refused_after_more_named_sessions_than_outcomes_are_cached():
+    log = Log()
+    ids = [f'session {n}#1' for n in range(12_000)]
+    assert {log.put(each) for each in ids} == {'applied'}
+    log.restart()
+    assert [log.put(each) for each in ids] == ['expired'] * 2_000 + ['repeated'] * 10_000
+    assert log.state.knows(ids[0]) and not log.state.knows('session 0#2')
+    assert [log.put('session 0#2'), log.put(ids[0])] == ['applied', 'expired']
+
+
+def test_numbers_may_start_anywhere_and_come_in_any_order(monkeypatch):
+    monkeypatch.setattr(deduplication, 'CACHED_MAX', 3)
+    log = Log()
+    numbers = [*Random(1).sample(range(1, 400), 300), 10**17, 1017]
+    assert {log.put(f'shop#{n}') for n in numbers} == {'applied'}
+    for n in range(1, 400):
+        assert (log.put(f'shop#{n}') == 'applied') == (n not in numbers)
+
+
+def test_cached_outcomes_are_bounded_in_bytes(monkeypatch):
+    monkeypatch.setattr(deduplication, 'CACHED_BYTES_MAX', 250)
+    log = Log()
+    for each in 'abc':
+        log.put(each)
+    assert [log.put(each) for each in 'abc'] == ['expired', 'repeated', 'repeated']
+
+
+@pytest.mark.parametrize(
+    ('form', 'promised'), [('s{}', 200_000), ('{:030x}00', 50_000), ('~{:030x}00', 25_000)]
+)
+def test_the_record_is_bounded_keeps_the_promised_ids_and_refuses_no_new_one(form, promised):
+    seen = SeenIds()
+    positions = [position_of(form.format(n)) for n in range(promised * 3 // 2)]
+    for each in positions:
+        assert each not in seen
+        seen.add(each)
+    assert all(each in seen for each in positions[-promised:][:5_000])
+    assert positions[0] not in seen
+    assert sum(len(groups) for *_, groups in seen.rows()) <= promised * 21
+
+
+def test_a_group_that_is_used_again_is_dropped_last(monkeypatch):
+    monkeypatch.setattr(seen_ids, 'BUCKETS', (1, 1, 1))
+    monkeypatch.setattr(seen_ids, 'BUCKET_GROUPS_MAX', 2)
+    seen, ids = SeenIds(), ('a#1', 'b#1', 'a#2', 'c#1')
+    for each in ids:
+        seen.add(position_of(each))
+    assert [position_of(each) in seen for each in ids] == [True, False, True, True]
+
+
+@pytest.mark.parametrize(
+    'rows',
+    [[(3, 0, b'')], [(0, 256, b'')], [(0, 0, b'x')], [(0, 0, bytes(16_400))], [(0, 0, b'')] * 2],
+)
+def test_invalid_buckets_are_rejected(rows):
+    with pytest.raises(ImageError):
+        SeenIds(rows)
+
+
+def test_ids_from_before_the_format_stay_known(monkeypatch):
+    monkeypatch.setattr(sessions, 'SESSION_OUTCOMES_MAX', 4)
+    log = Log(17)
+    ids = ['plain', UUID, 'pc:1#1', 'shop#1017', *(f'long#{n}' for n in range(1, 6))]
+    assert {log.put(each) for each in ids} == {'applied'}
+    assert encode_state(log.state)[4] == 2, 'older releases read only version 2'
+    log.restart()
+    log.upgrade(18)
+    for _ in range(2):
+        assert [log.put(each) for each in ids] == (
+            ['repeated'] * 4 + ['expired'] * 2 + ['repeated'] * 3
+        )
+        log.restart()
+    assert [log.put(each) for each in ('long#6', 'pc:1#2', 'shop#3')] == ['applied'] * 3
+
+
+def test_before_the_format_a_session_starts_anywhere_only_while_none_was_evicted(monkeypatch):
+    monkeypatch.setattr(sessions, 'SESSIONS_MAX', 2)
+    log = Log(17)
+    delayed = log.command('shop#1017')
+    assert [log.apply(delayed), log.put('a'), log.put('b')] == ['applied'] * 3
+    assert [log.apply(delayed), log.put('shop#1017')] == ['expired'] * 2
+    log.upgrade(18)
+    assert log.apply(delayed) == 'expired'
+
+
+@seeds(20)
+def test_no_id_is_applied_twice_across_the_upgrade_and_restarts(seed, monkeypatch):
+    monkeypatch.setattr(deduplication, 'CACHED_MAX', 5)
+    draw, log, twin = Random(seed), Log(17), Log(17)
+    commands, applied = [], set()
+    for step in range(400):
+        if step == 60:
+            log.upgrade(18)
+            twin.upgrade(18)
+        n = draw.randint(1, 150)
+        commands.append(log.command(draw.choice([f'a#{n}', f'b{n}', f'{n:032x}', f'~{n:032x}'])))
+        for command in (commands[-1], draw.choice(commands)):
+            result = log.apply(command)
+            assert twin.apply(command) == result
+            assert (result == 'applied') == (command.request_id not in applied), (seed, step)
+            applied.add(command.request_id)
+        if draw.random() < 0.05:
+            log.restart()
+    assert encode_state(log.state) == encode_state(twin.state)
+
+
+def test_a_swarm_refuses_an_expired_duplicate_at_any_robot_after_an_update(monkeypatch):
+    monkeypatch.setattr(sessions, 'SESSIONS_MAX', 10)
+    monkeypatch.setattr(deduplication, 'CACHED_MAX', 10)
+    swarm = Swarm(3, own={'r3': {'format_max': 17}}, snapshot_entries=10)
+    swarm.elect()
+    swarm.run(3.0)
+
+    def put(robot, value, request_id):
+        key = swarm.change(robot, Put('gate', value), request_id)
+        swarm.run(0.3)
+        return swarm.changed(key)
+
+    assert swarm.status('r1').status.format == 17
+    assert put('r1', b'open', 'dispatcher#1017').status is Status.DECIDED
+    swarm.reconfigure('r3', format_max=0)
+    swarm.world.crash('r3')
+    swarm.world.start('r3')
+    swarm.run(8.0)
+    assert swarm.status('r1').status.format >= 18
+    swarm.world.crash('r2')
+    swarm.run(3.0)
+    for n in range(30):
+        assert put('r1', b'closed', f'other {n}#7').status is Status.DECIDED
+    swarm.world.start('r2')
+    swarm.world.crash('r3')
+    swarm.world.start('r3')
+    swarm.run(5.0)
+    for robot in swarm.robots:
+        again = put(robot, b'open', 'dispatcher#1017')
+        assert (again.status, again.reason) == (Status.REFUSED, EXPIRED)
+    proposal, read = swarm.propose('r2', 'x', request_id='other 0#7'), swarm.range('r2', 'gate')
+    swarm.run(0.5)
+    assert swarm.proposed(proposal).reason == EXPIRED
+    assert swarm.ranged(read).items[0].value == b'closed'
+    assert len(set(swarm.digests().values())) == 1
