@@ -8,6 +8,7 @@ from functools import partial
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.attempts import Retry
 from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
@@ -115,6 +116,8 @@ class AdministrationMethods(ClientMethods):
             convert=partial(from_message, Leadership),
             otherwise=lambda why: Leadership(Status.UNKNOWN, why, ''),
             timeout=timeout,
+            # Without a target, a duplicate would transfer leadership again.
+            retry=Retry.SAME_ROBOT if target else Retry.NEVER,
         )
 
     def change_membership(
@@ -139,6 +142,8 @@ class AdministrationMethods(ClientMethods):
             convert=partial(from_message, Members),
             otherwise=lambda why: Members(Status.UNKNOWN, why, (), ()),
             timeout=timeout,
+            # A robot that gets the request late would undo a later change.
+            retry=Retry.SAME_ROBOT,
         )
 
 

@@ -14,12 +14,13 @@ from collections import deque
 from collections.abc import AsyncIterator, Callable, Sequence
 from functools import partial
 import logging
+import os
 import threading
 from typing import Any, Generic, TypeVar
 
 from rclpy.node import Node
 
-from swarm_consensus.core.client.errors import ClientClosedError
+from swarm_consensus.core.client.errors import ClientClosedError, inherited
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.watches import BACKLOG_MAX, WatchIterator, overrun
 from swarm_consensus.core.ros.context import SPIN_PERIOD, make_context, make_executor
@@ -52,7 +53,8 @@ class Bridge:
     @property
     def is_open(self) -> bool:
         """Whether the thread is running."""
-        return self._thread is not None and self._thread.failure is None
+        thread = self._thread
+        return thread is not None and thread.failure is None and thread.pid == os.getpid()
 
     async def open(self) -> None:
         """
@@ -84,6 +86,9 @@ class Bridge:
     async def close(self) -> None:
         """Abort pending calls and stop the thread; idempotent."""
         thread, self._thread = self._thread, None
+        if thread is not None and thread.pid != os.getpid():
+            # The thread, the event loop and the sockets are those of the parent process.
+            return
         for inbox in tuple(self._inboxes):
             inbox.end()
         if thread is not None:
@@ -218,6 +223,8 @@ class Bridge:
     def _running(self) -> _ClientThread:
         if self._thread is None:
             raise ClientClosedError('the client is not open; use it inside its `async with`')
+        if self._thread.pid != os.getpid():
+            raise inherited()
         if self._thread.failure is not None:
             raise _thread_error(self._thread.failure)
         return self._thread
@@ -298,6 +305,7 @@ class _ClientThread:
     Create and close it outside the event loop, since both block briefly.
 
     :param died: called in the thread with the error that terminates it.
+    :ivar pid: the process in which the thread runs.
     :ivar failure: the error that terminated the thread, or None.
     """
 
@@ -309,6 +317,7 @@ class _ClientThread:
         died: Callable[[BaseException], object],
     ) -> None:
         self._died = died
+        self.pid = os.getpid()
         self.failure: BaseException | None = None
         self._context = make_context()
         try:

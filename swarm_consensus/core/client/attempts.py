@@ -20,6 +20,8 @@ from swarm_consensus.core.decisions.types import Level, Status
 
 T = TypeVar('T')
 
+UNKNOWN_IDS_MAX = 10_000
+
 
 class Retry(Enum):
     """Where a client may resend a request that has no response."""
@@ -42,14 +44,12 @@ class Attempts(Generic[T]):
     not ended by its deadline, its result is that of `timed_out`.
 
     :param unknown: builds the result with the status UNKNOWN from a reason.
-    :param was_unknown: returns whether an earlier call with this request id may have an effect.
     """
 
-    __slots__ = ('_lost', '_open', '_rejection', '_settled', '_unknown', '_was_unknown')
+    __slots__ = ('_lost', '_open', '_rejection', '_settled', '_unknown')
 
-    def __init__(self, unknown: Callable[[str], T], was_unknown: Callable[[], bool] = bool) -> None:
+    def __init__(self, unknown: Callable[[str], T]) -> None:
         self._unknown = unknown
-        self._was_unknown = was_unknown
         self._open = 0
         self._lost = False
         self._settled = False
@@ -73,13 +73,16 @@ class Attempts(Generic[T]):
         self._open -= 1
         self._lost = True
 
-    def answered(self, result: T, *, invalid: Callable[[], bool] = bool) -> T | None:
+    def answered(
+        self, result: T, invalid: Callable[[], bool] = bool, was_unknown: Callable[[], bool] = bool
+    ) -> T | None:
         """
         End an attempt with its response.
 
         :param result: has `status` and `reason`, or a `decision` with them. Without a status, it
             ends the call.
         :param invalid: returns whether the request is invalid, so that every robot refuses it.
+        :param was_unknown: returns whether an earlier call with this request id ended UNKNOWN.
         :returns: the result of the call, or None if it must wait for the other attempts.
         """
         self._open -= 1
@@ -95,7 +98,7 @@ class Attempts(Generic[T]):
         if status not in _REJECTIONS or _is_outcome(answer):
             self._settled = True
             return result
-        if not self.in_doubt and (_is_expired(answer) or not self._was_unknown()):
+        if not self.in_doubt and (_is_expired(answer) or not was_unknown()):
             return result
         if invalid():
             self._settled = True
@@ -108,6 +111,17 @@ class Attempts(Generic[T]):
     def timed_out(self, why: str) -> T:
         """Return the result of a call whose deadline has passed, given why it has no response."""
         return self._unknown(f'{why}; {self._rejection}' if self._rejection else why)
+
+
+class UnknownIds(dict[str, None]):
+    """The newest request ids of calls that ended UNKNOWN, which the program may send again."""
+
+    def add(self, request_id: str) -> None:
+        """Add an id, unless it is empty."""
+        if request_id:
+            self[request_id] = None
+            if len(self) > UNKNOWN_IDS_MAX:
+                del self[next(iter(self))]
 
 
 # At the level AGREED, UNDECIDED also says that a proposal has no effect.

@@ -46,8 +46,11 @@ class RoutedCall(Protocol):
     def resend(self, robot: RobotChannel) -> Step | None:
         """Send it again, under the lock; return a step to run after the lock is released."""
 
-    def responded(self, robot: RobotChannel, item: bytes | None) -> None:
-        """Handle the response, or None if the call failed; the lock is not held."""
+    def responded(self, robot: RobotChannel, item: bytes) -> None:
+        """Handle the response; the lock is not held."""
+
+    def failed(self, robot: RobotChannel, end: bytes) -> None:
+        """Handle the end of a call without a response; the lock is not held."""
 
 
 class RobotChannel:
@@ -193,11 +196,11 @@ class Channels:
             call = robot.calls.get(number)
             if call is None:
                 continue
-            item = unit if kind is UnitKind.ITEM else None
+            handle = call.responded if kind is UnitKind.ITEM else call.failed
             if in_loop and call.in_loop:
-                call.responded(robot, item)
+                handle(robot, unit)
             else:
-                self._for_executor.append(partial(call.responded, robot, item))
+                self._for_executor.append(partial(handle, robot, unit))
         if in_loop and self._for_executor and (executor := self._node.executor) is not None:
             executor.create_task(self._run_steps)
         return responses is not None

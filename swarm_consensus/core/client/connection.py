@@ -21,6 +21,7 @@ from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.subscription import Subscription
 
 from swarm_consensus.core.channel.endpoint import channel_endpoints
+from swarm_consensus.core.client.attempts import Retry
 from swarm_consensus.core.client.calls import FirstMessageCall, FoundCall, GoalCall
 from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.discovery import foreign, robots_there
@@ -102,7 +103,8 @@ class RobotConnection:
 
     def request_id(self, given: str = '') -> str:
         """Return the given id, or a new unique one if it is empty."""
-        return given or f'{next(self._request_ids):032x}'
+        # The mark keeps these ids from evicting those of programs (core/state/seen_ids.py).
+        return given or f'~{next(self._request_ids):032x}'
 
     def ask(
         self,
@@ -113,10 +115,11 @@ class RobotConnection:
         convert: Callable[[Any], T],
         otherwise: Callable[[str], T],
         timeout: float,
+        retry: Retry,
         value: Callable[[int], Any] | None = None,
         result: Callable[[Any], T] | None = None,
         measure: Callable[[Any], Iterable[Measure]] | None = None,
-        anywhere: bool = True,
+        may_move: Callable[[Callable[[], None]], bool] | None = None,
         attempt_timeout: Callable[[float], float] = float,
     ) -> PollingFuture[T]:
         """
@@ -128,11 +131,13 @@ class RobotConnection:
         :param convert: converts the ROS response to the result.
         :param otherwise: builds the result from the reason if no response arrives.
         :param timeout: time to wait for the response once the robot is found, s.
+        :param retry: where the request is resent if it has no response.
         :param value: returns the runtime's request for the channel, given the remaining time in ns.
             If that is invalid, the service is used.
         :param result: builds the result from the runtime's response; by default, `convert` does.
         :param measure: returns the sizes and limits of the parts of the ROS request.
-        :param anywhere: whether to retry on another robot if the first does not respond.
+        :param may_move: returns whether a retry may go to another robot. If it learns that only
+            later, it calls its argument.
         :param attempt_timeout: returns the timeout of each attempt, given the remaining time, s.
         :raises ValueError: a field of the request has an invalid value.
         :raises ClientClosedError: the client was closed.
@@ -140,7 +145,7 @@ class RobotConnection:
         self.check_open()
         call = ServiceCall(
             self._routes.get(name) or self._add_routes(kind, name),
-            *(message, convert, value, result or convert, otherwise, anywhere),
+            *(message, convert, value, result or convert, otherwise, retry, may_move),
             *(timeout, attempt_timeout, self._discovery_timeout, self._missing),
         )
         if (refused := call.prepare(kind, measure)) is not None:
@@ -227,6 +232,7 @@ class RobotConnection:
         :param found: result to return on success.
         :param timeout: timeout in seconds; None uses the discovery timeout.
         """
+        self.check_open()
         clients = self.clients(Read, 'read')
 
         def is_found() -> bool:
@@ -307,6 +313,7 @@ class RobotConnection:
         :param otherwise: builds the result from the namespace if the robot is found but lacks the
             topic; None if all robots have the topic.
         """
+        self.check_open()
         robots = self.clients(Read, 'read')
 
         def unanswered() -> T:
@@ -415,7 +422,8 @@ class RobotConnection:
 
     def close(self) -> None:
         """Abort pending calls and destroy the entities; idempotent."""
-        if self._closed:
+        # A forked child shares the parent's sockets, and must not close its connection.
+        if self._closed or self._calls.is_inherited:
             return
         self._closed = True
         for watch in tuple(self._watches):

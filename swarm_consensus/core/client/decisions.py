@@ -11,7 +11,9 @@ from rclpy.task import Future
 from swarm_consensus.action import Decide
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.size_limits import VALUE
+from swarm_consensus.core.client.attempts import Retry
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
+from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.given import as_bytes, carried, octets
 from swarm_consensus.core.client.in_force import InForce, Reader, watch_chosen
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
@@ -101,6 +103,34 @@ class FromNow:
         return decision.stamp_ns > self._begun_ns or time.monotonic() > self._timed_until
 
 
+class _ProposalFailover:
+    """
+    Allows a proposal to be resent to another robot once its subject is known to be committed.
+
+    At the level AGREED, two robots would both apply it.
+    """
+
+    def __init__(self, connection: RobotConnection, subject: str) -> None:
+        self._connection, self._subject = connection, subject
+        self._level = 0
+
+    def __call__(self, resend: Callable[[], None]) -> bool:
+        def learn(answer: Future) -> None:
+            decision = answer.result().decision if answer.done() else None
+            # Other refusals, such as that of an inactive node, do not know the subject's level.
+            if not self._level and decision is not None and str(length) in decision.reason:
+                self._level = decision.level
+                resend()
+
+        # Robots of all releases refuse an id of this length, and the refusal names the level.
+        length = TEXT_CHARACTERS_MAX + 1
+        probe = Propose.Request(subject=self._subject, request_id='?' * length)
+        for client in () if self._level else self._connection.clients(Propose, 'propose'):
+            if client.service_is_ready():
+                client.call_async(probe).add_done_callback(learn)
+        return self._level == Level.COMMITTED
+
+
 class DecisionMethods(ClientMethods):
     """`SwarmClient` methods for the subjects that the swarm decides."""
 
@@ -147,7 +177,13 @@ class DecisionMethods(ClientMethods):
             convert=lambda response: decision_from(response.decision),
             otherwise=lambda why: _unknown(subject, f'{why}; it may yet be decided'),
             timeout=timeout,
+            retry=Retry.ANY_ROBOT,
+            may_move=self._failover_rule(subject) if expected_revision == ANY_REVISION else None,
         )
+
+    def _failover_rule(self, subject: str) -> _ProposalFailover | None:
+        several = self._connection.robots.several
+        return _ProposalFailover(self._connection, subject) if several else None
 
     def decide(
         self,
@@ -231,10 +267,12 @@ class DecisionMethods(ClientMethods):
             value=lambda timeout_ns: DecisionReadRequest(
                 0, subject, from_index, count_max, linearizable, timeout_ns
             ),
+            measure=lambda _: [measure_text('the subject', subject, TEXT_CHARACTERS_MAX)],
             result=lambda stamped: reading_of(subject, stamped),
             convert=lambda response: reading_from(subject, response),
             otherwise=lambda why: Reading(subject, Status.UNKNOWN, why, 0, '', ()),
             timeout=timeout,
+            retry=Retry.READ,
         )
 
     def status(self, *, timeout: float = DISCOVERY_TIMEOUT_S) -> PollingFuture[RobotStatus]:

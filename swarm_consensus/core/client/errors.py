@@ -24,6 +24,14 @@ class ClientClosedError(SwarmClientError):
     """The client was closed, or its thread has failed, before the request was answered."""
 
 
+def inherited() -> ClientClosedError:
+    """Return the error for a client that is used in a forked child."""
+    return ClientClosedError(
+        'this client belongs to the parent process, and its threads do not survive a fork; start '
+        "the child with multiprocessing's method 'spawn', and connect there"
+    )
+
+
 class OverrunError(SwarmClientError):
     """Values were lost because they arrived faster than the program consumed them."""
 

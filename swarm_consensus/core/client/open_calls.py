@@ -8,6 +8,7 @@ callback group, so awaiting a call in a user callback cannot block the callback 
 from __future__ import annotations
 
 from collections.abc import Callable
+import os
 import threading
 import time
 from typing import Any, TypeVar
@@ -17,7 +18,7 @@ from rclpy.clock import Clock, ClockType
 from rclpy.node import Node
 
 from swarm_consensus.core.client.calls import TICK_S, Call
-from swarm_consensus.core.client.errors import ClientClosedError, RobotNotFoundError
+from swarm_consensus.core.client.errors import ClientClosedError, RobotNotFoundError, inherited
 from swarm_consensus.core.client.polling_future import PollingFuture
 
 T = TypeVar('T')
@@ -68,6 +69,7 @@ class OpenCalls:
     ) -> None:
         self._before_tick = before_tick
         self._node = node
+        self._pid = os.getpid()
         self._lock = threading.RLock()
         self._open: dict[PollingFuture[Any], Call[Any]] = {}
         self._ticking = False
@@ -81,8 +83,15 @@ class OpenCalls:
             autostart=False,
         )
 
+    @property
+    def is_inherited(self) -> bool:
+        """Whether this process is a forked child of the one that created the client."""
+        return os.getpid() != self._pid
+
     def check_open(self) -> None:
-        """Raise ClientClosedError if the client is closed."""
+        """Raise ClientClosedError if the client is closed, or belongs to another process."""
+        if self.is_inherited:
+            raise inherited()
         if self._closed:
             raise ClientClosedError('the client was closed')
 

@@ -16,9 +16,10 @@ from typing import Any, TypeVar
 from rclpy.client import Client
 from rclpy.task import Future
 
-from swarm_consensus.core.base.calls import duration_ns
-from swarm_consensus.core.base.reasons import INACTIVE, INTERRUPTED
+from swarm_consensus.core.base.calls import CallStatus, duration_ns
+from swarm_consensus.core.base.reasons import INTERRUPTED
 from swarm_consensus.core.channel.endpoint import ChannelEndpoint
+from swarm_consensus.core.client.attempts import Attempts, Retry, UnknownIds
 from swarm_consensus.core.client.calls import Call
 from swarm_consensus.core.client.channels import Channels, RobotChannel, Step
 from swarm_consensus.core.client.errors import RobotNotFoundError
@@ -28,6 +29,11 @@ from swarm_consensus.core.client.limits import Measure, refusal
 from swarm_consensus.core.transport.errors import EncodeError, MalformedError
 
 T = TypeVar('T')
+
+# A request is not resent to a robot before it could have processed it at this rate.
+PROCESSED_BYTES_PER_S = 64 << 10
+
+_NOT_EXECUTED = (bytes([CallStatus.REFUSED]), bytes([CallStatus.UNAVAILABLE]))
 
 
 class ServiceRoutes:
@@ -39,6 +45,7 @@ class ServiceRoutes:
     :param names: their full ROS names. A channel is used only if it offers that same name, so a
         remapping of the service applies to both paths.
     :param unanswered: returns the reason for a call without a response, given its timeout.
+    :ivar unknown_ids: the request ids of calls that may have an effect, but ended without it.
     """
 
     def __init__(
@@ -55,6 +62,7 @@ class ServiceRoutes:
         self.clients = clients
         self.channels = channels
         self.unanswered = unanswered
+        self.unknown_ids = UnknownIds()
         self._names = names
         self._robots = robots
 
@@ -92,7 +100,8 @@ class ServiceCall(Call[T]):
         value: Callable[[int], Any] | None,
         result: Callable[[Any], T],
         otherwise: Callable[[str], T],
-        anywhere: bool,
+        retry: Retry,
+        may_move: Callable[[Callable[[], None]], bool] | None,
         timeout: float,
         attempt_timeout: Callable[[float], float],
         discovery_timeout: float,
@@ -106,16 +115,23 @@ class ServiceCall(Call[T]):
         self._routes = routes
         self._convert = convert
         # Builds the request for the channel; if None, only the ROS service is used.
-        self._value = value
+        self._value = self._runtime_request = value
         self._result = result
         self._otherwise = otherwise
-        self._anywhere = anywhere
+        self._retry = retry
+        self._may_move = may_move
         self._attempt_timeout = attempt_timeout
         self._number = next(routes.channels.numbers)
         self.in_loop = get_ident() == routes.channels.loop_thread
         self._make: Callable[[float], Any] | None = None
         self._first_payload: bytes | None = None
-        self._was_on_channel = False
+        self._measure: Callable[[Any], Iterable[Measure]] | None = None
+        self._measures: list[Measure] = []
+        # The lock of the channels guards the rest.
+        self._attempts = Attempts(otherwise)
+        self._concluded = False
+        self._on_channel: dict[RobotChannel, int] = {}
+        self._busy_until: dict[RobotChannel, float] = {}
         self._robots: list[RobotChannel] = []
         self._pending: list[tuple[Client, Future]] = []
 
@@ -125,13 +141,19 @@ class ServiceCall(Call[T]):
 
         :raises ValueError: a field of the request has an invalid value.
         """
+        self._measure = measure
         if self._routes.has_channel(self._routes.choose(0)):
             self._first_payload = self._payload(self._timeout)
             if self._first_payload is not None:
                 return None
         message = self._built_message()
         self._make = maker(message, self._timeout)
-        return None if measure is None else refusal(kind, message, measure(message))
+        return refusal(kind, message, self._measured(message))
+
+    def _measured(self, message: Any) -> list[Measure]:
+        if self._measure is not None:
+            self._measures, self._measure = list(self._measure(message)), None
+        return self._measures
 
     def _built_message(self) -> Any:
         return self._message() if callable(self._message) else self._message
@@ -144,29 +166,51 @@ class ServiceCall(Call[T]):
         self.idle_until = min(self._resend_at, self._deadline)
         routes = self._routes
         with routes.channels.lock:
-            if self.ended:
-                return
-            is_pinned = self._robots and not self._anywhere
-            robot = self._robots[0] if is_pinned else routes.choose(len(self._robots))
-            self._robots.append(robot)
-            is_on_channel = (
-                self._number in robot.calls and self._value and routes.has_channel(robot)
-            )
-            if is_on_channel and not routes.urgent:
-                # The channel loses nothing.
+            robot = None if self.ended or self._concluded else self._next_robot()
+            if robot is None:
                 return
             robot.calls[self._number] = self
             step = self._send_to(robot, left)
         if step is not None:
             step()
 
+    def _next_robot(self) -> RobotChannel | None:
+        """Return the robot for the next attempt, or None if none is to be made now."""
+        routes, robots = self._routes, self._robots
+        if not robots:
+            robots.append(routes.choose(0))
+            return robots[0]
+        if self._retry is Retry.NEVER:
+            return None
+        moves = self._retry is not Retry.SAME_ROBOT and len(routes.clients) > 1
+        if moves and self._may_move is not None:
+            moves = self._may_move(self._resend_now)
+        robot = routes.choose(len(robots)) if moves else robots[0]
+        if moves:
+            robots.append(robot)
+        is_on_channel = self._number in robot.calls and self._value and routes.has_channel(robot)
+        if is_on_channel and not routes.urgent:
+            # The channel loses nothing.
+            return None
+        return None if time.monotonic() < self._busy_until.get(robot, 0.0) else robot
+
+    def _resend_now(self) -> None:
+        self.heard(0.0)
+        self.idle_until = 0.0
+
     def resend(self, robot: RobotChannel) -> Step | None:
         """Send the request again, after the path to a robot has changed."""
+        if self._concluded:
+            return None
+        for _ in range(self._on_channel.pop(robot, 0)):
+            self._attempts.lost()
         endpoint = self._routes.endpoint
         if self._pending and not (self._value and endpoint and endpoint.idempotent):
             # The request is pending at the ROS service; do not send a duplicate.
             self._value = None
             return None
+        if self._retry is Retry.NEVER and self._attempts.in_doubt:
+            return partial(self.finish, partial(self._otherwise, INTERRUPTED))
         try:
             return self._send_to(robot, self._time_left(time.monotonic()))
         except Exception as error:  # noqa: BLE001 -- handed to the caller of this request
@@ -189,7 +233,8 @@ class ServiceCall(Call[T]):
         elif payload := payload or self._payload(left):
             gather = len(robot.calls) > 1 and get_ident() == routes.channels.loop_thread
             robot.socket.send(self._number, endpoint.number, payload, gather=gather)
-            self._was_on_channel = True
+            self._attempts.sent()
+            self._on_channel[robot] = self._on_channel.get(robot, 0) + 1
             return None
         return self._send_to_service(robot, left)
 
@@ -197,7 +242,11 @@ class ServiceCall(Call[T]):
         if self._make is None:
             self._make = maker(self._built_message(), self._timeout)
         client = self._routes.clients[robot.place]
-        pending = client.call_async(self._make(self._attempt_timeout(left)))
+        request = self._make(self._attempt_timeout(left))
+        pending = client.call_async(request)
+        self._attempts.sent()
+        size = max([size for _, size, _ in self._measured(request)], default=0)
+        self._busy_until[robot] = time.monotonic() + size // PROCESSED_BYTES_PER_S
         self._pending.append((client, pending))
         return partial(pending.add_done_callback, self._answered)
 
@@ -212,37 +261,84 @@ class ServiceCall(Call[T]):
             self._value = None
             return None
 
-    def responded(self, robot: RobotChannel, item: bytes | None) -> None:
-        """End with the response of the channel, or turn to the service if there is none."""
+    def responded(self, robot: RobotChannel, item: bytes) -> None:
+        """Handle a response of the channel."""
         assert self._routes.endpoint is not None
         try:
-            response = None if item is None else self._routes.endpoint.responses.decode(item)
+            response = self._routes.endpoint.responses.decode(item)
         except MalformedError:
             # The robot is of a release with other values.
-            response = None
-        if response is not None:
-            self.finish(lambda: self._result(response))
-            return
+            self._use_service(robot, self._attempts.lost)
+        else:
+            self.attempt(self._conclude, self._result, response, robot)
+
+    def failed(self, robot: RobotChannel, end: bytes) -> None:
+        """Turn to the service, after the channel has ended the call without a response."""
+        executed = end[:1] not in _NOT_EXECUTED
+        self._use_service(robot, self._attempts.lost if executed else self._attempts.not_executed)
+
+    def _use_service(self, robot: RobotChannel, end_attempt: Callable[[], None]) -> None:
         with self._routes.channels.lock:
+            self._left_channel(robot)
+            end_attempt()
             self._value = None
             step = self.resend(robot) if self._number in robot.calls else None
         if step is not None:
             step()
 
-    def _answered(self, pending: Future) -> None:
-        self.finish(lambda: self._converted(pending.result()))
+    def _left_channel(self, robot: RobotChannel) -> None:
+        if self._on_channel.get(robot):
+            self._on_channel[robot] -= 1
+        else:
+            # The channel broke while this response was queued, which has ended the attempt.
+            self._attempts.sent()
 
-    def _converted(self, response: Any) -> T:
-        if self._was_on_channel and _reason(response) == INACTIVE:
-            # This refuses only the repetition. The robot may have executed the first request.
-            return self._otherwise(INTERRUPTED)
-        return self._convert(response)
+    def _answered(self, pending: Future) -> None:
+        # rclpy cancels the future of a request that is dropped.
+        if not self.ended:
+            self.attempt(self._conclude, self._convert, pending.result(), None)
+
+    def _conclude(
+        self, convert: Callable[[Any], T], response: Any, channel: RobotChannel | None
+    ) -> None:
+        """End the call with a response, unless it has to wait for other attempts."""
+        result = convert(response)
+        if self._retry is not Retry.READ:
+            with self._routes.channels.lock:
+                if self._concluded:
+                    return
+                if channel is not None:
+                    self._left_channel(channel)
+                final = self._attempts.answered(result, self._is_invalid, self._was_unknown)
+                if final is None:
+                    return
+                # No further attempt may start between here and the end of the call.
+                self._concluded, result = True, final
+        self.finish(lambda: result)
+
+    def _is_invalid(self) -> bool:
+        try:
+            if self._runtime_request is not None:
+                self._runtime_request(duration_ns(self._timeout)).validate()
+        except (ValueError, TypeError, AttributeError):
+            return True
+        return False
+
+    def _was_unknown(self) -> bool:
+        unknown_ids = self._routes.unknown_ids
+        return bool(unknown_ids) and self._request_id() in unknown_ids
+
+    def _request_id(self) -> str:
+        return str(getattr(self._built_message(), 'request_id', ''))
 
     def unanswered(self) -> T:
-        return self._otherwise(self._routes.unanswered(self._timeout))
+        return self._attempts.timed_out(self._routes.unanswered(self._timeout))
 
     def drop(self) -> None:
         with self._routes.channels.lock:
+            self._concluded = True
+            if self._retry is not Retry.READ and self._attempts.in_doubt:
+                self._routes.unknown_ids.add(self._request_id())
             while self._robots:
                 self._robots.pop().calls.pop(self._number, None)
             while self._pending:
@@ -250,7 +346,3 @@ class ServiceCall(Call[T]):
                 # Skip answered requests: rclpy has removed them and would scan all the others.
                 if not pending.done():
                     client.remove_pending_request(pending)
-
-
-def _reason(response: Any) -> str:
-    return str(getattr(getattr(response, 'decision', response), 'reason', ''))

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.client.answers import Outcome
+from swarm_consensus.core.client.attempts import Retry
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
@@ -61,6 +62,7 @@ class KeyMethods(ClientMethods):
             convert=answer_from,
             otherwise=lambda why: KeysAnswer(Status.UNKNOWN, why),
             timeout=timeout,
+            retry=Retry.READ,
         )
 
     def commit(self, change: KeyringChange, *, timeout: float = 5.0) -> PollingFuture[KeysAnswer]:
@@ -81,7 +83,7 @@ class KeyMethods(ClientMethods):
             otherwise=lambda why: KeysAnswer(Status.UNKNOWN, why),
             timeout=timeout,
             # The command has checked the change against this robot's keys.
-            anywhere=False,
+            retry=Retry.SAME_ROBOT,
         )
 
 

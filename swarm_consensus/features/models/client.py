@@ -11,6 +11,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.attempts import Retry
 from swarm_consensus.core.client.given import carried
 from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
@@ -108,6 +109,7 @@ class ModelMethods(ClientMethods):
             convert=convert,
             otherwise=lambda why: ModelParameters(model, False, why),
             timeout=timeout,
+            retry=Retry.READ,
         )
 
     def contribute(
@@ -144,8 +146,9 @@ class ModelMethods(ClientMethods):
             convert=lambda response: Contribution(
                 response.accepted, response.reason, response.version, response.base
             ),
-            otherwise=lambda why: Contribution(False, why, 0, ''),
+            otherwise=lambda why: Contribution(False, f'{why}; it may yet be accepted', 0, ''),
             timeout=timeout,
+            retry=Retry.NEVER,
         )
 
     def merge(
@@ -174,6 +177,7 @@ class ModelMethods(ClientMethods):
             ),
             otherwise=otherwise,
             timeout=timeout,
+            retry=Retry.SAME_ROBOT,
             attempt_timeout=lambda left: left / 2,
         )
 

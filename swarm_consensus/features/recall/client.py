@@ -6,10 +6,12 @@ from array import array
 from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
+import uuid
 
 from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.client.attempts import Retry
 from swarm_consensus.core.client.calls import poll_timeout
 from swarm_consensus.core.client.given import carried, octets
 from swarm_consensus.core.client.limits import Measure, measure_text
@@ -157,7 +159,8 @@ class Memories(ClientMethods):
             kind=carried(kind),
             place=[] if place is None else list(map(float, place)),
             about=carried(about),
-            event=carried(event),
+            # Robots store an event once, so a unique name makes retries idempotent.
+            event=carried(event) or f'request/{uuid.uuid4().hex}',
             confidence=float(confidence),
             relations=[
                 MemoryRelation(name=carried(name), target=carried(target))
@@ -174,6 +177,7 @@ class Memories(ClientMethods):
             convert=lambda response: RememberOutcome(Status(response.status), response.reason),
             otherwise=lambda why: RememberOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
+            retry=Retry.ANY_ROBOT,
         )
 
     def recall(
@@ -250,6 +254,7 @@ class Memories(ClientMethods):
             convert=_memories_from,
             otherwise=lambda why: MemoryList(Status.UNKNOWN, why),
             timeout=timeout,
+            retry=Retry.READ,
             attempt_timeout=partial(poll_timeout, timeout),
         )
 

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Outcome
+from swarm_consensus.core.client.attempts import Retry
 from swarm_consensus.core.client.calls import poll_timeout
 from swarm_consensus.core.client.given import carried
 from swarm_consensus.core.client.methods import ClientMethods
@@ -88,6 +89,8 @@ class Fleet(ClientMethods):
             convert=_motion_from,
             otherwise=lambda why: FleetMotion(False, why),
             timeout=timeout,
+            # A second robot makes a stop of its own, which is better than none.
+            retry=Retry.ANY_ROBOT,
             attempt_timeout=partial(poll_timeout, timeout),
         )
 
@@ -118,7 +121,8 @@ class Fleet(ClientMethods):
             convert=lambda x: ReleasedStops(Status(x.status), x.reason, tuple(x.stops)),
             otherwise=lambda why: ReleasedStops(Status.UNKNOWN, why),
             timeout=timeout,
-            anywhere=not alone,
+            # Without names, a robot that gets the request late would release later stops too.
+            retry=Retry.ANY_ROBOT if names and not alone else Retry.SAME_ROBOT,
         )
 
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from aiohttp import web
 
-from swarm_consensus.client import AsyncioSwarmClient, SwarmClientError
+from swarm_consensus.client import AsyncioSwarmClient, ClientClosedError, SwarmClientError
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.console.web_requests import refusal
@@ -102,9 +102,17 @@ class PanelContext:
             raise refusal(web.HTTPServiceUnavailable, str(error)) from None
 
     async def ask_any(self, question: Callable[[AsyncioSwarmClient], Awaitable[T]]) -> T:
-        """Send a request to the leader or else another robot; errors become HTTP errors."""
+        """Send a change to the leader or else another robot; errors become HTTP errors."""
+
+        async def once(client: AsyncioSwarmClient) -> T:
+            try:
+                return await question(client)
+            except ClientClosedError as error:
+                # The robot may have the request, and the next one would apply it again.
+                raise refusal(web.HTTPServiceUnavailable, f'{error}; it may yet be done') from None
+
         try:
-            return await self.ask_in_turn(self.clients, await self.look(), question)
+            return await self.ask_in_turn(self.clients, await self.look(), once)
         except ValueError as error:
             raise refusal(web.HTTPBadRequest, str(error)) from None
 

@@ -295,7 +295,8 @@ class Dashboard:
             return TOO_LATE
 
         problem = await self._context.ask_any(answering)
-        return json_response({'status': 'REFUSED' if problem else 'DECIDED', 'reason': problem})
+        failure = 'UNKNOWN' if problem.startswith('UNKNOWN') else 'REFUSED'
+        return json_response({'status': failure if problem else 'DECIDED', 'reason': problem})
 
 
 async def _add_headers(_request: web.Request, response: web.StreamResponse) -> None:

@@ -32,9 +32,8 @@ def only_path(path: str) -> Iterator[set[str]]:
     def wait_for_channel(call: ServiceCall[Any], *arguments: Any) -> Any:
         return send_to_service(call, *arguments) if call._payload(1.0) is None else None
 
-    def note_channel(call: ServiceCall[Any], robot: Any, item: bytes | None) -> None:
-        if item is not None:
-            answered[CHANNEL].add(call._routes.endpoint.service)
+    def note_channel(call: ServiceCall[Any], robot: Any, item: bytes) -> None:
+        answered[CHANNEL].add(call._routes.endpoint.service)
         responded(call, robot, item)
 
     def note_service(call: ServiceCall[Any], pending: Any) -> None:

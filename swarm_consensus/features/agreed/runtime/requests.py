@@ -2,8 +2,8 @@
 Tracks pending requests at level AGREED and their responses.
 
 A request id is scoped to one boot of one robot. A retry there is merged with the original request
-and gets the same response, even after completion. Responses are final except for UNKNOWN and
-NO_QUORUM: the ballot may then have been sent, and it takes effect when its epoch ends.
+and gets the same response, even after completion. Responses are final except for UNKNOWN: the
+ballot has then been sent, and it may take effect when its epoch ends.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from collections import OrderedDict
 from collections.abc import Callable
 from dataclasses import replace
 
+from swarm_consensus.core.base.reasons import MAY_BE_DECIDED
 from swarm_consensus.core.decisions.messages import (
     DecisionReadRequest,
     DecisionReadResponse,
@@ -29,7 +30,6 @@ from swarm_consensus.features.agreed.runtime.subject import AgreedSubject, Propo
 WAITING_MAX = 4096
 # Maximum number of responses cached for retries.
 ANSWERS_MAX = 1024
-MAY_YET = 'it may yet be decided'
 TOO_MANY = 'too many requests wait at this robot; try again later'
 
 
@@ -281,13 +281,12 @@ def _objection(request: ProposeRequest) -> str:
 
 def _too_late(proposal: Proposal, lacking: str) -> Decision:
     """Return the response to a proposal whose deadline has passed."""
-    status = Status.NO_QUORUM if lacking else Status.UNKNOWN
     if proposal.epoch:
         # The ballot was already sent, so it takes effect once a quorum is reachable again.
-        reason = f'{lacking or "the deadline passed before the outcome was known"}; {MAY_YET}'
-        return no_answer('', Level.AGREED, status, reason)
+        why = lacking or 'the deadline passed before the outcome was known'
+        return no_answer('', Level.AGREED, Status.UNKNOWN, f'{why}; {MAY_BE_DECIDED}')
     if lacking:
-        return no_answer('', Level.AGREED, status, lacking)
+        return no_answer('', Level.AGREED, Status.NO_QUORUM, lacking)
     reason = proposal.reason or 'the deadline passed before it was the turn of this proposal'
     return no_answer('', Level.AGREED, Status.UNDECIDED, reason)
 

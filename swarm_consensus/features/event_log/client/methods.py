@@ -8,7 +8,8 @@ from typing import Any, TypeVar
 
 from rclpy.serialization import serialize_message
 
-from swarm_consensus.core.base.size_limits import SizeLimit, setting_limit
+from swarm_consensus.core.base.size_limits import SizeLimit
+from swarm_consensus.core.client.attempts import Retry
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.errors import NoAnswerError
@@ -220,6 +221,7 @@ class EventLog(ClientMethods):
             convert=appended_from,
             otherwise=lambda why: AppendedRecords(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
+            retry=Retry.SAME_ROBOT,
         )
         if lane is not None:
             answer.add_done_callback(lambda _: self._lanes.give_back(lane))
@@ -294,6 +296,7 @@ class EventLog(ClientMethods):
             convert=convert,
             otherwise=otherwise,
             timeout=timeout,
+            retry=Retry.READ,
         )
 
     def _require_one_robot(self) -> None:

@@ -6,7 +6,9 @@ from collections.abc import Callable, Iterable, Mapping
 
 from rclpy.callback_groups import CallbackGroup
 
+from swarm_consensus.core.client.attempts import Retry
 from swarm_consensus.core.client.given import as_bytes, carried
+from swarm_consensus.core.client.limits import Measure, measure_text, watched_prefix
 from swarm_consensus.core.client.loops import Job
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
@@ -180,6 +182,7 @@ class KeyValueMethods(ClientMethods):
             measure=measure_change,
             otherwise=_unknown_change,
             timeout=timeout,
+            retry=Retry.ANY_ROBOT,
         )
 
     # -- reading ------------------------------------------------------------------------------
@@ -253,6 +256,7 @@ class KeyValueMethods(ClientMethods):
             convert=key_range_from,
             otherwise=lambda why: KeyRange(Status.UNKNOWN, why),
             timeout=timeout,
+            retry=Retry.READ,
         )
 
     # -- locks --------------------------------------------------------------------------------

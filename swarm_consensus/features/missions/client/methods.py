@@ -13,6 +13,7 @@ import uuid
 
 from swarm_consensus.action import RunMission
 from swarm_consensus.core.base.size_limits import SizeLimit
+from swarm_consensus.core.client.attempts import Retry
 from swarm_consensus.core.client.calls import LastingGoalCall
 from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.core.client.follow import followed
@@ -201,6 +202,7 @@ class MissionMethods(ClientMethods):
             convert=change_from,
             otherwise=lambda why: MissionChange(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
+            retry=Retry.ANY_ROBOT,
         )
 
     def query_mission(
@@ -216,6 +218,7 @@ class MissionMethods(ClientMethods):
             convert=answer_from,
             otherwise=lambda why: MissionAnswer(None, why),
             timeout=timeout,
+            retry=Retry.READ,
         )
 
     def missions(
@@ -283,6 +286,7 @@ class MissionMethods(ClientMethods):
             convert=list_from,
             otherwise=lambda why: MissionList(Status.UNKNOWN, why),
             timeout=timeout,
+            retry=Retry.READ,
         )
 
 
@@ -329,7 +333,11 @@ async def _run(
     if not begun.done and begun.result is not MissionResultStatus.EXISTS:
         return MissionRun(begun.status, begun.reason, False, None, begun.result)
     run: MissionRun = await calls._follow_mission(goal, timeout, on_progress=on_progress)
-    return replace(run, result=run.result or begun.result)
+    if run.status in (Status.REFUSED, Status.NO_QUORUM) and run.result is None:
+        # The mission has begun, and the robot has rejected only the request to follow it.
+        run = MissionRun(Status.UNKNOWN, f'{run.reason}; the mission has begun, and may go on')
+    has_begun = run.begun or run.status is Status.UNKNOWN
+    return replace(run, begun=has_begun, result=run.result or begun.result)
 
 
 async def _wait(calls: Any, loop: Loop, mission: str, timeout: float) -> MissionRun:

@@ -7,8 +7,14 @@ from collections.abc import Callable, Iterator
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.core.base.size_limits import VALUE, SizeLimit
+from swarm_consensus.core.client.attempts import Retry
 from swarm_consensus.core.client.given import as_bytes, carried, octets
-from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
+from swarm_consensus.core.client.limits import (
+    Measure,
+    measure_request_id,
+    measure_text,
+    watched_prefix,
+)
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, asked, awaited, iterated
@@ -134,8 +140,8 @@ class SharedState(ClientMethods):
                 Status.UNKNOWN, f'{why}; it may yet be done', False
             ),
             timeout=timeout,
-            # No failover: except for counters, request ids are deduplicated only per robot.
-            anywhere=False,
+            # Except for counters, request ids are deduplicated only per robot.
+            retry=Retry.SAME_ROBOT,
         )
 
     # -- reading ------------------------------------------------------------------------------
@@ -170,10 +176,12 @@ class SharedState(ClientMethods):
             'shared_read',
             lambda: to_message(SharedRead.Request(), request, key=request.name),
             value=lambda _: request,
+            measure=_measure_read,
             result=lambda found: SharedReading(Status.DECIDED, '', found.items, found.more),
             convert=reading_from,
             otherwise=lambda why: SharedReading(Status.UNKNOWN, why),
             timeout=timeout,
+            retry=Retry.READ,
         )
 
     # -- watching -----------------------------------------------------------------------------
@@ -201,7 +209,7 @@ class SharedState(ClientMethods):
     def _watch(
         self, callback: Callable[[SharedEvent], object], group: CallbackGroup, prefix: str
     ) -> Watch:
-        chosen = SharedEventFilter(carried(prefix))
+        chosen = SharedEventFilter(watched_prefix(carried(prefix), kinds.KEY_CHARACTERS_MAX))
         known = self._connection.known(chosen.take, 'a change of the shared state')
 
         def receive(message: SharedEventMessage) -> None:
@@ -241,3 +249,8 @@ def _measure_change(request: SharedChange.Request) -> Iterator[Measure]:
         yield 'the element', len(request.value), SizeLimit(kinds.ITEM_BYTES_MAX)
     yield measure_text('the key', request.key, kinds.KEY_CHARACTERS_MAX)
     yield measure_request_id(request)
+
+
+def _measure_read(request: SharedRead.Request) -> Iterator[Measure]:
+    yield measure_text('the key', request.key, kinds.KEY_CHARACTERS_MAX)
+    yield measure_text('the prefix', request.prefix, kinds.KEY_CHARACTERS_MAX)

@@ -28,7 +28,7 @@ from swarm_consensus.features.stations.node.calls import StationCalls
 # How long a service outlives its last client, since commands come in quick succession.
 LINGER_S = 10.0
 REFUSED_GOALS_MAX = 1000
-# Open calls for one request, which a client repeats every second while it waits.
+# Open calls for one request, which a client repeats every second. Further retries join them.
 ATTEMPTS_MAX = 3
 
 
@@ -64,8 +64,8 @@ class MirroredService:
         self._type = endpoint.load_type()
         self._service: Service | None = None
         self._called_at: float | None = None
-        # The open calls of each request id, oldest first.
-        self._attempts: dict[str, list[int]] = {}
+        # The open calls of each request id, oldest first; each with the requests that wait for it.
+        self._attempts: dict[str, list[list[Any]]] = {}
         # By goal id: the call for the result, and the requests that wait for it.
         self._results: dict[bytes, tuple[int, list[Any]]] = {}
 
@@ -112,15 +112,15 @@ class MirroredService:
             return
         request_id = getattr(request, 'request_id', '')
         key = self._endpoint.number, request_id or (context.robot,)
+        calls = self._attempts.setdefault(request_id, []) if request_id else []
+        if len(calls) >= ATTEMPTS_MAX:
+            # A retry without a response would leave the client in doubt.
+            calls[-1].append(header)
+            return
+        headers = [header]
+        calls.append(headers)
         context.attempts.begin(key)
-        call = self._open(request, partial(self._on_end, self._service, key, request, header))
-        if request_id:
-            calls = self._attempts.setdefault(request_id, [])
-            calls.append(call)
-            if len(calls) > ATTEMPTS_MAX:
-                # The first call stays, or a link that is slower than the repetitions would starve.
-                context.calls.cancel(calls.pop(1))
-                context.attempts.interrupted(key)
+        self._open(request, partial(self._on_end, self._service, key, request, headers))
 
     def _open(self, request: Any, ended: Callable[[Any, CallEnded], None]) -> int:
         """Open a call; `ended` gets its response, or None, and its end."""
@@ -149,30 +149,31 @@ class MirroredService:
         service: Service,
         key: Hashable,
         request: Any,
-        header: Any,
+        headers: list[Any],
         response: Any,
         end: CallEnded,
     ) -> None:
         if request_id := getattr(request, 'request_id', ''):
-            self._attempts[request_id].remove(end.call)
+            self._attempts[request_id].remove(headers)
             if not self._attempts[request_id]:
                 del self._attempts[request_id]
         attempts = self._context.attempts
         if response is not None:
             attempts.answered(key)
-            self._respond(service, response, header)
+            self._respond(service, response, *headers)
         elif end.status is CallStatus.REFUSED:
             attempts.not_executed(
-                key, lambda: self._respond(service, self._refusal(request, end.reason), header)
+                key, lambda: self._respond(service, self._refusal(request, end.reason), *headers)
             )
         elif end.status is CallStatus.UNAVAILABLE:
             attempts.not_executed(key)
         else:
             attempts.interrupted(key)
 
-    def _respond(self, service: Service | None, response: Any, header: Any) -> None:
+    def _respond(self, service: Service | None, response: Any, *headers: Any) -> None:
         if service is not None and service is self._service:
-            Service.send_response(service, response, header)
+            for header in headers:
+                Service.send_response(service, response, header)
 
     def _refusal(self, request: Any, reason: str) -> Any:
         response = self._type.Response()
@@ -204,5 +205,5 @@ class MirroredService:
     def _on_result(self, goal: bytes, response: Any, _end: CallEnded) -> None:
         _, headers = self._results.pop(goal)
         # Even a refusal says nothing about a goal that the robot has accepted.
-        for header in headers if response is not None else ():
-            self._respond(self._service, response, header)
+        if response is not None:
+            self._respond(self._service, response, *headers)

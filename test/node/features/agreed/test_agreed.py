@@ -122,7 +122,7 @@ def test_too_few_robots_say_so_and_decide_when_the_others_return(processes, tmp_
         robots.kill(robots.names[2:])
         probe.wait_for(lambda: len(probe.statuses['robot_1'].alive) == 2)
         answer = probe.proposed(probe.propose('robot_1', 'goal', 'home', timeout=1.0))
-        assert answer.status == Decision.STATUS_NO_QUORUM
+        assert answer.status == Decision.STATUS_UNKNOWN
         assert '3 must be' in answer.reason
         # The proposal stays pending, and is decided once enough robots are back.
         robots.start('robot_3')

@@ -9,6 +9,7 @@ import pytest
 from rclpy.task import Future
 
 from swarm_consensus.core.client import calls as client_calls
+from swarm_consensus.core.client.attempts import Retry
 from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import Robots
@@ -72,7 +73,8 @@ def service_call(service, message, *, timeout, attempt_timeout=float, **_) -> Se
         value=None,
         result=str,
         otherwise=str,
-        anywhere=True,
+        retry=Retry.READ,
+        may_move=None,
         timeout=timeout,
         attempt_timeout=attempt_timeout,
         discovery_timeout=1.0,

@@ -164,12 +164,12 @@ def cut_off(swarm: AgreedSwarm) -> None:
     swarm.run(2.5)
 
 
-def test_without_a_quorum_a_proposal_says_so_and_is_decided_when_robots_return() -> None:
+def test_sent_ballot_without_a_quorum_is_unknown_and_decided_when_robots_return() -> None:
     swarm = AgreedSwarm(4)
     cut_off(swarm)
     key = swarm.propose('r1', 'charger', 'goal', request_id='once')
     swarm.run(2.5)
-    assert ended(swarm, key).status is Status.NO_QUORUM
+    assert ended(swarm, key).status is Status.UNKNOWN
     assert ended(swarm, key).reason.startswith('2 of 4 robots are heard, 3 must be')
     assert ended(swarm, key).reason.endswith('it may yet be decided')
     swarm.world.start('r3')
@@ -188,7 +188,7 @@ def test_what_has_begun_without_a_quorum_goes_on_quietly_and_ends_when_robots_re
     key = swarm.propose('r1', 'charger', 'goal', request_id='once', timeout=3)
     swarm.run(4)
     end = ended(swarm, key)
-    assert end.status is Status.NO_QUORUM
+    assert end.status is Status.UNKNOWN
     assert end.reason.startswith('2 of 4 robots are heard, 3 must be')
     assert end.reason.endswith('it may yet be decided')
     swarm.count.take()
@@ -214,7 +214,7 @@ def test_a_proposal_in_a_partition_is_decided_on_the_larger_side_only() -> None:
     here = swarm.propose('r4', 'exit', 'goal', timeout=1)
     swarm.run(1.5)
     assert ended(swarm, there).status is Status.DECIDED
-    assert ended(swarm, here).status is Status.NO_QUORUM
+    assert ended(swarm, here).status is Status.UNKNOWN
     assert swarm.in_force('r4') == (0, '')
     swarm.world.network.heal()
     swarm.run(1)

@@ -1,0 +1,229 @@
+"""Every changing method of the client takes effect once, although the client resends it."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+import inspect
+import multiprocessing
+
+import numpy as np
+import pytest
+from swarm_testing.client_paths import SERVICES, only_path
+from swarm_testing.mission_robots import PARAMETERS, MissionRobots, begun, ended
+from swarm_testing.onnx_models import linear_model
+from swarm_testing.patience import WAIT_S
+from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.swarm_processes import IN_CONTACT
+
+from swarm_consensus.client import ClientClosedError, Status, SwarmClient
+from swarm_consensus.client.reference import GROUPS
+from swarm_consensus.core.client.calls import RESEND_S
+from swarm_consensus.core.client.service_calls import ServiceCall
+
+WAIT = {'timeout': WAIT_S}
+WEIGHTS = {'weights': np.full((4, 2), 2.0, np.float32)}
+READS = {
+    *('decide', 'read', 'read_log', 'status', 'get', 'range', 'list', 'data', 'motion', 'recall'),
+    *('decisions', 'statuses', 'key_events', 'changes', 'leader', 'leaders', 'read_model'),
+    *('mission', 'missions', 'mission_changes', 'query_mission', 'wait_mission', 'member_changes'),
+    *('of', 'shared'),
+}
+# These only call other methods of the client.
+COMPOSED = {'swarm.lock', 'swarm.election', 'swarm.log.consume', 'shared.consume', 'shared.append'}
+# These need a worker or an operator's key; their repetitions are tested with their features.
+ELSEWHERE = {'swarm.tasks.serve', 'swarm.keys.commit'}
+
+
+def changes(swarm, leases=(0, 0), steps=''):
+    """Return a call of each changing method. A second application would be refused or counted."""
+    shared, tasks = swarm and swarm.shared, swarm and swarm.tasks
+    return {
+        'swarm.propose': lambda: swarm.propose('door', 'open', **WAIT),
+        'swarm.put': lambda: swarm.put('put', 'x', **WAIT),
+        'swarm.delete': lambda: swarm.delete('old', expected_version=1, **WAIT),
+        'swarm.transaction': lambda: swarm.transaction(put={'transaction': 'x'}, **WAIT),
+        'swarm.grant': lambda: swarm.grant(600.0, lease=77, **WAIT),
+        'swarm.keep_alive': lambda: swarm.keep_alive(leases[0], **WAIT),
+        'swarm.revoke': lambda: swarm.revoke(leases[1], **WAIT),
+        'swarm.shared.put': lambda: shared.put('put', 'x', **WAIT),
+        'swarm.shared.assign': lambda: shared.assign('assign', 'x', **WAIT),
+        'swarm.shared.add': lambda: shared.add('add', 'x', **WAIT),
+        'swarm.shared.discard': lambda: shared.discard('discard', 'x', **WAIT),
+        'swarm.shared.grow': lambda: shared.grow('grow', 'x', **WAIT),
+        'swarm.shared.increment': lambda: shared.increment('count', 1, **WAIT),
+        'swarm.shared.remove': lambda: shared.remove('remove', **WAIT),
+        'swarm.tasks.add': lambda: tasks.add('new', 1.0, 2.0, **WAIT),
+        'swarm.tasks.cancel': lambda: tasks.cancel('old', **WAIT),
+        'swarm.log.append': lambda: swarm.log.append('notes', 'x', **WAIT),
+        'swarm.memory.remember': lambda: swarm.memory.remember('oil', kind='spill', **WAIT),
+        'swarm.begin_mission': lambda: swarm.begin_mission('new', 'code', **WAIT),
+        'swarm.signal_mission': lambda: swarm.signal_mission('signalled', 'go', **WAIT),
+        'swarm.cancel_mission': lambda: swarm.cancel_mission('cancelled', **WAIT),
+        'swarm.forget_mission': lambda: swarm.forget_mission('forgotten', **WAIT),
+        'swarm.run_mission': lambda: swarm.run_mission(
+            'run', 'ten_steps', {'folder': steps, 'takes': 0.0}, begin_timeout=WAIT_S
+        ),
+        'swarm.transfer_leadership': lambda: swarm.transfer_leadership('robot_1', **WAIT),
+        'swarm.change_membership': lambda: swarm.change_membership(['robot_1'], **WAIT),
+        'swarm.contribute': lambda: swarm.contribute('trained', WEIGHTS, **WAIT),
+        'swarm.merge': lambda: swarm.merge('merged', **WAIT),
+        # A stop would hold up the mission, so these two have pauses of their own.
+        'swarm.fleet.stop': lambda: swarm.fleet.stop(timeout=3 * RESEND_S),
+        'swarm.fleet.release': lambda: swarm.fleet.release(**WAIT),
+    }
+
+
+def test_every_method_of_the_client_is_a_read_or_is_tested_with_retries():
+    changing = {
+        f'{owner}.{name}'
+        for _, owner, group in GROUPS
+        for name, method in vars(group).items()
+        if inspect.isfunction(method) and not name.startswith(('_', 'on_')) and name not in READS
+    }
+    assert changing - COMPOSED - ELSEWHERE == set(changes(None))
+
+
+async def prepare(swarm):
+    """Create what the changes need, and the client's endpoints; return two leases."""
+    for mission in ('signalled', 'cancelled'):
+        await begun(swarm, mission, 'code')
+    await begun(swarm, 'forgotten', 'decide', {'missing': 1})
+    await swarm.cancel_mission('forgotten', **WAIT)
+    await ended(swarm, 'forgotten')
+    for step in (
+        swarm.put('old', 'x', **WAIT),
+        swarm.transaction(put={'other': 'x'}, **WAIT),
+        swarm.shared.add('discard', 'x', **WAIT),
+        swarm.shared.put('remove', 'x', **WAIT),
+        swarm.tasks.add('old', 1.0, 2.0, **WAIT),
+        swarm.log.append('notes', 'first', **WAIT),
+        swarm.memory.remember('awake', **WAIT),
+        swarm.fleet.release(**WAIT),
+    ):
+        (await step).raise_for_status()
+    await swarm.fleet.motion(timeout=0.1)
+    await swarm.tasks.cancel('missing', **WAIT)
+    await swarm.transfer_leadership('robot_1', **WAIT)
+    await swarm.change_membership(['robot_1'], **WAIT)
+    await swarm.merge('merged', **WAIT)
+    assert (await swarm.contribute('merged', WEIGHTS, **WAIT)).accepted
+    return [(await swarm.grant(600.0, **WAIT)).lease for _ in range(2)]
+
+
+async def during_pause(robot, calls):
+    robot.suspend()
+    try:
+        running = [asyncio.ensure_future(call()) for call in calls.values()]
+        await asyncio.sleep(2.3 * RESEND_S)
+    finally:
+        robot.resume()
+    return dict(zip(calls, await asyncio.gather(*running), strict=True))
+
+
+async def change_all(robot, steps, sent):
+    async with SwarmClient.connect('robot_1', timeout=WAIT_S) as swarm:
+        calls = changes(swarm, await prepare(swarm), steps)
+        stop, release = ({x: calls.pop(x)} for x in ('swarm.fleet.stop', 'swarm.fleet.release'))
+        sent.clear()
+        results = await during_pause(robot, calls)
+        await during_pause(robot, stop)
+        assert len((await swarm.fleet.motion(timeout=0.1)).stops) == 1
+        results |= await during_pause(robot, release)
+
+        assert sent.pop('contribute_model') == 1
+        assert sent['remember'] > 1 and sent['merge_model'] > 1 and sent['append_records'] > 1
+        assert results.pop('swarm.contribute').accepted
+        results['swarm.merge'] = results['swarm.merge'].decision
+        assert {name: x.reason for name, x in results.items() if x.status != Status.DECIDED} == {}
+        for subject in ('door', 'model/merged'):
+            assert (await swarm.read(subject, **WAIT)).decisions[0].revision == 1
+        for key in ('put', 'transaction'):
+            assert (await swarm.get(key, **WAIT)).item.version == 1
+        assert (await swarm.shared.get('count', **WAIT)).count == 1
+        assert len((await swarm.log.read('notes', **WAIT)).records) == 2
+        assert len((await swarm.memory.recall(kinds=['spill'], **WAIT)).memories) == 1
+        history = (await swarm.mission('signalled', **WAIT)).history
+        assert sum('signal' in each.kind.lower() for each in history) == 1
+
+
+def test_each_change_is_applied_once_by_a_robot_that_pauses(processes, tmp_path, monkeypatch):
+    model = str(linear_model(tmp_path / 'model.onnx', [1, 4], np.ones((4, 2), np.float32)))
+    parameters = {
+        **PARAMETERS,
+        'mission_lease': 60.0,
+        'streams': ['notes'],
+        'memory': True,
+        'models': ['trained', 'merged'],
+        'model_files': [model, model],
+    }
+    robot = MissionRobots(processes, 1, parameters).start('robot_1')
+    robot.wait_for_output(IN_CONTACT)
+    sent, send = Counter(), ServiceCall._send_to_service
+
+    def counted(call, *arguments):
+        sent[call._routes.clients[0].srv_name.rpartition('/')[2]] += 1
+        return send(call, *arguments)
+
+    monkeypatch.setattr(ServiceCall, '_send_to_service', counted)
+    # The local channel loses nothing, so the client resends only at the services.
+    with only_path(SERVICES):
+        asyncio.run(change_all(robot, str(tmp_path), sent))
+
+
+async def propose_past_a_paused_robot(robots):
+    async with SwarmClient.connect(robots.names, timeout=WAIT_S) as swarm:
+        while not (await swarm.put('ready', 'yes', **WAIT)).done:
+            await asyncio.sleep(0.1)
+        connection = swarm._bridge._thread.client._connection
+        while not all(each.service_is_ready() for each in connection.clients(None, 'propose')):
+            await asyncio.sleep(0.1)
+        paused = robots[connection.namespace.strip('/')]
+        paused.suspend()
+        try:
+            agreed = asyncio.ensure_future(swarm.propose('goal', 'home', **WAIT))
+            committed = await swarm.propose('door', 'open', **WAIT)
+            await asyncio.sleep(2 * RESEND_S)
+            assert committed.status is Status.DECIDED and not agreed.done()
+        finally:
+            paused.resume()
+        assert (await agreed).status is Status.DECIDED
+
+
+def test_proposal_fails_over_only_if_its_subject_is_committed(processes):
+    parameters = {'subjects': ['animal', 'goal'], 'subject.goal.level': 'agreed'}
+    robots = RobotProcesses(processes, 3, {**parameters, 'subject.goal.support': 1}, steady=False)
+    robots.start_all()
+    asyncio.run(propose_past_a_paused_robot(robots))
+
+
+def use_in_child(swarm):
+    async def use():
+        with pytest.raises(ClientClosedError, match='parent process'):
+            await swarm.put('child', 'x')
+        with pytest.raises(ClientClosedError, match='parent process'):
+            await anext(swarm.statuses())
+        assert not swarm.is_open
+        await swarm.close()
+
+    client = swarm._bridge._thread.client
+    with pytest.raises(ClientClosedError, match='parent process'):
+        client.put('child', 'x')
+    client.close()
+    asyncio.run(use())
+
+
+@pytest.mark.filterwarnings('ignore:.*fork.*:DeprecationWarning')
+def test_client_that_a_forked_child_inherits_raises_and_stays_usable_in_the_parent(processes):
+    async def main():
+        async with SwarmClient.connect('robot_1', timeout=WAIT_S) as swarm:
+            (await swarm.put('parent', 'x', **WAIT)).raise_for_status()
+            child = multiprocessing.get_context('fork').Process(target=use_in_child, args=(swarm,))
+            child.start()
+            await asyncio.to_thread(child.join, WAIT_S)
+            child.kill()
+            assert child.exitcode == 0
+            assert (await swarm.put('parent', 'y', **WAIT)).version == 2
+
+    RobotProcesses(processes, 1).start('robot_1').wait_for_output(IN_CONTACT)
+    asyncio.run(main())

@@ -1,0 +1,167 @@
+"""Tests of which response ends a call that was sent more than once."""
+
+from __future__ import annotations
+
+from types import SimpleNamespace
+
+import pytest
+from rclpy.task import Future
+
+from swarm_consensus.core.base.reasons import EXPIRED, MAY_BE_DECIDED
+from swarm_consensus.core.client import calls, service_calls
+from swarm_consensus.core.client.attempts import Attempts, Retry
+from swarm_consensus.core.client.channels import Channels
+from swarm_consensus.core.client.errors import RobotNotFoundError
+from swarm_consensus.core.client.failover import Robots
+from swarm_consensus.core.client.limits import measure_text
+from swarm_consensus.core.client.service_calls import ServiceCall, ServiceRoutes
+from swarm_consensus.core.decisions.ledger import Ledger
+from swarm_consensus.core.decisions.types import Command, Level, Status, no_answer
+from swarm_consensus.features.keyvalue.client.values import KeyChange
+from swarm_consensus.features.keyvalue.protocol.operations import ResultStatus
+from swarm_consensus.srv import KeyValue
+
+DONE = KeyChange(Status.DECIDED, '', ResultStatus.DONE, 7)
+DISK_FULL = KeyChange(Status.REFUSED, 'the disk is full')
+NO_QUORUM = KeyChange(Status.NO_QUORUM, 'no leader')
+CONFLICT = KeyChange(Status.REFUSED, 'the version differs', ResultStatus.CONFLICT, 7)
+FORGOTTEN = KeyChange(Status.REFUSED, 'expired', ResultStatus.SESSION_EXPIRED, 7)
+
+
+def unknown(why):
+    return KeyChange(Status.UNKNOWN, why)
+
+
+def sent(count):
+    attempts = Attempts(unknown)
+    for _ in range(count):
+        attempts.sent()
+    return attempts
+
+
+@pytest.mark.parametrize(
+    'rejection',
+    [
+        *(DISK_FULL, NO_QUORUM, FORGOTTEN),
+        no_answer('door', Level.COMMITTED, Status.REFUSED, EXPIRED),
+        no_answer('door', Level.AGREED, Status.UNDECIDED, 'too little support'),
+        no_answer('door', Level.AGREED, Status.REFUSED, "'door' stands at revision 1"),
+    ],
+)
+def test_rejection_ends_a_call_only_when_all_attempts_are_rejected(rejection):
+    assert sent(1).answered(rejection) is rejection
+    attempts = sent(2)
+    assert attempts.answered(rejection) is None
+    result = attempts.timed_out('no answer')
+    assert result.status is Status.UNKNOWN and rejection.reason in result.reason
+    assert attempts.answered(rejection) is rejection
+
+
+def test_outcome_in_the_log_ends_a_call_at_once():
+    command = Command('id', 'r1', 'door', 3, Status.DECIDED, 'open', b'', 1.0, (), 0)
+    other_revision, _ = Ledger().apply(1, 1, command)
+    for outcome in (DONE, CONFLICT, other_revision):
+        attempts = sent(3)
+        assert attempts.answered(DISK_FULL) is None
+        assert attempts.answered(outcome) is outcome
+        assert not attempts.in_doubt
+
+
+def test_rejection_after_a_lost_attempt_is_unknown_unless_the_request_is_invalid():
+    for invalid, status in ((False, Status.UNKNOWN), (True, Status.REFUSED)):
+        attempts = sent(2)
+        attempts.lost()
+        assert attempts.answered(DISK_FULL, lambda x=invalid: x).status is status
+
+
+def test_no_quorum_of_an_older_robot_for_a_sent_ballot_is_unknown():
+    old = no_answer('door', Level.AGREED, Status.NO_QUORUM, f'2 are heard; {MAY_BE_DECIDED}')
+    assert sent(1).answered(old) == unknown('2 are heard')
+
+
+class Service:
+    """Service client whose responses the test sets."""
+
+    def __init__(self):
+        self.asked = []
+
+    def service_is_ready(self):
+        return True
+
+    def call_async(self, _request):
+        self.asked.append(Future())
+        return self.asked[-1]
+
+    def remove_pending_request(self, _pending):
+        pass
+
+
+class Client:
+    """Two robots, and a clock that the test advances."""
+
+    def __init__(self, monkeypatch):
+        self.now_s = 100.0
+        for module in (calls, service_calls):
+            monkeypatch.setattr(module, 'time', SimpleNamespace(monotonic=lambda: self.now_s))
+        self.one, self.two = services = Service(), Service()
+        channels = Channels(None, 2, SimpleNamespace(subscribe_at=print), None)
+        self._routes = ServiceRoutes(None, services, ['', ''], channels, Robots('12'), str)
+
+    def put(self, retry=Retry.ANY_ROBOT, key='gate'):
+        self.call = ServiceCall(
+            *(self._routes, KeyValue.Request(key=key, request_id='id'), lambda x: x, None, None),
+            *(unknown, retry, None, 4.0, float, 1.0, RobotNotFoundError),
+        )
+        self.call.prepare(KeyValue, lambda request: [measure_text('key', request.key, 10**9)])
+        self.call.advance(self.now_s)
+        return self.call.future
+
+    def wait(self, seconds):
+        for _ in range(seconds):
+            self.now_s += 1.0
+            self.call.advance(self.now_s)
+
+
+@pytest.fixture
+def client(monkeypatch):
+    return Client(monkeypatch)
+
+
+def test_call_waits_for_the_paused_robot_when_the_next_one_refuses(client):
+    answer = client.put()
+    client.wait(1)
+    client.two.asked[0].set_result(DISK_FULL)
+    assert not answer.done()
+    client.one.asked[0].set_result(DONE)
+    assert answer.result() is DONE
+
+
+def test_program_that_repeats_an_unknown_call_gets_no_rejection(client):
+    first = client.put()
+    client.wait(6)
+    assert first.result().status is Status.UNKNOWN
+    for response, status in (
+        (NO_QUORUM, Status.UNKNOWN),
+        (CONFLICT, Status.REFUSED),
+        (FORGOTTEN, Status.REFUSED),
+    ):
+        again = client.put()
+        client.one.asked[-1].set_result(response)
+        assert again.result().status is status
+
+
+@pytest.mark.parametrize(
+    ('retry', 'key', 'expected'),
+    [
+        (Retry.ANY_ROBOT, 'gate', (3, 2)),
+        (Retry.SAME_ROBOT, 'gate', (5, 0)),
+        (Retry.NEVER, 'gate', (1, 0)),
+        (Retry.ANY_ROBOT, 'x' * 10**6, (1, 1)),
+        (Retry.SAME_ROBOT, 'x' * 200_000, (2, 0)),
+    ],
+    ids=['any', 'same', 'never', 'large', 'medium'],
+)
+def test_retries_follow_the_policy_and_the_size(client, retry, key, expected):
+    client.put(retry, key)
+    client.wait(4)
+    assert (len(client.one.asked), len(client.two.asked)) == expected
