@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+import os
+import sys
 import time
 
 import pytest
 from swarm_testing.log_checks import check_logs
 from swarm_testing.patience import WAIT_S
 from swarm_testing.proposal_load import ProposalLoad
-from swarm_testing.released import FIRST_RELEASE, SECOND_RELEASE, sources_of
+from swarm_testing.released import FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
@@ -17,8 +19,41 @@ from swarm_consensus.cli.main import main
 from swarm_consensus.client import SwarmClient
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 
+# A program of any release since the third. Its arguments are a robot and the number of its run.
+CLIENT = """
+import asyncio, sys
+from swarm_consensus.client import Status, SwarmClient
 
-@pytest.mark.parametrize(('release', 'old_format'), [(FIRST_RELEASE, 1), (SECOND_RELEASE, 12)])
+async def main(robot, run, wait):
+    async with SwarmClient.connect(robot, timeout=wait) as swarm, asyncio.timeout(wait):
+        while not swarm._bridge._running().client._connection.channels.robots[0].services:
+            await swarm.get('runs', linearizable=False)
+            await asyncio.sleep(0.02)
+        # Each run repeats the named requests of the earlier runs, which must count once.
+        for number in range(1, run + 1):
+            put = await swarm.put('runs', str(number), request_id=f'run{number}', timeout=wait)
+            assert put.done, put
+            appended = await swarm.log.append('runs', b'x', producer='p', number=number)
+            assert appended.status is Status.DECIDED, appended
+        item = (await swarm.get('runs', timeout=wait)).item
+        assert (item.value, item.version) == (str(run).encode(), run), item
+        page = await swarm.log.read('runs', offset=0)
+        assert len(page.records) == run, page
+        proposed = await swarm.propose('animal', choice='cat', timeout=wait)
+        assert proposed.status is Status.DECIDED, proposed
+        async for decision in swarm.decisions('animal'):
+            if decision.revision == run:
+                break
+        remembered = await swarm.memory.remember(f'run {run}', timeout=wait)
+        assert remembered.status is Status.DECIDED, remembered
+
+asyncio.run(main(sys.argv[1], int(sys.argv[2]), float(sys.argv[3])))
+"""
+
+
+@pytest.mark.parametrize(
+    ('release', 'old_format'), [(FIRST_RELEASE, 1), (SECOND_RELEASE, 12), (THIRD_RELEASE, 17)]
+)
 def test_robots_are_updated_one_by_one_and_go_back(
     processes, repository, tmp_path, figure, release, old_format
 ):
@@ -97,3 +132,25 @@ def test_a_robot_of_format_12_is_stopped_replayed_and_updated(processes, reposit
     assert main(['replay', str(recording)]) == 0
     swarm.start('robot_2')
     swarm['robot_2'].wait_for_output(f'all robots support format {NEWEST_FORMAT}')
+
+
+def test_clients_robots_and_data_of_the_third_release_mix_with_this_one(
+    processes, repository, tmp_path
+):
+    old = sources_of(THIRD_RELEASE, repository, tmp_path / 'old')
+    swarm = RobotProcesses(processes, 2, {'name_probe': 0.0, 'streams': ['runs'], 'memory': True})
+    swarm.start('robot_1')
+    swarm.start('robot_2', environment=old)
+
+    def run_client(run: int, release: dict[str, str]) -> None:
+        command = [sys.executable, '-c', CLIENT, 'robot_2', str(run), str(WAIT_S)]
+        environment = {**(processes.environment or os.environ), **release}
+        assert processes.start(command, f'client_{run}', environment).wait() == 0
+
+    for robot in swarm.names:
+        swarm[robot].wait_for_output('format 17: it is used from now on')
+    run_client(1, {})
+    # A kill leaves the journals unmerged, so the new release has to read them.
+    swarm.kill(['robot_2'])
+    swarm.start('robot_2')
+    run_client(2, old)

@@ -13,6 +13,8 @@ import pytest
 FIRST_RELEASE = '6c2e354'
 # The second release, which uses format 12.
 SECOND_RELEASE = '84d5733'
+# The third release, which uses format 17. It brought the local channel, stations and journals.
+THIRD_RELEASE = 'fb9f45a'
 
 
 def sources_of(release: str, repository: Path, folder: Path) -> dict[str, str]:
