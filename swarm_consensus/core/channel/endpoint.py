@@ -8,12 +8,12 @@ from typing import Any, get_args
 
 from swarm_consensus.core.base.calls import ITEM_BYTES_MAX, endpoint_number
 from swarm_consensus.core.base.size_limits import VALUE
-from swarm_consensus.core.channel.wire import REQUEST_BYTES_MAX
+from swarm_consensus.core.channel.wire import LARGE_REQUEST_BYTES_MAX, REQUEST_BYTES_MAX
 from swarm_consensus.core.graph.core_services import CORE_SERVICES
 from swarm_consensus.core.graph.name import ChannelValues, Name
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.transport.codec import Codec
-from swarm_consensus.core.transport.errors import EncodeError
+from swarm_consensus.core.transport.errors import EncodeError, MalformedError
 from swarm_consensus.core.transport.schema import Limits
 
 # The robot publishes the texts of requests on topics, and ROS would truncate them at a NUL.
@@ -34,6 +34,7 @@ class ChannelEndpoint:
         self.number = endpoint_number(name.key)
         self.idempotent = values.idempotent
         self.urgent = name.stations is not None and name.stations.urgent
+        self._bytes_max = LARGE_REQUEST_BYTES_MAX if values.large else REQUEST_BYTES_MAX
         self._values = values
         self._module = package + values.module
 
@@ -56,18 +57,20 @@ class ChannelEndpoint:
         :raises ValueError: the request is invalid.
         """
         payload = self.requests.encode(request)
-        if len(payload) > REQUEST_BYTES_MAX:
+        if len(payload) > self._bytes_max:
             raise EncodeError(f'the request has {len(payload)} bytes')
         request.validate()
         return payload
 
-    def decode_request(self, payload: bytes) -> Any:
+    def decode_request(self, payload: bytes | memoryview) -> Any:
         """
         Return the request in a payload.
 
         :raises MalformedError: the payload is malformed.
         :raises ValueError: the request is invalid.
         """
+        if len(payload) > self._bytes_max:
+            raise MalformedError(f'the request has {len(payload)} bytes')
         request = self.requests.decode(payload)
         request.validate()
         return request

@@ -18,6 +18,7 @@ import threading
 from swarm_consensus.core.base.calls import HELD_BYTES_MAX
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.channel.wire import (
+    LARGE_REQUEST_BYTES_MAX,
     PACKET_BYTES_MAX,
     REQUEST_BYTES_MAX,
     SECRET_BYTES,
@@ -41,7 +42,7 @@ class _Client:
 
     def __init__(self, connection: socket.socket, offer: ChannelOffer) -> None:
         self.socket = connection
-        self.reader = UnitReader(offer.client_secret, OPENING.size + REQUEST_BYTES_MAX)
+        self.reader = UnitReader(offer.client_secret, OPENING.size + offer.request_bytes_max)
         self.writer = UnitWriter(connection, offer.robot_secret)
         self.unsent_bytes = 0
         self.open_calls = 0
@@ -73,7 +74,7 @@ class ChannelServer:
     def __init__(
         self,
         services: Mapping[str, str],
-        handle: Callable[[IncomingCall, int, bytes], None],
+        handle: Callable[[IncomingCall, int, memoryview], None],
         warn: Callable[[str], object],
         failed: Callable[[Exception], object],
     ) -> None:
@@ -82,6 +83,7 @@ class ChannelServer:
             os.urandom(SECRET_BYTES),
             os.urandom(SECRET_BYTES),
             dict(services),
+            LARGE_REQUEST_BYTES_MAX,
         )
         self._handle, self._warn, self._failed = handle, warn, failed
         self._listener = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
@@ -236,9 +238,18 @@ class ChannelServer:
             return
         with self._lock:
             client.open_calls += len(units)
-            client.open_bytes += sum([len(opening) for _, _, opening in units])
+            client.open_bytes += sum([_counted_bytes(opening) for _, _, opening in units])
             self._write(client)
         for number, _, opening in units:
             endpoint, _ = OPENING.unpack_from(opening)
-            call = IncomingCall(client, number, len(opening))
-            self._handle(call, endpoint, opening[OPENING.size :])
+            call = IncomingCall(client, number, _counted_bytes(opening))
+            self._handle(call, endpoint, memoryview(opening)[OPENING.size :])
+
+
+def _counted_bytes(opening: bytes) -> int:
+    """
+    Return how much a call counts towards `PAUSE_BYTES`.
+
+    One large request must not hold up the client's other calls, such as lease renewals; two do.
+    """
+    return len(opening) if len(opening) <= OPENING.size + REQUEST_BYTES_MAX else PAUSE_BYTES // 2

@@ -19,6 +19,8 @@ from swarm_consensus.core.transport.errors import MalformedError
 OFFER_TOPIC = 'local_channel'
 SECRET_BYTES = 16
 REQUEST_BYTES_MAX = 4 << 20
+# For the services whose `ChannelValues` allow large requests.
+LARGE_REQUEST_BYTES_MAX = 80 << 20
 PACKET_BYTES_MAX = 32 << 10
 
 _Secret = Annotated[bytes, msgspec.Meta(min_length=SECRET_BYTES, max_length=SECRET_BYTES)]
@@ -33,12 +35,15 @@ class ChannelOffer(msgspec.Struct, frozen=True):
     :param client_secret: proves that the client could read the offer.
     :param robot_secret: proves that the socket is still that of the robot.
     :param services: the full ROS name of each service that the channel carries.
+    :param request_bytes_max: the robot closes the connection on a larger request. An offer without
+        this field is from a release that takes no large requests.
     """
 
     address: Annotated[str, msgspec.Meta(pattern=r'\Aswarm_consensus/[0-9a-f]{32}\Z')]
     client_secret: _Secret
     robot_secret: _Secret
     services: dict[str, str]
+    request_bytes_max: int = REQUEST_BYTES_MAX
 
     def to_text(self) -> str:
         """Return the offer as JSON."""

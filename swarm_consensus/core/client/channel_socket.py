@@ -6,12 +6,21 @@ import asyncio
 from collections.abc import Callable
 import socket
 
-from swarm_consensus.core.base.calls import HELD_BYTES_MAX, ITEM_BYTES_MAX
-from swarm_consensus.core.channel.wire import PACKET_BYTES_MAX, ChannelOffer, UnitReader, UnitWriter
-from swarm_consensus.core.transport.chunks import OPENING, UnitKind
+from swarm_consensus.core.base.calls import HELD_BYTES_MAX, ITEM_BYTES_MAX, CallStatus
+from swarm_consensus.core.channel.wire import (
+    LARGE_REQUEST_BYTES_MAX,
+    PACKET_BYTES_MAX,
+    REQUEST_BYTES_MAX,
+    ChannelOffer,
+    UnitReader,
+    UnitWriter,
+)
+from swarm_consensus.core.transport.chunks import OPENING, UnitKind, end_unit
 
 # Calls in one write at most, so that the robot starts on a burst while the rest is encoded.
 _CALLS_TOGETHER = 64
+# Bound of the unsent bytes while they include a large request.
+_LARGE_HELD_BYTES_MAX = 4 * LARGE_REQUEST_BYTES_MAX
 
 
 class ChannelSocket:
@@ -36,6 +45,8 @@ class ChannelSocket:
         self._ready = ready
         self._queued = 0
         self._awaits_room = False
+        # Ends of calls that were not sent; `receive` returns them like those of the robot.
+        self._ends: list[tuple[int, UnitKind, bytes]] = []
         self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self._writer = UnitWriter(self._socket, offer.client_secret)
         try:
@@ -54,16 +65,28 @@ class ChannelSocket:
 
         :param gather: wait for the other calls of this iteration of the loop; only in its thread.
         """
+        if len(payload) > self.offer.request_bytes_max:
+            reason = f'the robot takes at most {self.offer.request_bytes_max} bytes'
+            self._ends.append((number, UnitKind.END, end_unit(CallStatus.REFUSED, reason)))
+            self._in_loop(self._ready)
+            return
         self._writer.units.put(number, UnitKind.OPEN, OPENING.pack(endpoint, 0) + payload)
         self._queued += 1
         self.unanswered += 1
-        if self._writer.units.bytes > HELD_BYTES_MAX:
+        if self._is_overfull():
             # The robot has stopped reading. Disconnect, so the calls fall back to its services.
             self._give_up()
         elif not gather or self._queued >= _CALLS_TOGETHER:
             self.flush()
         elif self._queued == 1:
             self._loop.call_soon(self._ready)
+
+    def _is_overfull(self) -> bool:
+        units = self._writer.units
+        if units.bytes <= HELD_BYTES_MAX:
+            return False
+        has_large = any(size > REQUEST_BYTES_MAX for size in units.backlog.values())
+        return not has_large or units.bytes > _LARGE_HELD_BYTES_MAX
 
     def flush(self) -> None:
         """Write as much as the socket takes."""
@@ -92,6 +115,9 @@ class ChannelSocket:
         :raises OSError: the connection has ended.
         :raises MalformedError: the packet is invalid.
         """
+        if self._ends:
+            ends, self._ends = self._ends, []
+            return ends
         try:
             packet = self._socket.recv(PACKET_BYTES_MAX)
         except BlockingIOError:

@@ -36,12 +36,14 @@ class ChannelValues:
         reject every request that the client or the service would refuse.
     :param module: the module that has both classes, relative to the feature.
     :param idempotent: whether a duplicate request has no effect and gets the same response.
+    :param large: whether a request may have up to 80 MiB instead of 4 MiB.
     """
 
     request: str
     response: str
     module: str = 'messages'
     idempotent: bool = False
+    large: bool = False
 
 
 @dataclass(frozen=True)

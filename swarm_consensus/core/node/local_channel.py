@@ -91,7 +91,7 @@ class LocalChannel:
 
     # -- in the channel's thread -------------------------------------------------------------------
 
-    def _handle(self, call: IncomingCall, number: int, payload: bytes) -> None:
+    def _handle(self, call: IncomingCall, number: int, payload: memoryview) -> None:
         server, endpoint = self._server, self._endpoints.get(number)
         assert server is not None
         reason = self._name_conflicts.conflict or self._name_conflicts.fenced

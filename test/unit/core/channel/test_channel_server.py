@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
+import json
 from queue import SimpleQueue
 from random import Random
 import socket
@@ -19,6 +20,7 @@ from swarm_testing.seeds import seeds
 from swarm_consensus.core.base.calls import HELD_BYTES_MAX, CallStatus
 from swarm_consensus.core.channel.server import CLIENTS_MAX, OPEN_CALLS_MAX, ChannelServer
 from swarm_consensus.core.channel.wire import (
+    LARGE_REQUEST_BYTES_MAX,
     PACKET_BYTES_MAX,
     REQUEST_BYTES_MAX,
     SECRET_BYTES,
@@ -88,7 +90,7 @@ def test_a_wrong_secret_ends_the_connection_before_any_call_or_answer(served: Se
 @pytest.mark.parametrize(
     ('kind', 'size', 'warning'),
     [
-        (UnitKind.OPEN, OPENING.size + REQUEST_BYTES_MAX + 1, 'and the limit is'),
+        (UnitKind.OPEN, OPENING.size + LARGE_REQUEST_BYTES_MAX + 1, 'and the limit is'),
         (UnitKind.OPEN, OPENING.size - 1, 'does not open a call'),
         (UnitKind.ITEM, OPENING.size, 'does not open a call'),
     ],
@@ -159,6 +161,36 @@ def test_a_client_gives_up_a_robot_that_does_not_read(served: Served) -> None:
             for _ in range(2):
                 client.receive()
     client.close()
+
+
+def test_one_large_request_does_not_pause_its_client(served: Served) -> None:
+    client = served.connect()
+    client.send([(HOLD, bytes(2 * REQUEST_BYTES_MAX))])
+    served.held.get(timeout=WAIT_S)
+    assert client.call(ECHO, b'small') == (CallStatus.OK, b'small')
+
+
+def test_a_client_sends_a_request_above_its_usual_bound(served: Served) -> None:
+    with closing(asyncio.new_event_loop()) as loop:
+        client = ChannelSocket(served.server.offer, lambda: loop, lambda: None)
+        client.send(1, HOLD, bytes(HELD_BYTES_MAX + 1), gather=False)
+        deadline = time.monotonic() + WAIT_S
+        while served.held.empty():
+            assert not client.receive() and time.monotonic() < deadline
+            client.flush()
+    client.close()
+
+
+def test_a_large_request_for_an_older_robot_ends_without_being_sent(served: Served) -> None:
+    fields = json.loads(served.server.offer.to_text())
+    del fields['request_bytes_max']
+    offer = ChannelOffer.from_text(json.dumps(fields))
+    with closing(asyncio.new_event_loop()) as loop:
+        client = ChannelSocket(offer, lambda: loop, lambda: None)
+        client.send(7, HOLD, bytes(REQUEST_BYTES_MAX + 1), gather=False)
+        ((number, kind, end),) = client.receive()
+    client.close()
+    assert (number, kind, end[0], client.unanswered) == (7, UnitKind.END, CallStatus.REFUSED, 0)
 
 
 @seeds(200)
