@@ -1,4 +1,4 @@
-"""Garbage collector tuning for programs that run robots."""
+"""Garbage collector and heap tuning for programs that run robots."""
 
 from __future__ import annotations
 
@@ -11,6 +11,10 @@ import gc
 # a lower value these short-lived objects are scanned repeatedly, which costs 1.6 us per commit on
 # each robot. The oldest generation is almost never collected.
 GARBAGE_THRESHOLDS = (50_000, 10, 1_000)
+# Parameters of glibc's mallopt.
+_M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD = -1, -3
+# Above a camera image, whose buffer is faster to reuse than to map.
+_LARGE_BYTES = 8 << 20
 
 
 def release_free_memory() -> None:
@@ -19,6 +23,20 @@ def release_free_memory() -> None:
 
     if (trim := getattr(ctypes.CDLL(None), 'malloc_trim', None)) is not None:
         trim(0)
+
+
+def unmap_large_buffers() -> None:
+    """
+    From now on, make glibc return each large buffer to the kernel when it is freed.
+
+    By default it keeps freed buffers of up to 32 MiB, separately for each thread. Every copy of a
+    large request would then stay in memory.
+    """
+    import ctypes
+
+    if (set_option := getattr(ctypes.CDLL(None), 'mallopt', None)) is not None:
+        set_option(_M_MMAP_THRESHOLD, _LARGE_BYTES)
+        set_option(_M_TRIM_THRESHOLD, _LARGE_BYTES)
 
 
 @contextmanager

@@ -20,6 +20,7 @@ from rclpy.callback_groups import ReentrantCallbackGroup
 from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.subscription import Subscription
 
+from swarm_consensus.core.base.garbage import unmap_large_buffers
 from swarm_consensus.core.comparison.installed import INSTALLED, installed
 from swarm_consensus.core.health.disk_writes import DiskWrites
 from swarm_consensus.core.manifest import manifests
@@ -83,6 +84,7 @@ class ConsensusNode(ManagedNode):
 
     def __init__(self) -> None:
         self._name_conflicts: NameConflicts | None = None
+        unmap_large_buffers()
         super().__init__('consensus_node')
         self._settings = NodeParameters(
             self, changed=self._tuned, frozen=lambda: self._config is not None
@@ -396,8 +398,18 @@ class ConsensusNode(ManagedNode):
     # -- runtime callbacks, in the runtime thread --------------------------------------------------
 
     def _deliver(self, outputs: list[Output]) -> None:
-        notices, channel = [], self._channel
+        channel = self._channel
         assert channel is not None
+        with self._requests.delivering:
+            notices = self._route(outputs)
+        channel.flush()
+        # Logging can block, so it must not delay a stop or a decision.
+        for notice in notices:
+            self._log(notice)
+
+    def _route(self, outputs: list[Output]) -> list[Notice]:
+        """Pass each output to its part or its caller, and return the notices."""
+        notices = []
         for output in outputs:
             kind = type(output)
             if kind not in self._part_of:
@@ -416,10 +428,7 @@ class ConsensusNode(ManagedNode):
                     self.executor.create_task(self._begin_again)
             else:
                 self._requests.respond(output)
-        channel.flush()
-        # Logging can block, so it must not delay a stop or a decision.
-        for notice in notices:
-            self._log(notice)
+        return notices
 
     def _log(self, notice: Notice) -> None:
         # Use separate calls: rclpy permanently binds each call site to one severity.

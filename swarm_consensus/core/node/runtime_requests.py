@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 import itertools
+import threading
 from typing import Any
 
 from swarm_consensus.core.base.reasons import INACTIVE, INTERRUPTED
@@ -23,9 +24,14 @@ from swarm_consensus.core.runtime.events import Input
 
 
 class RuntimeRequests:
-    """Pending requests. Only `submit`, `respond` and `in_turn` may be used outside the executor."""
+    """
+    Pending requests. Only `submit`, `respond` and `in_turn` may be used outside the executor.
+
+    :ivar delivering: held by the runtime thread while it delivers the outputs of one step.
+    """
 
     def __init__(self, node: ManagedNode) -> None:
+        self.delivering = threading.RLock()
         self._node = node
         self._driver: Driver | None = None
         self._keys = itertools.count(1)

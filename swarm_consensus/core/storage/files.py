@@ -32,7 +32,7 @@ class Files(Protocol):
     def create(self, name: str, data: bytes) -> None:
         """Create or replace a file atomically and durably."""
 
-    def write(self, name: str, at: int, data: bytes) -> None:
+    def write(self, name: str, at: int, data: bytes | bytearray) -> None:
         """Write data at a position and truncate the file after it."""
 
     def sync(self, name: str) -> None:
@@ -93,7 +93,7 @@ class Folder:
             self.close()
         sync_folder(self.path)
 
-    def write(self, name: str, at: int, data: bytes) -> None:
+    def write(self, name: str, at: int, data: bytes | bytearray) -> None:
         """Overwrite a file from position `at`."""
         descriptor = self._open(name)
         if os.fstat(descriptor).st_size > at + len(data):
@@ -131,7 +131,7 @@ def sync_file(path: Path) -> None:
         os.fdatasync(file.fileno())
 
 
-def write_at(descriptor: int, data: bytes, at: int) -> None:
+def write_at(descriptor: int, data: bytes | bytearray, at: int) -> None:
     """Write all of `data` at a position."""
     left = memoryview(data)
     while left:

@@ -7,20 +7,33 @@ serves and reads both paths. The fields of records are in columns, which is fast
 
 from __future__ import annotations
 
+from collections.abc import Sequence, Sized
 from enum import IntEnum
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import SIGNED, Bounds, Uint32
+from swarm_consensus.core.base.size_limits import SizeLimit, setting_limit
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.channel.wire import REQUEST_BYTES_MAX
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.event_log.protocol.records import (
     KEY_BYTES_MAX,
     PRODUCER_CHARACTERS_MAX,
     Missing,
 )
+from swarm_consensus.features.event_log.settings import STREAM_PARAMETERS
+
+# As much as a stream keeps by default, and four times the largest record.
+APPEND = SizeLimit(64 << 20, 'bytes of data and keys', 'write the records in several appends')
+RECORD = setting_limit(STREAM_PARAMETERS, 'record_bytes_max')
 
 _Key = Annotated[str, Bounds(length_max=KEY_BYTES_MAX)]
+# An append with more records goes to the service.
+_COLUMN = Bounds(length_max=1 << 22)
+
+
+def append_bytes(data: Sized, keys: Sequence[str]) -> int:
+    """Return the size of an append as a whole: the data and keys of all its records."""
+    return len(data) + sum(len(key.encode()) for key in keys)
 
 
 @value
@@ -28,9 +41,9 @@ class AppendRecordsRequest:
     """Records to write; see srv/AppendRecords.srv."""
 
     stream: str
-    data: Annotated[bytes, Bounds(length_max=REQUEST_BYTES_MAX)]
-    sizes: tuple[Uint32, ...]
-    keys: tuple[_Key, ...]
+    data: Annotated[bytes, Bounds(length_max=APPEND.maximum)]
+    sizes: Annotated[tuple[Uint32, ...], _COLUMN]
+    keys: Annotated[tuple[_Key, ...], _COLUMN]
     topic: str
     encoding: str
     type: str
@@ -38,7 +51,11 @@ class AppendRecordsRequest:
     number: int
 
     def validate(self) -> None:
-        """Raise ValueError if a key is too long."""
+        """Raise ValueError if a key, a record or the append is too large."""
+        if max(self.sizes, default=0) > RECORD.maximum:
+            raise ValueError(RECORD.exceeded('a record', max(self.sizes)))
+        if (size := append_bytes(self.data, self.keys)) > APPEND.maximum:
+            raise ValueError(APPEND.exceeded('the append', size))
         if any(len(key.encode()) > KEY_BYTES_MAX for key in self.keys):
             raise ValueError(f'a key has more than {KEY_BYTES_MAX} bytes')
 

@@ -134,7 +134,7 @@ def run(data: bytes) -> None:
         batch = batches.decode(data)
     except batches.BatchError:
         return
-    assert batches.decode(batches.encode(batch, 's')) == batch
+    assert batches.decode(bytes(batches.encode(batch, 's'))) == batch
     stream = _open(files := MemoryFiles())
     stream.copy(batch, _NOW_NS)
     stream.close()

@@ -24,9 +24,12 @@ from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.ros.message_fields import utf8
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.event_log.channel import (
+    APPEND,
+    RECORD,
     AppendRecordsRequest,
     ReadRecordsRequest,
     ReadStart,
+    append_bytes,
 )
 from swarm_consensus.features.event_log.client.consumers import Consumer
 from swarm_consensus.features.event_log.client.producers import Lanes
@@ -42,9 +45,7 @@ from swarm_consensus.features.event_log.client.values import (
     record_from,
 )
 from swarm_consensus.features.event_log.node.convert import (
-    APPEND,
     AnyReadResponse,
-    append_bytes,
     page_from_response,
     read_to_message,
 )
@@ -53,12 +54,9 @@ from swarm_consensus.features.event_log.protocol.records import (
     PRODUCER_CHARACTERS_MAX,
     StreamPage,
 )
-from swarm_consensus.features.event_log.settings import STREAM_PARAMETERS
 from swarm_consensus.features.keyvalue.client.locks import HANG_TIMEOUT_S
 from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods, KeyValueMethods
 from swarm_consensus.srv import AppendRecords, ReadRecords
-
-_RECORD = setting_limit(STREAM_PARAMETERS, 'record_bytes_max')
 
 RAW_COUNT, RAW_TIMEOUT_S = 10_000, 10.0
 
@@ -384,7 +382,7 @@ def _measure_stream(request: Any) -> Iterator[Measure]:
 def _measure_append(request: AppendRecords.Request) -> Iterator[Measure]:
     yield from _measure_stream(request)
     yield measure_text('the name of the producer', request.producer, PRODUCER_CHARACTERS_MAX)
-    yield 'a record', max(request.sizes, default=0), _RECORD
+    yield 'a record', max(request.sizes, default=0), RECORD
     key_bytes = max([len(key.encode()) for key in request.keys], default=0)
     yield 'the key of a record', key_bytes, SizeLimit(KEY_BYTES_MAX)
-    yield 'the append', append_bytes(request), APPEND
+    yield 'the append', append_bytes(request.data, request.keys), APPEND

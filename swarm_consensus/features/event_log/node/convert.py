@@ -10,33 +10,36 @@ from collections.abc import Sequence
 from itertools import accumulate
 from typing import TypeAlias
 
-from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.convert import stamp_from_ns, stamp_to_ns
 from swarm_consensus.core.ros.definitions import definition
 from swarm_consensus.core.ros.same_fields import from_message, to_message
 from swarm_consensus.features.event_log.channel import (
+    APPEND,
     AppendRecordsRequest,
     ListedChannel,
     ReadRecordsRequest,
     ReadRecordsResponse,
+    append_bytes,
 )
+from swarm_consensus.features.event_log.protocol.lazy_records import UNPACKED_BYTES_MAX
 from swarm_consensus.features.event_log.protocol.records import (
     Channel,
     Missing,
-    NewRecord,
+    PackedRecords,
     Reason,
     RecordAppend,
     StreamPage,
     StreamRecord,
     join_qos,
     split_qos,
+    unpack,
 )
 from swarm_consensus.msg import MissingRecords, StreamChannel, StreamState
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
-# As much as a stream keeps by default, and four times the largest record.
-APPEND = SizeLimit(64 << 20, 'bytes of data and keys', 'write the records in several appends')
+# Size of a record on the disk, without its data.
+_RECORD_OVERHEAD_BYTES = 47
 
 AnyAppendRequest: TypeAlias = AppendRecords.Request | AppendRecordsRequest
 AnyReadResponse: TypeAlias = ReadRecords.Response | ReadRecordsResponse
@@ -48,15 +51,13 @@ def parts_of(data: bytes, sizes: Sequence[int]) -> list[bytes]:
 
     :raises ValueError: the sizes do not add up to the data.
     """
-    ends = list(accumulate(sizes))
-    if (ends[-1] if ends else 0) != len(data):
-        raise ValueError(f'sizes add up to {sum(sizes):,} bytes, and data has {len(data):,}')
-    return [data[end - size : end] for end, size in zip(ends, sizes, strict=True)]
+    _check_sizes(len(data), sizes)
+    return [data[end - size : end] for end, size in zip(accumulate(sizes), sizes, strict=True)]
 
 
-def append_bytes(request: AnyAppendRequest) -> int:
-    """Return the size of an append as a whole: the data and keys of all its records."""
-    return len(request.data) + sum([len(key.encode()) for key in request.keys])
+def _check_sizes(data_bytes: int, sizes: Sequence[int]) -> None:
+    if sum(sizes) != data_bytes:
+        raise ValueError(f'sizes add up to {sum(sizes):,} bytes, and data has {data_bytes:,}')
 
 
 def append_from_request(request: AnyAppendRequest) -> RecordAppend:
@@ -65,15 +66,17 @@ def append_from_request(request: AnyAppendRequest) -> RecordAppend:
 
     :raises ValueError: it is too large, or its fields contradict each other.
     """
-    if (size := append_bytes(request)) > APPEND.maximum:
+    if (size := append_bytes(request.data, request.keys)) > APPEND.maximum:
         raise ValueError(APPEND.exceeded('the append', size))
-    parts = parts_of(bytes(request.data), request.sizes)
-    keys = request.keys or [''] * len(parts)
-    if len(keys) != len(parts):
-        raise ValueError(f'there are {len(keys)} keys for {len(parts)} records; give one for each')
+    data, sizes, keys = memoryview(request.data), request.sizes, request.keys
+    _check_sizes(len(data), sizes)
+    if keys and len(keys) != len(sizes):
+        raise ValueError(f'there are {len(keys)} keys for {len(sizes)} records; give one for each')
     channel = channel_of(request.topic or f'/{request.stream}', request.encoding, request.type)
-    records = [NewRecord(data, channel, key) for data, key in zip(parts, keys, strict=True)]
-    return RecordAppend(tuple(records), request.producer, request.number)
+    is_small = size + len(sizes) * _RECORD_OVERHEAD_BYTES <= UNPACKED_BYTES_MAX
+    columns = data, sizes, keys, channel
+    records = tuple(unpack(*columns)) if is_small else PackedRecords(*columns)
+    return RecordAppend(records, request.producer, request.number)
 
 
 def channel_of(topic: str, encoding: str, kind: str, qos: str = '') -> Channel:

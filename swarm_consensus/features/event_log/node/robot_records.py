@@ -38,7 +38,7 @@ class PositionRecords:
 
     def report(self, position: Position | None, time_ns: int) -> RecordAppend:
         """Return the records for a report; None means that the worker reports no position."""
-        records = self.check(time_ns).records
+        records = tuple(self.check(time_ns).records)
         if position is None:
             return RecordAppend(records + self._lose(time_ns))
         self._reported, self._reported_ns = position, time_ns

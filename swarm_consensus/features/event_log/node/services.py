@@ -7,6 +7,7 @@ The streams run in their own thread, which starts on the first read or write.
 
 from __future__ import annotations
 
+from array import array
 from collections import deque
 from collections.abc import Callable
 from functools import partial
@@ -96,6 +97,7 @@ class StreamServices(NodePart):
         self._keeps_trail = bool(context.values['event_streams'])
         self._sees = self._keeps_trail and self._config.objects
         self._newest_map: deque[tuple[bytes, Sources, int]] = deque(maxlen=1)
+        self._map_lock = threading.Lock()
         self._taps = context.taps
         if self._sees:
             context.map_observers.append(
@@ -209,9 +211,14 @@ class StreamServices(NodePart):
             self._hand_over(lambda store: store.check_position(time_ns))
         if self._capture is not None:
             self._capture.look_around()
-        if self._newest_map:
-            newest = self._newest_map.pop()
-            self._hand_over(lambda store: store.keep_map(*newest))
+        self._keep_map()
+
+    def _keep_map(self) -> None:
+        # The lock keeps the maps in order, because reads call this from other threads.
+        with self._map_lock:
+            if self._newest_map:
+                newest = self._newest_map.pop()
+                self._hand_over(lambda store: store.keep_map(*newest))
 
     def _hand_over(self, job: Callable[[StreamStore], None]) -> None:
         """Run a job on the stream store, now or once it has started."""
@@ -293,6 +300,11 @@ class StreamServices(NodePart):
         self, request: ReadRecordsRequest, done: Callable[[ReadRecordsResponse], object]
     ) -> None:
         """Read records; `done` gets the response in any thread."""
+        # The caller may have seen one output of a step whose records are still being delivered.
+        with self._requests.delivering:
+            pass
+        if request.stream in ('', 'objects'):
+            self._keep_map()
         if (store := self._begun()) is None:
             done(ReadRecordsResponse(Status.REFUSED, INACTIVE))
         else:
@@ -302,7 +314,10 @@ class StreamServices(NodePart):
         self, request: AppendRecords.Request, response: AppendRecords.Response
     ) -> AppendRecords.Response:
         """Serve `append_records`."""
-        return to_message(response, await self._response(self.append, request))
+        answered = self._response(self.append, request)
+        # The executor holds the message until the response; a retry must not hold its records.
+        request.data, request.sizes, request.keys = array('B'), array('I'), []
+        return to_message(response, await answered)
 
     async def on_read(
         self, request: ReadRecords.Request, response: ReadRecords.Response
@@ -311,7 +326,7 @@ class StreamServices(NodePart):
         found = await self._response(self.read, read_from_message(request))
         return fill_read_response(response, found)
 
-    async def _response(self, serve: Callable[[Any, Any], None], request: object) -> Any:
+    def _response(self, serve: Callable[[Any, Any], None], request: object) -> YieldingFuture[Any]:
         answered: YieldingFuture[Any] = YieldingFuture()
         serve(request, partial(self._requests.in_turn, answered.set_result))
-        return await answered
+        return answered

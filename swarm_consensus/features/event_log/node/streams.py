@@ -354,7 +354,9 @@ class StreamStore:
         count = min(request.count_max or COUNT_DEFAULT, COUNT_MAX)
         self._worker.read(request.stream, begin, count, tell, wait_s)
 
-    def _listed(self, reports: Sequence[StreamReport]) -> ReadRecordsResponse:
+    def _listed(self, reports: Sequence[StreamReport] | StreamRefusal) -> ReadRecordsResponse:
+        if isinstance(reports, StreamRefusal):
+            return ReadRecordsResponse(_status(reports), reports.reason)
         streams = [
             ListedStream(x.name, x.start, x.end, x.size_bytes, self._captured.get(x.name, ''))
             for x in reports

@@ -6,6 +6,7 @@ A batch is encoded as a segment with one chunk, including its checksums.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 import struct
 import zlib
 
@@ -35,7 +36,7 @@ class RecordBatch:
 
     first: int
     end: int
-    records: tuple[StreamRecord, ...]
+    records: Sequence[StreamRecord]
     runs: tuple[ProducerRun, ...] = ()
     before: tuple[ProducerRun, ...] = ()
 
@@ -58,13 +59,15 @@ def runs_from(runs: list[ProducerRun], offset: int) -> list[ProducerRun]:
     return found
 
 
-def encode(batch: RecordBatch, stream: str) -> bytes:
+def encode(batch: RecordBatch, stream: str) -> bytearray:
     """Serialize a batch."""
     head = segments.begin(Origin(0, batch.first, batch.end, 0, batch.before), stream, '')
-    new = list(dict.fromkeys([record.channel for record in batch.records]))
+    new = chunks.channels_of(batch.records)
     numbers = {channel: place + 1 for place, channel in enumerate(new)}
     span = (batch.first, batch.end - 1)
-    return head + chunks.encode(batch.records, len(head), 0, numbers, new, batch.runs, span)
+    data = chunks.encode(batch.records, len(head), 0, numbers, new, batch.runs, span)
+    data[:0] = head
+    return data
 
 
 def decode(data: bytes) -> RecordBatch:
@@ -93,4 +96,4 @@ def _decoded(data: bytes) -> RecordBatch:
         raise ValueError('it has too many channels')
     records = chunks.decode(data, at, definitions.channels)
     runs = chunks.runs_of(data, at)
-    return RecordBatch(origin.first, origin.end, tuple(records), tuple(runs), origin.runs)
+    return RecordBatch(origin.first, origin.end, records, tuple(runs), origin.runs)

@@ -12,13 +12,14 @@ functions that parse an intact chunk therefore raise ValueError if its content i
 from __future__ import annotations
 
 from array import array
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import islice, repeat
 import struct
-import sys
 import zlib
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.event_log.protocol import mcap
+from swarm_consensus.features.event_log.protocol.lazy_records import UNPACKED_BYTES_MAX, LazyRecords
 from swarm_consensus.features.event_log.protocol.mcap import Definitions, FieldReader, Opcode
 from swarm_consensus.features.event_log.protocol.producers import ProducerRun
 from swarm_consensus.features.event_log.protocol.records import OFFSET_MAX, Channel, StreamRecord
@@ -41,7 +42,8 @@ _INDEX = struct.Struct('<BQHI')
 _CHUNK = struct.Struct('<BQQQQIIQ')
 _SEQUENCE = 0xFFFFFFFF
 # Size of a message index entry: timestamp and position.
-_PLACE_BYTES = 16
+_PLACE = struct.Struct('<QQ')
+_PLACE_BYTES = _PLACE.size
 
 
 @value
@@ -73,6 +75,18 @@ class ChunkIndex:
         return self.at + self.size
 
 
+def channels_of(records: Iterable[StreamRecord]) -> list[Channel]:
+    """Return the distinct channels of records, in the order of their first use."""
+    found: dict[Channel, None] = {}
+    channel = None
+    for each in records:
+        # Hashing a channel is slow, and consecutive records usually share it.
+        if each.channel is not channel:
+            channel = each.channel
+            found[channel] = None
+    return list(found)
+
+
 def encode(
     records: Sequence[StreamRecord],
     at: int,
@@ -81,9 +95,9 @@ def encode(
     new: Sequence[Channel],
     runs: Sequence[ProducerRun] = (),
     span: tuple[int, int] | None = None,
-) -> bytes:
+) -> bytearray:
     """
-    Encode a chunk and its message index.
+    Encode a chunk and its message index, in one pass over the records and into one buffer.
 
     :param records: at least one record, sorted by offset.
     :param at: position in the file.
@@ -92,60 +106,59 @@ def encode(
     :param runs: producer runs of the records.
     :param span: first and last offset covered; None uses those of the records.
     """
-    first, last = span or (records[0].offset, records[-1].offset)
-    parts = [mcap.schema(numbers[each], each) + mcap.channel(numbers[each], each) for each in new]
-    keys = _keys_of(records)
+    definitions = b''.join(
+        [mcap.schema(numbers[each], each) + mcap.channel(numbers[each], each) for each in new]
+    )
+    data, keys = bytearray(), bytearray()
+    # For each channel: the times of its messages, and their positions after the definitions.
+    indexes: dict[int, tuple[array[int], array[int]]] = {}
+    channel: Channel | None = None
+    for count, each in enumerate(records):
+        if each.channel is not channel:
+            channel = each.channel
+            number = numbers[channel]
+            times, places = indexes.setdefault(number, (array('Q'), array('Q')))
+        if each.key or keys:
+            if not keys:
+                # The earlier records have empty keys.
+                keys += bytes(count * _KEY.size)
+            key = each.key.encode()
+            keys += _KEY.pack(len(key)) + key
+        times.append(each.time_ns)
+        places.append(len(data))
+        length = _MESSAGE_HEAD + len(each.data)
+        sequence = each.offset & _SEQUENCE
+        data += _MESSAGE.pack(5, length, number, sequence, each.time_ns, each.published_ns)
+        data += each.data
+    first, last = span or (records[0].offset, each.offset)
     named = [(run, run.producer.encode()) for run in runs]
     contents = b''.join(
         [_RUN.pack(run.offset - first, run.count, run.number, len(n)) + n for run, n in named]
     )
-    size = _CONTENTS.size + len(contents) + len(keys)
-    place = mcap.PREFIX.size + size + sum(map(len, parts))
-    indexes: dict[int, array[int]] = {}
-    channel: Channel | None = None
-    number = 0
-    index: array[int] = array('Q')
-    for each in records:
-        if each.channel is not channel:
-            channel = each.channel
-            number = numbers[channel]
-            index = indexes.setdefault(number, array('Q'))
-        data, time_ns = each.data, each.time_ns
-        index.append(time_ns)
-        index.append(place)
-        length = _MESSAGE_HEAD + len(data)
-        sequence = each.offset & _SEQUENCE
-        parts.append(_MESSAGE.pack(5, length, number, sequence, time_ns, each.published_ns))
-        parts.append(data)
-        place += mcap.PREFIX.size + length
     head = _CONTENTS.pack(
         *(MARK, epoch, at, first, last, len(records), len(indexes), len(runs), bool(keys))
     )
-    body = b''.join([mcap.PREFIX.pack(Opcode.CONTENTS, size), head, contents, keys, *parts])
-    times = [each.time_ns for each in records]
-    length = _CHUNK_HEAD - mcap.PREFIX.size + len(body)
-    checksum = zlib.crc32(body)
-    start = _CHUNK.pack(
-        *(Opcode.CHUNK, length, min(times), max(times), len(body), checksum, 0, len(body))
+    prefix = mcap.PREFIX.pack(Opcode.CONTENTS, len(head) + len(contents) + len(keys))
+    keys[:0] = prefix + head + contents
+    front = keys
+    front += definitions
+    shift, size = len(front), len(front) + len(data)
+    front[:0] = _CHUNK.pack(
+        *(Opcode.CHUNK, _CHUNK_HEAD - mcap.PREFIX.size + size),
+        min([min(times) for times, _ in indexes.values()]),
+        max([max(times) for times, _ in indexes.values()]),
+        *(size, zlib.crc32(data, zlib.crc32(front)), 0, size),
     )
-    return b''.join([start, body, *(_index(*each) for each in indexes.items())])
+    data[:0] = front
+    for number, (times, places) in indexes.items():
+        length = len(times) * _PLACE_BYTES
+        data += _INDEX.pack(Opcode.MESSAGE_INDEX, length + 6, number, length)
+        for time_ns, place in zip(times, places, strict=True):
+            data += _PLACE.pack(time_ns, place + shift)
+    return data
 
 
-def _index(number: int, places: array[int]) -> bytes:
-    if sys.byteorder == 'big':
-        places.byteswap()
-    content = places.tobytes()
-    return _INDEX.pack(Opcode.MESSAGE_INDEX, len(content) + 6, number, len(content)) + content
-
-
-def _keys_of(records: Sequence[StreamRecord]) -> bytes:
-    if not any(each.key for each in records):
-        return b''
-    keys = [each.key.encode() for each in records]
-    return b''.join([_KEY.pack(len(key)) + key for key in keys])
-
-
-def chunk_at(data: bytes, at: int, place: int) -> ChunkIndex | None:
+def chunk_at(data: bytes | bytearray, at: int, place: int) -> ChunkIndex | None:
     """
     Return the chunk at index `at`, or None if it is missing, truncated or corrupt.
 
@@ -218,38 +231,64 @@ def define(data: bytes, at: int, definitions: Definitions) -> None:
 
 def decode(
     data: bytes, at: int, channels: Mapping[int, Channel], begin: int = 0
-) -> list[StreamRecord]:
+) -> Sequence[StreamRecord]:
     """
-    Return the records of an intact chunk, in the order of their offsets.
+    Validate an intact chunk and return its records, in the order of their offsets.
+
+    The records of a large chunk are lazy.
 
     :param channels: all channels defined in the file up to this chunk.
     :param begin: offset of the first record to return.
     """
+    if _HEAD.unpack_from(data, at)[4] <= UNPACKED_BYTES_MAX:
+        return tuple(iterate(data, at, channels, begin))
+    return LazyRecords(
+        sum(1 for _ in _messages(data, at, begin)),
+        lambda index: _records(data, channels, islice(_messages(data, at, begin), index, None)),
+    )
+
+
+def iterate(
+    data: bytes, at: int, channels: Mapping[int, Channel], begin: int = 0
+) -> Iterator[StreamRecord]:
+    """Like `decode`, but validate only as far as the caller iterates."""
+    return _records(data, channels, _messages(data, at, begin))
+
+
+# Offset, time, publication time, start and end of the data, channel ID and key.
+_Message = tuple[int, int, int, int, int, int, str]
+
+
+def _records(
+    data: bytes, channels: Mapping[int, Channel], messages: Iterable[_Message]
+) -> Iterator[StreamRecord]:
+    for offset, time_ns, published_ns, start, end, number, key in messages:
+        channel = channels.get(number, UNKNOWN)
+        yield StreamRecord(offset, time_ns, published_ns, data[start:end], channel, key)
+
+
+def _messages(data: bytes, at: int, begin: int) -> Iterator[_Message]:
     _, _, _, first, last, count, _, runs, has_keys = _CONTENTS.unpack_from(data, at + _MARK_AT)
     fields, place, end = _parts(data, at)
     _runs(fields, first, runs)
-    keys = [fields.text(_KEY.size) for _ in range(count)] if has_keys else [''] * count
+    keys = map(fields.text, repeat(_KEY.size, count)) if has_keys else repeat('', count)
     place_max = end - _MESSAGE.size
     while place <= place_max and data[place] != Opcode.MESSAGE:
         place += mcap.PREFIX.size + mcap.PREFIX.unpack_from(data, place)[1]
-    found = []
     previous = -1
+    unpack, head_bytes, prefix_bytes = _MESSAGE.unpack_from, _MESSAGE.size, mcap.PREFIX.size
     for key in keys:
         if place > place_max:
             raise ValueError('a record is missing')
-        _, length, number, sequence, time_ns, published_ns = _MESSAGE.unpack_from(data, place)
-        content = place + _MESSAGE.size
-        place += mcap.PREFIX.size + length
+        _, length, number, sequence, time_ns, published_ns = unpack(data, place)
+        content = place + head_bytes
+        place += prefix_bytes + length
         offset = first + ((sequence - first) & _SEQUENCE)
         if not (previous < offset <= last and content <= place <= end):
             raise ValueError('a record has an invalid offset or length')
         previous = offset
         if offset >= begin:
-            channel = channels.get(number, UNKNOWN)
-            found.append(
-                StreamRecord(offset, time_ns, published_ns, data[content:place], channel, key)
-            )
-    return found
+            yield offset, time_ns, published_ns, content, place, number, key
 
 
 def message_indexes(data: bytes, chunk: ChunkIndex) -> list[tuple[int, int, int]]:

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator, Sequence
 from enum import IntEnum
+from functools import partial
+from itertools import islice, repeat
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.features.event_log.protocol.lazy_records import LazyRecords
 from swarm_consensus.features.event_log.settings import StreamSettings
 
 KEY_BYTES_MAX = 500
@@ -54,6 +58,40 @@ class NewRecord:
     published_ns: int = 0
 
 
+class PackedRecords(LazyRecords[NewRecord]):
+    """
+    The records of a large request, which stay in its columns.
+
+    :param data: the data of all records, concatenated.
+    :param keys: one key for each record, or none.
+    """
+
+    def __init__(
+        self, data: memoryview, sizes: Sequence[int], keys: Sequence[str], channel: Channel
+    ) -> None:
+        # A bound method would form a cycle, and keep the data until the next garbage collection.
+        super().__init__(len(sizes), partial(unpack, data, sizes, keys, channel))
+        self.sizes = sizes
+        self.keys = keys
+
+
+def unpack(
+    data: memoryview, sizes: Sequence[int], keys: Sequence[str], channel: Channel, begin: int = 0
+) -> Iterator[NewRecord]:
+    """Yield the records in the columns of a request, from an index on."""
+    at = sum(islice(sizes, begin))
+    for size, key in islice(zip(sizes, keys or repeat(''), strict=False), begin, None):
+        yield NewRecord(data[at : at + size].tobytes(), channel, key)
+        at += size
+
+
+def sizes_and_keys(records: Sequence[NewRecord]) -> Iterable[tuple[int, str]]:
+    """Return the data size and the key of each record, without unpacking the data."""
+    if isinstance(records, PackedRecords):
+        return zip(records.sizes, records.keys or repeat(''), strict=False)
+    return [(len(record.data), record.key) for record in records]
+
+
 @value
 class RecordAppend:
     """
@@ -64,7 +102,7 @@ class RecordAppend:
         record at or below the last number is skipped as a duplicate.
     """
 
-    records: tuple[NewRecord, ...]
+    records: Sequence[NewRecord]
     producer: str = ''
     number: int = 0
 
@@ -167,16 +205,15 @@ def refusal_reason(append: RecordAppend, settings: StreamSettings) -> str:
         return f'number is {append.number}, give 0 to {NUMBER_MAX - len(append.records)}'
     if append.number and not append.producer:
         return 'number says what a producer has written; name the producer, too'
-    for place, record in enumerate(append.records):
-        size = len(record.data)
+    for place, (size, key) in enumerate(sizes_and_keys(append.records)):
         if size > settings.record_bytes_max:
             return (
                 f'record {place + 1} of {len(append.records)} has {size:,} bytes, and this stream '
                 f'takes {settings.record_bytes_max:,}; write less, or raise record_bytes_max'
             )
-        if len(record.key.encode(errors='replace')) > KEY_BYTES_MAX:
+        if key and len(key.encode(errors='replace')) > KEY_BYTES_MAX:
             return f'the key of record {place + 1} has more than {KEY_BYTES_MAX} bytes'
-        if settings.compacted and not record.key:
+        if settings.compacted and not key:
             return (
                 f'record {place + 1} has no key, and this stream keeps the newest record of each '
                 'key; give it one'

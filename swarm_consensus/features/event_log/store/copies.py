@@ -400,6 +400,8 @@ class Copies:
         if offset > stream.end or (checksum and fetch.checksum and checksum != fetch.checksum):
             self._send((sender,), StreamPiece(key.writer, key.stream, offset, 0, 0, 0, b''))
             return
+        if partition.acked.get(sender, offset) < offset == stream.end:
+            self._outgoing.forget_large()
         partition.acked[sender] = offset
         self._serve(partition, offset, (sender,), fetch.missing)
 

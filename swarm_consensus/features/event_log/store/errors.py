@@ -11,6 +11,10 @@ class StreamFullError(StreamError):
     """The disk is full. Nothing was appended; retry when there is space."""
 
 
+class RollbackError(StreamFullError):
+    """The disk is full, and the write could not be undone; it may be found after a restart."""
+
+
 class RefusedError(StreamError, ValueError):
     """The stream does not accept these records. Nothing was written."""
 

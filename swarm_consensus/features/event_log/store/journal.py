@@ -65,11 +65,11 @@ class StreamJournal:
                 Folder(path.parent).create(path.name, data)
         Folder(self._path.parent).remove(JOURNAL_FILE)
 
-    def take(self, stream: str, segment: str, at: int, chunk: bytes) -> bool:
+    def take(self, stream: str, segment: str, at: int, chunk: memoryview) -> bool:
         """Return whether the next `flush` makes a written chunk durable; if not, sync it."""
         if self._failed or len(chunk) > _CHUNK_BYTES_MAX:
             return False
-        self._pending.append((stream, segment, at, chunk))
+        self._pending.append((stream, segment, at, bytes(chunk)))
         self._unsynced.add(self._path.parent / stream / segment)
         return True
 

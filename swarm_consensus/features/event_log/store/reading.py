@@ -8,13 +8,14 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections import OrderedDict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 import errno
 
 from swarm_consensus.core.storage.files import Files
 from swarm_consensus.features.event_log.protocol import chunks, segments
 from swarm_consensus.features.event_log.protocol.batches import RecordBatch, checksum_of, runs_from
+from swarm_consensus.features.event_log.protocol.lazy_records import joined
 from swarm_consensus.features.event_log.protocol.producers import ProducerRun
 from swarm_consensus.features.event_log.protocol.records import (
     Missing,
@@ -135,11 +136,7 @@ class StreamReader:
         while offset < end and len(found) < count_max and size < bytes_max:
             place = self._place_of(offset)
             behind = self._behind(place)
-            records = self._next_records(self._segments[place], offset)
-            if not records:
-                self._miss(missing, place, offset, behind)
-                offset = behind
-            for record in records:
+            for record in self._next_records(self._segments[place], offset):
                 if record.offset > offset:
                     self._miss(missing, place, offset, record.offset)
                 found.append(record)
@@ -147,6 +144,10 @@ class StreamReader:
                 offset = record.offset + 1
                 if len(found) >= count_max or size >= bytes_max:
                     break
+            else:
+                if offset < behind:
+                    self._miss(missing, place, offset, behind)
+                    offset = behind
         return StreamPage(tuple(found), offset, end, tuple(missing))
 
     def ends_in_damage(self) -> bool:
@@ -210,29 +211,29 @@ class StreamReader:
         contents = self._contents_of(segment)
         begin = max(0, bisect_right(contents.first, first) - 1)
         behind_gaps = {gap.end for gap in contents.gaps}
-        records: list[StreamRecord] = []
+        parts: list[Sequence[StreamRecord]] = []
         runs: list[ProducerRun] = []
         size, end = 0, first
         for chunk in range(begin, len(contents.at)):
             if contents.first[chunk] in behind_gaps and contents.first[chunk] > first:
-                if records:
+                if parts:
                     break
                 first = contents.first[chunk]
             data = self._chunk(segment, contents, chunk)
             with parsing(segment):
                 if found := chunks.decode(data, 0, contents.channels, first):
-                    records += found
+                    parts.append(found)
                     runs += runs_from(chunks.runs_of(data, 0), first)
                     size, end = size + len(data), found[-1].offset + 1
             if size >= bytes_max:
                 break
-        if not records:
+        if not parts:
             return None
         before: tuple[ProducerRun, ...] = ()
         if first <= contents.first[0]:
             origin = segments.read_origin(self._read(segment, 0, contents.at[0]))
             before = () if origin is None else origin[0].runs
-        return RecordBatch(first, end, tuple(records), tuple(runs), before)
+        return RecordBatch(first, end, joined(parts), tuple(runs), before)
 
     # -- positions ---------------------------------------------------------------------------------
 
@@ -243,21 +244,19 @@ class StreamReader:
         """Return the end offset of a segment."""
         return self.end if place + 1 == len(self._segments) else self._segments[place + 1].first
 
-    def _next_records(self, segment: Segment, offset: int) -> list[StreamRecord]:
-        """Return the records at or after an offset from the first chunk that has any."""
+    def _next_records(self, segment: Segment, offset: int) -> Iterator[StreamRecord]:
+        """Yield the records of a segment at or after an offset."""
         contents = self._contents_of(segment)
-        chunk = max(0, bisect_right(contents.first, offset) - 1)
-        found = self._records(segment, contents, chunk, offset)
-        return found or self._records(segment, contents, chunk + 1, offset)
+        for chunk in range(max(0, bisect_right(contents.first, offset) - 1), len(contents.at)):
+            yield from self._records(segment, contents, chunk, offset)
 
     def _records(
         self, segment: Segment, contents: Contents, chunk: int, offset: int
-    ) -> list[StreamRecord]:
-        if chunk >= len(contents.at):
-            return []
-        data = self._chunk(segment, contents, chunk)
-        with parsing(segment):
-            return chunks.decode(data, 0, contents.channels, offset)
+    ) -> Iterator[StreamRecord]:
+        if chunk < len(contents.at):
+            data = self._chunk(segment, contents, chunk)
+            with parsing(segment):
+                yield from chunks.iterate(data, 0, contents.channels, offset)
 
     def _chunk(self, segment: Segment, contents: Contents, chunk: int) -> bytes:
         at = contents.at[chunk]

@@ -8,17 +8,18 @@ crash preserves every completed append; the one in progress is kept entirely or 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import suppress
 import errno
 
 from swarm_consensus.core.storage.files import UNFINISHED, Files
 from swarm_consensus.features.event_log.protocol import chunks, segments
 from swarm_consensus.features.event_log.protocol.batches import RecordBatch
+from swarm_consensus.features.event_log.protocol.lazy_records import LazyRecords, joined
 from swarm_consensus.features.event_log.protocol.mcap import CHANNELS_MAX, END
 from swarm_consensus.features.event_log.protocol.producers import ProducerRun, Producers
 from swarm_consensus.features.event_log.protocol.records import (
     OFFSET_MAX,
     Appended,
+    NewRecord,
     RecordAppend,
     StreamRecord,
     refusal_reason,
@@ -27,6 +28,7 @@ from swarm_consensus.features.event_log.protocol.segments import Contents, Origi
 from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store.errors import (
     RefusedError,
+    RollbackError,
     StreamError,
     StreamFullError,
 )
@@ -43,7 +45,7 @@ _EPOCH_MAX = 2**32 - 1
 
 # Takes a segment's name, a position and the chunk that was written there. Returns True if the
 # caller makes the chunk durable, so that the stream need not sync it.
-Defer = Callable[[str, int, bytes], bool]
+Defer = Callable[[str, int, memoryview], bool]
 
 
 def newest_of(records: Iterable[StreamRecord]) -> dict[str, int]:
@@ -68,15 +70,29 @@ def compacted_chunks(records: Sequence[StreamRecord], at: int, epoch: int) -> It
 
     :param at: file position of the first chunk.
     """
-    new = list(dict.fromkeys([each.channel for each in records]))
+    new = chunks.channels_of(records)
     numbers = {channel: place + 1 for place, channel in enumerate(new)}
     begin = size = 0
     for place, record in enumerate(records):
         size += len(record.data)
         if size >= _CHUNK_BYTES or place + 1 == len(records):
             chunk = chunks.encode(records[begin : place + 1], at, epoch, numbers, new)
-            yield chunk
+            yield bytes(chunk)
             at, begin, size, new = at + len(chunk), place + 1, 0, []
+
+
+def _numbered(records: Sequence[NewRecord], offset: int, now_ns: int) -> Sequence[StreamRecord]:
+    """Give new records their offsets and times; lazy records stay lazy."""
+
+    def starting_at(index: int) -> Iterator[StreamRecord]:
+        for at, each in enumerate(records[index:], offset + index):
+            yield StreamRecord(
+                at, now_ns, each.published_ns or now_ns, each.data, each.channel, each.key
+            )
+
+    if isinstance(records, LazyRecords):
+        return LazyRecords(len(records), starting_at)
+    return tuple(starting_at(0))
 
 
 class Stream(StreamReader):
@@ -207,33 +223,42 @@ class Stream(StreamReader):
             if reason:
                 raise RefusedError(f'stream {self._name}: {reason}')
         producers = self._producers.copy()
-        records: list[StreamRecord] = []
+        parts = []
         runs: list[ProducerRun] = []
         results = []
-        begin = self.end
+        begin = offset = self.end
         for each in appends:
-            offset = begin + len(records)
             result = producers.repeated(each)
             new = each.records[result.repeated :]
             if not result.repeated:
                 result = Appended(offset)
             results.append(result)
-            for place, record in enumerate(new):
-                published_ns = record.published_ns or now_ns
-                records.append(
-                    StreamRecord(
-                        *(offset + place, now_ns, published_ns, record.data),
-                        *(record.channel, record.key),
-                    )
-                )
+            parts.append(_numbered(new, offset, now_ns))
             if each.producer and new:
                 run = ProducerRun(each.producer, each.number + result.repeated, offset, len(new))
                 producers.note(run)
                 runs.append(run)
-        if records:
-            self._write(records, runs, now_ns, defer=defer)
+            offset += len(new)
+        if any(result.repeated for result in results):
+            self._sync_recovered()
+        if offset > begin:
+            self._write(joined(parts), runs, now_ns, (begin, offset - 1), defer)
             self._producers = producers
         return results
+
+    def repeated(self, append: RecordAppend) -> int:
+        """Return how many records of an append the stream already has."""
+        return self._producers.repeated(append).repeated
+
+    def _sync_recovered(self) -> None:
+        """Sync before a duplicate is acknowledged: a killed process may not have synced it."""
+        if self._segments and not self._has_synced:
+            try:
+                self._files.sync(self._segments[-1].name)
+            except OSError as error:
+                self.failed = str(self._error('the disk failed', error))
+                raise StreamError(self.failed) from error
+            self._has_synced = True
 
     def copy(self, batch: RecordBatch, now_ns: int) -> None:
         """
@@ -271,12 +296,12 @@ class Stream(StreamReader):
         records: Sequence[StreamRecord],
         runs: Sequence[ProducerRun],
         now_ns: int,
-        span: tuple[int, int] | None = None,
+        span: tuple[int, int],
         defer: Defer | None = None,
     ) -> None:
-        if records[-1].offset > OFFSET_MAX:
+        if span[1] > OFFSET_MAX:
             raise StreamError(f'stream {self._name}: its offsets are used up; a file is damaged')
-        channels = dict.fromkeys([each.channel for each in records])
+        channels = chunks.channels_of(records)
         active = self._active(now_ns, len(channels))
         contents = self._contents_of(active)
         numbers = {channel: number for number, channel in contents.channels.items()}
@@ -288,7 +313,8 @@ class Stream(StreamReader):
         data = chunks.encode(records, at, self._epoch, numbers, new, runs, span)
         # A copy of the chunk could not repeat the removal of an index that follows.
         may_defer = self._has_synced and active.size == at + len(END)
-        self._put(active, at, data + END, defer if may_defer else None)
+        data += END
+        self._put(active, at, data, defer if may_defer else None)
         chunk = chunks.chunk_at(data, 0, at)
         assert chunk is not None
         contents.add(chunk)
@@ -305,21 +331,26 @@ class Stream(StreamReader):
             return newest
         return super().batch(offset, bytes_max)
 
-    def _put(self, segment: Segment, at: int, data: bytes, defer: Defer | None = None) -> None:
+    def _put(
+        self, segment: Segment, at: int, data: bytes | bytearray, defer: Defer | None = None
+    ) -> None:
         """Durably write the end of a segment; roll back if the disk is full."""
         try:
             self._files.write(segment.name, at, data)
-            if defer is None or not defer(segment.name, at, data.removesuffix(END)):
+            if defer is None or not defer(segment.name, at, memoryview(data)[: -len(END)]):
                 self._files.sync(segment.name)
                 self._has_synced = True
         except OSError as error:
             if error.errno not in _FULL:
                 self.failed = str(self._error('the disk failed', error))
                 raise StreamError(self.failed) from error
-            # If the rollback also fails, the next write or open repairs the file.
-            with suppress(OSError):
+            try:
                 self._files.write(segment.name, at, END)
                 self._files.sync(segment.name)
+            except OSError:
+                # The next write or open repairs the file; an open keeps a complete chunk.
+                reason = self._error('the write could not be undone', error)
+                raise RollbackError(str(reason)) from error
             raise self._error('nothing was written', error) from error
         segment.size = at + len(data)
 

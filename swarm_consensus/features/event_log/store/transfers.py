@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import OrderedDict
 
+from swarm_consensus.core.base.garbage import release_free_memory
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.event_log.protocol import batches
 from swarm_consensus.features.event_log.protocol.batches import checksum_of
@@ -16,6 +17,8 @@ SECOND = 1_000_000_000
 PIECE_NS, PIECE_NS_MAX = SECOND, 16 * SECOND
 # Number of batches cached for retransmission.
 KEPT_MAX = 8
+# A larger batch is cached only until it is acknowledged, or another batch is cut.
+LARGE_BYTES = 4 << 20
 
 
 class IncomingBatch:
@@ -47,7 +50,11 @@ class IncomingBatch:
         self.due_ns = now_ns + self._wait_ns
         if len(self._pieces) < piece.count:
             return None
-        return b''.join([self._pieces[number] for number in range(piece.count)])
+        data = b''.join([self._pieces.pop(number) for number in range(piece.count)])
+        if len(data) > LARGE_BYTES:
+            # The heap would keep the memory of the pieces while the batch is written.
+            release_free_memory()
+        return data
 
     def missing(self, now_ns: int) -> tuple[int, ...]:
         """Return the piece numbers to request again; () requests all of them."""
@@ -94,20 +101,31 @@ class OutgoingBatch:
         found = self._kept.get((key, offset))
         if found is not None:
             return found
+        self.forget_large()
         batch = stream.batch(offset, self._batch_bytes)
         if batch is None:
             return None
         data, size = batches.encode(batch, key.stream), self._piece_bytes
-        parts = [data[at : at + size] for at in range(0, len(data), size)]
+        end, checksum = batch.end, checksum_of(batch.records[-1])
+        # Free the records before the pieces are allocated.
+        del batch
+        parts = [bytes(data[at : at + size]) for at in range(0, len(data), size)]
         pieces = [
-            StreamPiece(key.writer, key.stream, offset, batch.end, number, len(parts), part)
+            StreamPiece(key.writer, key.stream, offset, end, number, len(parts), part)
             for number, part in enumerate(parts)
         ]
-        found = Cut(tuple(pieces), batch.end, checksum_of(batch.records[-1]))
+        found = Cut(tuple(pieces), end, checksum)
         self._kept[key, offset] = found
         if len(self._kept) > KEPT_MAX:
             self._kept.popitem(last=False)
         return found
+
+    def forget_large(self) -> None:
+        """Drop the large cached batches."""
+        for kept in tuple(self._kept):
+            if len(self._kept[kept].pieces) * self._piece_bytes > LARGE_BYTES:
+                del self._kept[kept]
+                release_free_memory()
 
     def forget(self, key: Key) -> None:
         """Drop the cached batches of a stream that was reset."""

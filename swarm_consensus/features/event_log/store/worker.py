@@ -13,6 +13,7 @@ from functools import partial
 import math
 from pathlib import Path
 import random
+import threading
 import time
 from typing import Any
 
@@ -21,14 +22,20 @@ from swarm_consensus.core.storage.turns import Turns, emptied, started
 from swarm_consensus.features.event_log.protocol.messages import Letter
 from swarm_consensus.features.event_log.protocol.records import (
     Appended,
+    PackedRecords,
     RecordAppend,
     StreamPage,
     refusal_reason,
+    sizes_and_keys,
 )
 from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store.book import Folders, Key, StreamBook, key_of, name_of
 from swarm_consensus.features.event_log.store.copies import Copies
-from swarm_consensus.features.event_log.store.errors import NoSuchOffsetError, StreamError
+from swarm_consensus.features.event_log.store.errors import (
+    NoSuchOffsetError,
+    RollbackError,
+    StreamError,
+)
 from swarm_consensus.features.event_log.store.journal import StreamJournal
 from swarm_consensus.features.event_log.store.stream import Defer, Stream
 
@@ -43,6 +50,8 @@ KEPT_MAX = 10_000
 # The thread releases the GIL at this interval. Otherwise the runtime waits 5 ms for it, several
 # times per decision.
 BUSY_S = 0.0005
+# How long a read waits for earlier records whose replicated stream is not open yet.
+OPEN_WAIT_S = 4.0
 
 
 @value
@@ -93,7 +102,7 @@ class _Append:
 
 
 class _Question:
-    __slots__ = ('ask', 'done', 'key', 'until_s')
+    __slots__ = ('ask', 'asked_s', 'done', 'key', 'until_s')
 
     def __init__(
         self, key: Key, ask: Callable[[Stream], Any], done: Callable[[Any], object], until_s: float
@@ -102,15 +111,25 @@ class _Question:
         self.ask = ask
         self.done = done
         self.until_s = until_s
+        self.asked_s = time.monotonic()
+
+    def must_include(self, append: _Append, robot: str) -> bool:
+        """Return whether an earlier append counts as acknowledged, and affects the answer."""
+        return append.done is None and self.key in (_ALL, Key(robot, append.stream))
 
 
 class _Copying:
     """An append that is persisted locally and waits for replication."""
 
-    __slots__ = ('append', 'end', 'result')
+    __slots__ = ('copies', 'done', 'end', 'result', 'stream', 'until_s')
 
     def __init__(self, append: _Append, result: Appended, end: int) -> None:
-        self.append = append
+        # The append itself is not kept, because it holds the records.
+        assert append.done is not None
+        self.stream = append.stream
+        self.done = append.done
+        self.copies = append.copies
+        self.until_s = append.until_s
         self.result = result
         self.end = end
 
@@ -145,6 +164,7 @@ class StreamWorker:
         may_journal: Callable[[], bool] = lambda: False,
     ) -> None:
         self.settings = settings
+        self._folder = folder
         self._robot = robot
         self._warn = warn
         self._journal = StreamJournal(folder, warn)
@@ -164,8 +184,13 @@ class StreamWorker:
         # copies.
         self._patience_s = random.uniform(0.9 * PATIENCE_S, PATIENCE_S)
         self._turns = Turns(time.monotonic() + RETAIN_S)
-        self._appends: deque[_Append] = deque()
-        self._questions: deque[_Question] = deque()
+        # One queue, because a read depends on its position among the appends.
+        self._requests: deque[_Append | _Question] = deque()
+        # Streams whose new records have not been offered to other robots yet.
+        self._grown: dict[str, None] = {}
+        # Callbacks of the retries of each large append in progress.
+        self._retries: dict[tuple[str, str, int, int], list[Done]] = {}
+        self._retries_lock = threading.Lock()
         self._thread = started('event log', self._run, failed)
 
     # -- thread-safe methods -----------------------------------------------------------------------
@@ -185,10 +210,37 @@ class StreamWorker:
             done(StreamRefusal(reason))
         elif copies:
             until_s = time.monotonic() + wait_s
-            self._turns.put(self._appends, _Append(stream, lambda: append, done, copies, until_s))
+            if (tell := self._joined(stream, append, done)) is not None:
+                queued = _Append(stream, lambda: append, tell, copies, until_s)
+                self._turns.put(self._requests, queued)
         else:
-            self._turns.put(self._appends, _Append(stream, lambda: append, None))
+            self._turns.put(self._requests, _Append(stream, lambda: append, None))
             done(Appended(-1))
+
+    def _joined(self, stream: str, append: RecordAppend, done: Done) -> Done | None:
+        """
+        Let the retry of a large append share the result of the first, so that it is not queued.
+
+        :returns: the callback with which to queue the append; None for such a retry.
+        """
+        if not (append.producer and isinstance(append.records, PackedRecords)):
+            return done
+        count = len(append.records)
+        key = (stream, append.producer, append.number, count)
+        with self._retries_lock:
+            if key in self._retries:
+                self._retries[key].append(done)
+                return None
+            self._retries[key] = []
+
+        def tell(result: Appended | StreamRefusal) -> None:
+            with self._retries_lock:
+                retries = self._retries.pop(key)
+            done(result)
+            for retry in retries:
+                retry(Appended(result.offset, count) if isinstance(result, Appended) else result)
+
+        return tell
 
     def hear(self, news: Callable[[Copies, int], object]) -> None:
         """Queue a callback that receives `Copies` and the time in ns."""
@@ -200,8 +252,8 @@ class StreamWorker:
 
         :param make: builds the records, if any, in the worker thread; may raise ValueError.
         """
-        if len(self._appends) < KEPT_MAX:
-            self._turns.put(self._appends, _Append(stream, make, None), self._patience_s)
+        if len(self._requests) < KEPT_MAX:
+            self._turns.put(self._requests, _Append(stream, make, None), self._patience_s)
         else:
             self._complain(stream, 'records are dropped: the disk is too slow for them')
 
@@ -214,7 +266,7 @@ class StreamWorker:
         wait_s: float = 0.0,
     ) -> None:
         """
-        Read a page.
+        Read a page, which includes the records of every earlier `keep` and answered `append`.
 
         :param stream: name of a stream or a copy, as in `book.key_of`.
         :param begin: returns the offset from which to read.
@@ -233,10 +285,10 @@ class StreamWorker:
             return opened.read(offset, count_max)
 
         until_s = time.monotonic() + wait_s
-        self._turns.put(self._questions, _Question(key, ask, done, until_s))
+        self._turns.put(self._requests, _Question(key, ask, done, until_s))
 
-    def reports(self, done: Callable[[list[StreamReport]], object]) -> None:
-        """Report the state of all streams."""
+    def reports(self, done: Callable[[list[StreamReport] | StreamRefusal], object]) -> None:
+        """Report the state of all streams, with the same records as `read`."""
 
         def report(key: Key) -> StreamReport:
             name = name_of(key, self._robot)
@@ -249,11 +301,11 @@ class StreamWorker:
                 return StreamReport(name, 0, 0, 0)
             return StreamReport(name, stream.start, stream.end, stream.size_bytes)
 
-        def answer(_: object) -> None:
+        def answer(refusal: StreamRefusal | None) -> None:
             own = [Key(self._robot, name) for name in self.settings]
-            done(list(map(report, [*own, *self._book.shelf.copies()])))
+            done(refusal or list(map(report, [*own, *self._book.shelf.copies()])))
 
-        self._turns.put(self._questions, _Question(_ALL, lambda _: None, answer, 0))
+        self._turns.put(self._requests, _Question(_ALL, lambda _: None, answer, 0))
 
     def close(self) -> None:
         """Write all pending records and stop the thread."""
@@ -280,28 +332,47 @@ class StreamWorker:
             self._copies = self._copying(self._book, self._complain, time.monotonic_ns())
         while not closing:
             with self._turns.next(retain_s) as closing:
-                appends = emptied(self._early) + emptied(self._appends)
-                questions, news = emptied(self._questions), emptied(self._news)
-            # Handle reads before writes, so that a read for new records gets all later appends.
-            now_s = time.monotonic()
-            waiting += [each for each in questions if not self._answered(each, now_s, False)]
-            self._write(appends)
+                requests = deque([*emptied(self._early), *emptied(self._requests)])
+                news = emptied(self._news)
+            waiting += self._serve(requests)
             copies_due_s = self._copy(news, closing)
             now_s = time.monotonic()
             waiting = [each for each in waiting if not self._answered(each, now_s, closing)]
             if now_s >= retain_s:
                 retain_s = now_s + RETAIN_S
                 self._book.retain(time.time_ns(), self._complain)
-            due_s = [each.until_s for each in waiting]
+            due_s = [self._due_s(each) for each in waiting]
             self._turns.not_after(min([retain_s, copies_due_s, *due_s]))
         self._journal.close()
         self._book.close(self._complain)
+
+    def _serve(self, requests: deque[_Append | _Question]) -> list[_Question]:
+        """Drain the requests of one turn, and return the questions that must wait."""
+        appends: list[_Append] = []
+        waiting = []
+        while requests:
+            each = requests.popleft()
+            if isinstance(each, _Append):
+                appends.append(each)
+                continue
+            # A read precedes all later appends, so that a read for new records gets them. Earlier
+            # appends that still await their response stay in the batch.
+            if any(each.must_include(append, self._robot) for append in appends):
+                self._write(appends)
+                appends = []
+            if not self._answered(each, time.monotonic(), False):
+                waiting.append(each)
+        self._write(appends)
+        return waiting
 
     def _copy(self, news: list[Callable[[Copies, int], object]], closing: bool) -> float:
         """Run pending replication work and return when it is next due."""
         copies = self._copies
         if copies is None:
             return math.inf
+        grown, self._grown = self._grown, {}
+        for name in grown:
+            copies.wrote(name, time.monotonic_ns())
         for tell in news:
             tell(copies, time.monotonic_ns())
         now_ns = time.monotonic_ns()
@@ -312,19 +383,18 @@ class StreamWorker:
             self._send(letters)
         copied, self._copied = self._copied, []
         for each in copied:
-            append, count = each.append, copies.count(each.append.stream, each.end)
-            assert append.done is not None
-            if count >= append.copies:
-                append.done(each.result)
-            elif closing or append.until_s * 1e9 <= now_ns:
-                reason = f'the records are on {count} of {append.copies} robots so far'
-                append.done(StreamRefusal(reason, certain=False))
+            count = copies.count(each.stream, each.end)
+            if count >= each.copies:
+                each.done(each.result)
+            elif closing or each.until_s * 1e9 <= now_ns:
+                reason = f'the records are on {count} of {each.copies} robots so far'
+                each.done(StreamRefusal(reason, certain=False))
             else:
                 self._copied.append(each)
         if any(copies.is_open(each.stream) for each in self._early):
             return 0.0
         due_s = copies.due_ns * 1e-9
-        return min([due_s, *[each.append.until_s for each in self._copied]])
+        return min([due_s, *[each.until_s for each in self._copied]])
 
     def _write(self, appends: list[_Append]) -> None:
         """Write the pending appends in one batch per stream."""
@@ -340,7 +410,7 @@ class StreamWorker:
             append = self._made(each)
             if append is None:
                 continue
-            stream, size = each.stream, sum([len(record.data) for record in append.records])
+            stream, size = each.stream, sum(size for size, _ in sizes_and_keys(append.records))
             if stream in batches and sizes[stream] + size > WRITE_BYTES_MAX:
                 self._write_batch(stream, batches.pop(stream))
             sizes[stream] = size + (sizes[stream] if stream in batches else 0)
@@ -362,7 +432,9 @@ class StreamWorker:
             return True
         is_late = self._turns.closing or len(self._early) >= KEPT_MAX
         if each.done is not None and (is_late or each.until_s <= time.monotonic()):
-            each.done(StreamRefusal(f'stream {each.stream}: {_NOT_OPEN}'))
+            # Another attempt with these numbers may be on a disk, or still wait here.
+            certain = not each.make().producer
+            each.done(StreamRefusal(f'stream {each.stream}: {_NOT_OPEN}', certain))
         elif is_late:
             self._complain(each.stream, f'records are dropped: {_NOT_OPEN}')
         else:
@@ -409,26 +481,47 @@ class StreamWorker:
         key = Key(self._robot, name)
         try:
             stream = self._book.opened(key, time.time_ns())
-            assert stream is not None
+        except StreamError as error:
+            # The files may hold an earlier attempt of an append with a producer.
+            is_new = not self._folder.joinpath(name).is_dir()
+            return [StreamRefusal(str(error), is_new or not each.producer) for each in appends]
+        assert stream is not None
+        try:
             results = stream.append(appends, time.time_ns(), defer)
         except StreamError as error:
-            return [StreamRefusal(str(error), certain=self._book.is_usable(key))] * len(appends)
+            if not self._book.is_usable(key) or isinstance(error, RollbackError):
+                return [StreamRefusal(str(error), certain=False)] * len(appends)
+            # Duplicates are in the stream although this batch failed.
+            return [StreamRefusal(str(error), not stream.repeated(each)) for each in appends]
         self._warned.pop(name, None)
         if self._copies is not None:
-            self._copies.wrote(name, time.monotonic_ns())
+            self._grown[name] = None
         return results
+
+    def _is_behind(self, question: _Question) -> bool:
+        """Return whether records that the answer must include wait for their stream to open."""
+        return any(question.must_include(each, self._robot) for each in self._early)
+
+    def _due_s(self, question: _Question) -> float:
+        """Return when a waiting question is answered at the latest."""
+        if self._is_behind(question):
+            return max(question.until_s, question.asked_s + OPEN_WAIT_S)
+        return question.until_s
 
     def _answered(self, question: _Question, now_s: float, closing: bool) -> bool:
         """Answer a query unless it must wait for records; return whether it was answered."""
         answer: object = None
-        if question.key.stream:
+        if must_wait := self._is_behind(question):
+            reason = f'records wait for a replicated stream to open: {_NOT_OPEN}'
+            answer = StreamRefusal(reason, certain=False)
+        elif question.key.stream:
             try:
                 answer = self._answer_to(question)
             except StreamError as error:
                 answer = StreamRefusal(str(error))
-        if isinstance(answer, StreamPage) and not answer.records and not answer.missing:
-            if now_s < question.until_s and not closing:
-                return False
+            must_wait = isinstance(answer, StreamPage) and not (answer.records or answer.missing)
+        if must_wait and now_s < self._due_s(question) and not closing:
+            return False
         question.done(answer)
         return True
 

@@ -88,7 +88,7 @@ def test_records_are_written_once_read_and_followed_and_outlive_the_robot(swarm,
             assert sorted(answer.offset for answer in answers) == list(range(3, 53))
             # Each decision is recorded once, without any configuration.
             assert (await client.propose('animal', 'cat', timeout=WAIT_S)).choice == 'cat'
-            (decision,) = await found(client, 'decisions', 1)
+            (decision,) = (await client.log.read('decisions')).records
             assert isinstance(decision.value, Decision) and decision.value.choice == 'cat'
             assert 'transient_local' in decision.qos
             publisher = probe.node.create_publisher(String, '/robot_1/words', 10)
@@ -106,7 +106,7 @@ def test_records_are_written_once_read_and_followed_and_outlive_the_robot(swarm,
             records = [record async for record in client.log('orders', offset=51, follow=False)]
             assert [record.data for record in records] == [b'x', b'x', b'after']
             assert (await client.propose('animal', 'dog', timeout=WAIT_S)).choice == 'dog'
-            decisions = await found(client, 'decisions', 2)
+            decisions = [each async for each in client.log('decisions', follow=False)]
             assert [each.value.choice for each in decisions] == ['cat', 'dog']
             # A consumer resumes at the offset stored under its name.
             for wanted in ({'n': 1}, {'n': 2}):
