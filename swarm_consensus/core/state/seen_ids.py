@@ -73,16 +73,16 @@ class SeenIds:
             self._buckets[id_class, number] = bytearray(groups)
 
     def __contains__(self, position: IdPosition) -> bool:
-        id_class, group, bit = position
-        bucket = self._buckets.get((id_class, group[0] % BUCKETS[id_class]))
+        _, group, bit = position
+        bucket = self._buckets.get(_bucket_of(position))
         if bucket is None or (start := _find(bucket, group)) < 0:
             return False
         return bool(bucket[start + _HASH_BYTES + (bit >> 3)] >> (bit & 7) & 1)
 
     def add(self, position: IdPosition) -> None:
         """Record an id as applied."""
-        id_class, group, bit = position
-        key = id_class, group[0] % BUCKETS[id_class]
+        _, group, bit = position
+        key = _bucket_of(position)
         bucket = self._buckets.get(key)
         if bucket is None:
             bucket = self._buckets[key] = bytearray()
@@ -96,9 +96,14 @@ class SeenIds:
             del bucket[start:end]
         bucket[_HASH_BYTES - _GROUP_BYTES + (bit >> 3)] |= 1 << (bit & 7)
 
-    def rows(self) -> tuple[BucketRow, ...]:
-        """Return the buckets in order."""
-        return tuple([(*key, bytes(self._buckets[key])) for key in sorted(self._buckets)])
+    def rows(self, only: Iterable[IdPosition] | None = None) -> tuple[BucketRow, ...]:
+        """Return the buckets in order: all, or only those of some recorded ids."""
+        keys = self._buckets.keys() if only is None else {_bucket_of(each) for each in only}
+        return tuple([(*key, bytes(self._buckets[key])) for key in sorted(keys)])
+
+
+def _bucket_of(position: IdPosition) -> tuple[int, int]:
+    return position[0], position[1][0] % BUCKETS[position[0]]
 
 
 def _find(bucket: bytearray, group: bytes) -> int:

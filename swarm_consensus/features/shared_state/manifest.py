@@ -44,6 +44,7 @@ MANIFEST = Manifest(
         RecordKind('shared', 1, 'protocol.effects:ReplicaMetadata'),
         RecordKind('shared/', 1, 'runtime.records:KeptWrite'),
         RecordKind('shared_request/', 1, 'runtime.requests:DoneRequest'),
+        RecordKind('shared_seen/', 1, 'runtime.requests:SeenBucket'),
     ),
     verbs=(Verb('state', 'cli'),),
     client=ClientAttribute(

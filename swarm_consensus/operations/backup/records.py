@@ -35,8 +35,8 @@ from swarm_consensus.features.shared_state.runtime.standby import SETTLED_KEY
 from swarm_consensus.features.stop.protocol.messages import STOPS_MAX, Stop
 from swarm_consensus.features.stop.runtime.records import kept_stops, stops_record
 
-# Prefix of the completed requests of the shared state, which stay with their robot.
-_REQUESTS = 'shared_request/'
+# Prefixes of the completed requests of the shared state, which stay with their robot.
+_REQUESTS = ('shared_request/', 'shared_seen/')
 _DELTA_BYTES = 1 << 20
 _AGREED = record_codec(AGREED)
 

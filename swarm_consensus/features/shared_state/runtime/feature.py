@@ -16,6 +16,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterable
 
+from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.runtime.config import MILLISECOND
@@ -222,6 +223,8 @@ class SharedFeature(Feature):
             # Duplicate request; the original write may not be persisted yet.
             self._waiting[request.key] = (now_ns + request.timeout_ns, found)
             return
+        elif self._requests.has_expired(request.request_id):
+            reason = EXPIRED
         elif self._held is not None:
             reason = 'the disk of this robot is full'
         elif len(self._early) + len(self._waiting) >= WAITING_MAX:
@@ -236,19 +239,19 @@ class SharedFeature(Feature):
     def _do(
         self, request: SharedRequest, deadline_ns: int, now_ns: int, outputs: list[Output]
     ) -> None:
-        if self._requests.outcome(request.request_id) is not None:
+        requests, request_id = self._requests, request.request_id
+        if requests.outcome(request_id) is not None or requests.has_expired(request_id):
             self._change(request, '', now_ns, outputs)
             return
         known = self._state.format >= REQUESTS_FORMAT
-        request_id = request.request_id if known else ''
         try:
             now_ms = self._milliseconds(now_ns)
-            found = self.replica.apply(request.operation, now_ms, request_id)
+            found = self.replica.apply(request.operation, now_ms, request_id if known else '')
         except WriteRefusedError as error:
             outputs.append(SharedResponse(request.key, Status.REFUSED, str(error)))
             return
-        if request.request_id:
-            self._requests.done(request.request_id, found)
+        if request_id:
+            requests.done(request_id, found)
         self._waiting[request.key] = (deadline_ns, found)
 
     def _read(self, request: SharedReadRequest) -> SharedReadResponse:

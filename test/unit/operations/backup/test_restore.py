@@ -91,14 +91,14 @@ def running(robots=3, **settings) -> Swarm:
 def archive(tmp_path_factory):
     directory = tmp_path_factory.mktemp('archive')
     (directory / 'old/r3').mkdir(parents=True)
-    (directory / 'old/r3/objects.json').write_text('{}')
+    (directory / 'old/r3/objects.json').write_text('{"version": 1}')
     return backed_up(running(), directory)
 
 
 def test_a_new_kind_of_record_needs_a_rule_in_merged_records():
     assert {kind.key for manifest in manifests() for kind in manifest.records} == {
         *('stops', 'keys/', 'said/', 'input/', 'subject/', 'accused/'),
-        *('shared', 'shared/', 'shared_request/'),
+        *('shared', 'shared/', 'shared_request/', 'shared_seen/'),
     }
 
 

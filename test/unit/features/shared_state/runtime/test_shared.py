@@ -7,6 +7,7 @@ from collections.abc import Callable
 import pytest
 from swarm_testing.virtual_swarm import Swarm
 
+from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.events import Notice, StatusReport
@@ -291,8 +292,13 @@ def test_a_request_that_is_repeated_is_done_once_also_after_a_reboot(swarm: Shar
     assert ask(f'id{REMEMBERED_MAX + 9}').status is Status.DECIDED
     assert ask('id10').status is Status.DECIDED
     assert swarm.read('r1')['count'][0].count == REMEMBERED_MAX + 10
-    # A request id that has been evicted is applied again.
-    ask('id9')
+    assert ask('id9').reason == EXPIRED
+    # The first request after a boot overwrites a record of the ring buffer.
+    assert ask('new').status is Status.DECIDED
+    swarm.world.crash('r1')
+    swarm.world.start('r1')
+    swarm.run(1.0)
+    assert {ask(f'id{number}').reason for number in range(11)} == {EXPIRED}
     assert swarm.read('r1')['count'][0].count == REMEMBERED_MAX + 11
     records = [k for k in swarm.world.disk('r1').record_keys if k.startswith('shared_request/')]
     assert len(records) == REMEMBERED_MAX
