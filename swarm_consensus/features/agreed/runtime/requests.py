@@ -12,7 +12,7 @@ from collections import OrderedDict
 from collections.abc import Callable
 from dataclasses import replace
 
-from swarm_consensus.core.base.reasons import MAY_BE_DECIDED
+from swarm_consensus.core.base.reasons import EXPIRED, MAY_BE_DECIDED
 from swarm_consensus.core.decisions.messages import (
     DecisionReadRequest,
     DecisionReadResponse,
@@ -21,6 +21,7 @@ from swarm_consensus.core.decisions.messages import (
 )
 from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level, Status, no_answer
 from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.state.seen_ids import SeenIds, position_of
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, answer, in_force
 from swarm_consensus.features.agreed.runtime.outcomes import BALLOTS, REQUEST_ID_BYTES_MAX
@@ -28,7 +29,7 @@ from swarm_consensus.features.agreed.runtime.subject import AgreedSubject, Propo
 
 # Maximum number of pending user requests per robot; further requests are refused.
 WAITING_MAX = 4096
-# Maximum number of responses cached for retries.
+# Maximum number of responses cached for retries; a later retry is refused as expired.
 ANSWERS_MAX = 1024
 TOO_MANY = 'too many requests wait at this robot; try again later'
 
@@ -47,6 +48,7 @@ class AgreedRequests:
         # Subject and result of each finished request, and subject of each pending one.
         self._answers: OrderedDict[str, tuple[str, Decision]] = OrderedDict()
         self._under_way: dict[str, str] = {}
+        self._finished = SeenIds()
         self._waiting = 0
         self._numbers = 0
 
@@ -95,7 +97,10 @@ class AgreedRequests:
             _refuse(request, reason, outputs)
             return True
         if ended is None:
-            return False
+            expired = subject is None and position_of(request.request_id) in self._finished
+            if expired:
+                _refuse(request, EXPIRED, outputs)
+            return expired
         outputs.append(ProposeResponse(request.key, ended[1]))
         return True
 
@@ -165,6 +170,7 @@ class AgreedRequests:
         subject = self._forget(agreed, request_id)
         if proposal.named:
             self._answers[request_id] = (subject, replace(decision, subject=subject))
+            self._finished.add(position_of(request_id))
         while len(self._answers) > ANSWERS_MAX:
             self._answers.popitem(last=False)
 

@@ -8,7 +8,9 @@ from random import Random
 import pytest
 from swarm_testing.agreed_swarm import AgreedSwarm
 
+from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions.types import Decision, Status
+from swarm_consensus.features.agreed.runtime import requests
 from swarm_consensus.simulation.network import Faults
 
 
@@ -76,6 +78,16 @@ def test_a_request_repeated_after_its_end_is_told_the_same() -> None:
         ended(swarm, first), latency_s=0.0
     )
     assert swarm.in_force('r4') == (2, 'exit')
+
+
+def test_a_duplicate_is_refused_once_its_response_is_evicted(monkeypatch) -> None:
+    monkeypatch.setattr(requests, 'ANSWERS_MAX', 1)
+    swarm = AgreedSwarm(4)
+    for choice in ('open', 'closed', 'open'):
+        key = swarm.propose('r1', choice, 'goal', request_id=choice)
+        swarm.run(0.3)
+    assert (ended(swarm, key).status, ended(swarm, key).reason) == (Status.REFUSED, EXPIRED)
+    assert swarm.in_force('r4') == (2, 'closed')
 
 
 def test_a_request_id_of_another_subject_is_refused() -> None:
