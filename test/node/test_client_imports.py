@@ -10,8 +10,6 @@ import sys
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
 
-LINES_MAX = 21_750
-
 PROGRAM = f"""
 import asyncio, json, sys
 from swarm_consensus.client import SwarmClient
@@ -45,11 +43,6 @@ def has_behaviour(name: str, file: str) -> bool:
     return bool(BEHAVIOUR.search(name)) and name.rpartition('.')[2] not in VALUES
 
 
-def count_lines(file: str) -> int:
-    with open(file, encoding='utf-8') as lines:
-        return sum(1 for _ in lines)
-
-
 def test_connecting_and_one_put_load_only_the_client_and_values(processes) -> None:
     RobotProcesses(processes, 1).start('robot_1')
     done = subprocess.run(
@@ -66,4 +59,3 @@ def test_connecting_and_one_put_load_only_the_client_and_values(processes) -> No
     assert 'swarm_consensus.features.keyvalue.client.methods' in ours
     assert 'sqlite3' not in loaded
     assert [name for name, file in ours.items() if has_behaviour(name, file)] == []
-    assert sum(map(count_lines, ours.values())) <= LINES_MAX

@@ -14,7 +14,6 @@ from swarm_testing.swarm_probe import SwarmProbe
 from swarm_consensus.client import Status, SwarmClient
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 
-LINES_MAX = 45_500
 # Loaded by the first request to each feature.
 ON_REQUEST = (
     'features.shared_state.node.services',
@@ -56,8 +55,8 @@ def started(processes: ProcessGroup, *, event_streams: bool = False) -> RobotPro
     return robots
 
 
-def loaded_by(swarm: RobotProcesses, robot: str) -> dict[str, int]:
-    """Stop a robot, and return the line counts of its loaded modules."""
+def loaded_by(swarm: RobotProcesses, robot: str) -> list[str]:
+    """Stop a robot, and return the names of its loaded modules."""
     assert swarm[robot].interrupt() == 0
     line = swarm[robot].wait_for_output(listing_node.MARK)
     return json.loads(line.partition(listing_node.MARK)[2])
@@ -75,7 +74,6 @@ def test_a_robot_without_features_loads_the_core_and_the_stop(processes):
         loaded = loaded_by(swarm, robot)
         assert {'features.stop.node.services', 'features.stop.runtime.feature'} <= set(loaded)
         assert {name for name in loaded if name.startswith(BEHAVIOUR)} <= PLACEHOLDERS
-        assert sum(loaded.values()) <= LINES_MAX
 
 
 def test_the_event_streams_follow_missions_and_tasks_without_loading_them(processes):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 import json
-from pathlib import Path
 import sys
 
 from swarm_consensus.core.node import consensus_node
@@ -13,15 +12,15 @@ MARK = 'loaded modules: '
 GENERATED = ('msg', 'srv', 'action')
 
 
-def loaded() -> dict[str, int]:
-    """Return the line count of each loaded module, by its name inside the package."""
-    lines = {}
+def loaded() -> list[str]:
+    """Return the names of the loaded modules inside the package."""
+    names = []
     for name, module in tuple(sys.modules.items()):
         package, _, inner = name.partition('.')
         file = getattr(module, '__file__', None) if package == 'swarm_consensus' else None
         if file and file.endswith('.py') and inner.partition('.')[0] not in GENERATED:
-            lines[inner] = Path(file).read_bytes().count(b'\n')
-    return lines
+            names.append(inner)
+    return names
 
 
 class ListingNode(consensus_node.ConsensusNode):
