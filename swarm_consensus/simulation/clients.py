@@ -1,23 +1,27 @@
 """
 Clients of a simulated swarm that propose, compare and set, read, and retry.
 
-Each client runs one operation at a time. An attempt without a definite response, after a timeout or
-a crash, may be retried at another robot with the same request id. An operation that never gets a
-definite response stays in the history with an unknown outcome.
+Each client runs one operation at a time. A write is a call with the real client's retries
+(calls.py). If it ends as UNKNOWN, the client may repeat the request id in a new call. An operation
+that never gets a definite result stays in the history with an unknown outcome.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import partial
+from itertools import count
 from random import Random
 
+from swarm_consensus.core.base.reasons import EXPIRED, OTHER_REVISION
+from swarm_consensus.core.client.attempts import Retry
 from swarm_consensus.core.decisions.messages import (
     DecisionReadRequest,
     DecisionReadResponse,
     ProposeRequest,
     ProposeResponse,
 )
-from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Status
+from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level, Status, no_answer
 from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.features.keyvalue.messages import (
@@ -27,6 +31,7 @@ from swarm_consensus.features.keyvalue.messages import (
     RangeResponse,
 )
 from swarm_consensus.features.keyvalue.protocol.operations import Expected, Put, key_after
+from swarm_consensus.simulation.calls import SimulatedCalls, WriteRequest, WriteResponse
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.checks.history import History, HistoryEvent
 from swarm_consensus.simulation.checks.invariant_checker import InvariantChecker
@@ -37,9 +42,6 @@ from swarm_consensus.simulation.plan import Plan
 from swarm_consensus.simulation.world import World
 
 TRIES_MAX = 4
-# Reason text for an applied command whose expectation failed; any other refusal means that the
-# attempt is not in the log.
-STANDS = 'stands at revision'
 # Reason text of a robot that rejects proposals because its byte budget is exhausted.
 OVERLOADED = 'OVERLOADED'
 # Timeout of the final requests, which must succeed.
@@ -49,13 +51,14 @@ BUDGET_FACTOR = 4
 
 
 @dataclass(slots=True)
-class _Try:
+class _Operation:
     """
-    A pending attempt of a client.
+    An operation of a client.
 
     :param event: the operation in the history; None for a read that is not recorded.
     :param request_id: '' lets the robot generate the id.
-    :param boots: the robot's boot count at the time of the attempt; request ids for agreed subjects
+    :param tries: number of calls so far.
+    :param boots: the robot's boot count at the time of the call; request ids for agreed subjects
         are only known to one boot of one robot.
     """
 
@@ -66,7 +69,6 @@ class _Try:
     linearizable: bool
     request_id: str
     tries: int
-    refused: int
     boots: int = 0
 
 
@@ -74,28 +76,36 @@ class Clients:
     """
     All clients of a run.
 
-    :param random: source of the clients' random choices.
+    :param seed: seed of the clients' random choices.
     """
 
-    def __init__(self, plan: Plan, world: World, checker: InvariantChecker, random: Random) -> None:
+    def __init__(self, plan: Plan, world: World, checker: InvariantChecker, seed: int) -> None:
         self.history = History()
-        self.outcomes: dict[str, int] = {}
+        self._outcomes: dict[str, int] = {}
         self._plan = plan
         self._world = world
         self._checker = checker
-        self._random = random
-        self._keys = 0
-        self._open: dict[int, _Try] = {}
+        self._random = Random(f'{seed}/clients')
+        self._keys = count(1)
+        self._names = count(1)
+        self._calls = SimulatedCalls(world, self._keys, Random(f'{seed}/calls'))
+        # Pending reads, by key.
+        self._open: dict[int, _Operation] = {}
         self._seen: dict[str, Register] = {}
         self._ended = False
         self._must = False
-        # Number of postponed attempts waiting for a retry.
+        # Number of postponed operations waiting for a retry.
         self._put_off = 0
 
     @property
     def open(self) -> int:
-        """Return the number of pending and postponed attempts."""
-        return len(self._open) + self._put_off
+        """Return the number of pending requests and postponed operations."""
+        return len(self._open) + self._calls.open + self._put_off
+
+    @property
+    def outcomes(self) -> dict[str, int]:
+        """Return how often each outcome occurred, and how often attempts of a call overlapped."""
+        return self._outcomes | {'overlapping': self._calls.overlapping}
 
     def start(self) -> None:
         """Start all clients."""
@@ -118,7 +128,7 @@ class Clients:
             event = self.history.begin(
                 f'last read@{robot}', 'end', RegisterCallKind.READ, '', ANY_REVISION
             )
-            self._ask_read(_Try(-1, robot, 'end', event, True, '', 1, 0))
+            self._ask_read(_Operation(-1, robot, 'end', event, True, '', 1))
             if self._plan.agreed:
                 # Use one subject per robot, since one of two concurrent proposals would be refused.
                 subject = f'{self._plan.agreed[0]}/{robot}'
@@ -126,7 +136,7 @@ class Clients:
                 self._read_agreed(-1, robot, subject)
 
     def _count(self, outcome: str) -> None:
-        self.outcomes[outcome] = self.outcomes.get(outcome, 0) + 1
+        self._outcomes[outcome] = self._outcomes.get(outcome, 0) + 1
 
     # -- requests ----------------------------------------------------------------------------------
 
@@ -167,105 +177,120 @@ class Clients:
         linearizable = kind < 0.8
         event = None
         if kind < 0.7:
-            name = f'read{self._keys + 1}@{robot}'
+            name = f'read{next(self._names)}@{robot}'
             event = self.history.begin(name, subject, RegisterCallKind.READ, '', ANY_REVISION)
         elif kind > 0.9 or linearizable:
             # Read the log rather than one subject.
             subject = ''
-        self._ask_read(_Try(client, robot, subject, event, linearizable, '', 1, 0))
+        self._ask_read(_Operation(client, robot, subject, event, linearizable, '', 1))
 
     def _read_agreed(self, client: int, robot: str, subject: str) -> None:
-        name = f'read{self._keys + 1}@{robot}'
+        name = f'read{next(self._names)}@{robot}'
         event = self.history.begin(name, subject, RegisterCallKind.READ, '', ANY_REVISION)
-        self._ask_read(_Try(client, robot, subject, event, True, '', 1, 0))
+        self._ask_read(_Operation(client, robot, subject, event, True, '', 1))
 
     def _is_agreed(self, subject: str) -> bool:
         return bool(self._plan.agreed) and subject.startswith(self._plan.agreed[0])
 
-    def _ask_read(self, attempt: _Try) -> None:
-        self._keys += 1
-        self._open[self._keys] = attempt
-        if attempt.linearizable and not self._is_agreed(attempt.subject):
-            self._checker.reads.begun(self._keys)
+    def _ask_read(self, operation: _Operation) -> None:
+        key = next(self._keys)
+        self._open[key] = operation
+        if operation.linearizable and not self._is_agreed(operation.subject):
+            self._checker.reads.begun(key)
         request = DecisionReadRequest(
-            self._keys, attempt.subject, 1, 10_000, attempt.linearizable, self._timeout_ns()
+            key, operation.subject, 1, 10_000, operation.linearizable, self._timeout_ns()
         )
-        self._note(attempt, request)
-        self._world.put(attempt.robot, request)
+        self._note(operation, request)
+        self._world.put(operation.robot, request)
 
     def _write(self, client: int, robot: str, subject: str) -> None:
         random = self._random
-        name = f'w{self._keys + 1}'
+        name = f'w{next(self._names)}'
         expected = ANY_REVISION
         if random.random() < 0.5:
             revision = self._seen.get(subject, UNDECIDED)[0]
             expected = max(0, revision + random.choice([0, 0, 0, 1, -1]))
         event = self.history.begin(name, subject, RegisterCallKind.WRITE, name, expected)
         request_id = '' if random.random() < 0.2 else name
-        self._ask_write(_Try(client, robot, subject, event, False, request_id, 1, 0))
+        self._ask_write(_Operation(client, robot, subject, event, False, request_id, 1))
 
     def _touch_key(self, client: int, robot: str, name: str) -> None:
         """Put or read a key."""
         random, subject = self._random, KEY + name
         if random.random() < self._plan.reads:
             event = self.history.begin(
-                f'range{self._keys + 1}@{robot}', subject, RegisterCallKind.READ, '', ANY_REVISION
+                f'range{next(self._names)}@{robot}',
+                subject,
+                RegisterCallKind.READ,
+                '',
+                ANY_REVISION,
             )
-            self._ask_range(_Try(client, robot, subject, event, True, '', 1, 0))
+            self._ask_range(_Operation(client, robot, subject, event, True, '', 1))
             return
-        choice = f'p{self._keys + 1}'
+        choice = f'p{next(self._names)}'
         expected = ANY_REVISION
         if random.random() < 0.5:
             expected = max(0, self._seen.get(subject, UNDECIDED)[0] + random.choice([0, 0, 1]))
         event = self.history.begin(choice, subject, RegisterCallKind.PUT, choice, expected)
         request_id = '' if random.random() < 0.2 else choice
-        self._ask_write(_Try(client, robot, subject, event, False, request_id, 1, 0))
+        self._ask_write(_Operation(client, robot, subject, event, False, request_id, 1))
 
-    def _ask_range(self, attempt: _Try) -> None:
-        self._keys += 1
-        self._open[self._keys] = attempt
-        self._checker.reads.begun(self._keys)
-        name = attempt.subject.removeprefix(KEY)
-        request = RangeRequest(self._keys, name, key_after(name), 1, True, self._timeout_ns())
-        self._note(attempt, request)
-        self._world.put(attempt.robot, request)
+    def _ask_range(self, operation: _Operation) -> None:
+        key = next(self._keys)
+        self._open[key] = operation
+        self._checker.reads.begun(key)
+        name = operation.subject.removeprefix(KEY)
+        request = RangeRequest(key, name, key_after(name), 1, True, self._timeout_ns())
+        self._note(operation, request)
+        self._world.put(operation.robot, request)
 
-    def _ask_write(self, attempt: _Try) -> None:
-        event = attempt.event
+    def _ask_write(self, operation: _Operation) -> None:
+        event = operation.event
         assert event is not None
-        self._keys += 1
-        self._open[self._keys] = attempt
-        attempt.boots = self._world.boots(attempt.robot)
+        operation.boots = self._world.boots(operation.robot)
+        request: WriteRequest
         if event.kind is RegisterCallKind.PUT:
             put = Put(
                 event.subject.removeprefix(KEY),
                 event.choice.encode(),
                 expected=Expected(version=event.expected),
             )
-            question = KeyValueRequest(self._keys, put, attempt.request_id, self._timeout_ns())
-            self._note(attempt, question)
-            self._world.put(attempt.robot, question)
-            return
-        request = ProposeRequest(
-            self._keys,
-            event.subject,
-            event.choice,
-            bytes(self._random.choice(self._plan.value_bytes)),
-            event.expected,
-            attempt.request_id,
-            self._timeout_ns(),
+            request = KeyValueRequest(0, put, operation.request_id, self._timeout_ns())
+        else:
+            request = ProposeRequest(
+                0,
+                event.subject,
+                event.choice,
+                bytes(self._random.choice(self._plan.value_bytes)),
+                event.expected,
+                operation.request_id,
+                self._timeout_ns(),
+            )
+        unknown, on_end = partial(self._unknown, event), partial(self._written, operation)
+        self._calls.start(
+            operation.client, operation.robot, request, self._retry(operation), unknown, on_end
         )
-        self._note(attempt, request)
-        self._world.put(attempt.robot, request)
+
+    def _retry(self, operation: _Operation) -> Retry:
+        # A final request tests one robot, so it must not succeed at another.
+        if not operation.request_id or operation.client < 0:
+            return Retry.NEVER
+        return Retry.SAME_ROBOT if self._is_agreed(operation.subject) else Retry.ANY_ROBOT
+
+    def _unknown(self, event: HistoryEvent, reason: str) -> WriteResponse:
+        if event.kind is RegisterCallKind.PUT:
+            return KeyValueResponse(0, Status.UNKNOWN, reason, None)
+        level = Level.AGREED if self._is_agreed(event.subject) else Level.COMMITTED
+        return ProposeResponse(0, no_answer(event.subject, level, Status.UNKNOWN, reason))
 
     def _timeout_ns(self) -> int:
         if not self._must:
             return self._random.choice(self._plan.timeouts_ns)
         return WELL_NS * (BUDGET_FACTOR if self._plan.configs[0].rate_per_peer else 1)
 
-    def _note(self, attempt: _Try, what: object) -> None:
+    def _note(self, operation: _Operation, what: object) -> None:
         self._world.observer.noted(
-            self._world.now_ns, f'client {attempt.client} asks {attempt.robot}: {what}'
+            self._world.now_ns, f'client {operation.client} asks {operation.robot}: {what}'
         )
 
     # -- responses ---------------------------------------------------------------------------------
@@ -273,193 +298,192 @@ class Clients:
     def hear(self, robot: str, output: Output) -> None:
         """Handle an output of a robot."""
         if isinstance(output, ProposeResponse):
-            self._proposed(self._open.pop(output.key), output)
+            self._calls.hear(output)
         elif isinstance(output, DecisionReadResponse):
             self._was_read(output.key, self._open.pop(output.key), output)
         elif isinstance(output, KeyValueResponse):
             if output.key < 0:
                 # The robot's own request, for its shared state or a format upgrade.
                 return
-            self._was_put(self._open.pop(output.key), output)
+            self._calls.hear(output)
         elif isinstance(output, RangeResponse):
             self._ranged(output.key, self._open.pop(output.key), output)
 
     def lose(self, robot: str) -> None:
         """Handle a robot crash: its pending requests get no response."""
-        for key, attempt in tuple(self._open.items()):
-            if attempt.robot == robot:
+        self._calls.lose(robot)
+        for key, operation in tuple(self._open.items()):
+            if operation.robot == robot:
                 del self._open[key]
-                if attempt.event is not None and attempt.event.kind is not RegisterCallKind.READ:
-                    self._unclear(attempt)
-                else:
-                    self._unread(attempt)
+                self._unread(operation)
 
-    def _ranged(self, key: int, attempt: _Try, answer: RangeResponse) -> None:
+    def _written(self, operation: _Operation, answer: WriteResponse) -> None:
+        if isinstance(answer, KeyValueResponse):
+            self._was_put(operation, answer)
+        else:
+            self._proposed(operation, answer)
+
+    def _ranged(self, key: int, operation: _Operation, answer: RangeResponse) -> None:
         if answer.status is not Status.DECIDED:
-            self._hold_well(attempt, answer)
-            self._unread(attempt)
+            self._hold_well(operation, answer)
+            self._unread(operation)
             return
         self._count('ranged')
         found = UNDECIDED
         if answer.items:
             found = (answer.items[0].version, answer.items[0].value.decode())
-        name = attempt.subject.removeprefix(KEY)
+        name = operation.subject.removeprefix(KEY)
         self._checker.reads.ranged(key, name, answer.applied_index, found)
-        assert attempt.event is not None
-        self._seen[attempt.subject] = found
-        self.history.end(attempt.event, True, found)
-        self._think(attempt.client)
+        assert operation.event is not None
+        self._seen[operation.subject] = found
+        self.history.end(operation.event, True, found)
+        self._think(operation.client)
 
-    def _was_put(self, attempt: _Try, answer: KeyValueResponse) -> None:
-        event, result = attempt.event, answer.result
+    def _was_put(self, operation: _Operation, answer: KeyValueResponse) -> None:
+        event, result = operation.event, answer.result
         assert event is not None
-        if result is None:
-            self._hold_well(attempt, answer)
-            self._not_applied(attempt, answer.status)
+        if result is None or answer.reason == EXPIRED:
+            self._hold_well(operation, answer)
+            self._not_applied(operation, answer.status, answer.reason)
             return
         done = answer.status is Status.DECIDED
         self._count('put' if done else 'put compared')
         found = (result.version, event.choice if done else '')
-        if attempt.request_id:
-            self._checker.exactly_once.answered(attempt.request_id, done, result.index, found)
+        if operation.request_id:
+            self._checker.exactly_once.answered(operation.request_id, done, result.index, found)
         self._seen[event.subject] = found
         self.history.end(event, done, found)
-        self._think(attempt.client)
+        self._think(operation.client)
 
-    def _was_read(self, key: int, attempt: _Try, answer: DecisionReadResponse) -> None:
+    def _was_read(self, key: int, operation: _Operation, answer: DecisionReadResponse) -> None:
         if answer.status is not Status.DECIDED:
-            self._hold_well(attempt, answer)
-            self._unread(attempt)
+            self._hold_well(operation, answer)
+            self._unread(operation)
             return
-        if self._is_agreed(attempt.subject):
+        if self._is_agreed(operation.subject):
             self._count('read agreed')
         else:
             self._count('read')
             self._checker.reads.answered(
-                key, attempt.subject, answer.applied_index, answer.decisions, answer.history_from
+                key, operation.subject, answer.applied_index, answer.decisions, answer.history_from
             )
-        if attempt.event is not None:
+        if operation.event is not None:
             found = register_of(answer.decisions[0]) if answer.decisions else UNDECIDED
-            self._seen[attempt.subject] = found
-            self.history.end(attempt.event, True, found)
-        self._think(attempt.client)
+            self._seen[operation.subject] = found
+            self.history.end(operation.event, True, found)
+        self._think(operation.client)
 
-    def _hold_well(self, attempt: _Try, answer: object) -> None:
+    def _hold_well(self, operation: _Operation, answer: object) -> None:
         if self._must:
-            raise InvariantBroken('convergence', f'all is healed, and {attempt} ends as {answer}')
+            raise InvariantBroken('convergence', f'all is healed, and {operation} ends as {answer}')
 
-    def _unread(self, attempt: _Try) -> None:
+    def _unread(self, operation: _Operation) -> None:
         self._count('not read')
-        if attempt.event is not None:
-            self.history.drop(attempt.event)
-        self._think(attempt.client)
+        if operation.event is not None:
+            self.history.drop(operation.event)
+        self._think(operation.client)
 
-    def _proposed(self, attempt: _Try, answer: ProposeResponse) -> None:
-        decision, event = answer.decision, attempt.event
+    def _proposed(self, operation: _Operation, answer: ProposeResponse) -> None:
+        decision, event = answer.decision, operation.event
         assert event is not None
         done = decision.status is Status.DECIDED
         if self._is_agreed(event.subject):
-            self._proposed_agreed(attempt, event, decision)
+            self._proposed_agreed(operation, event, decision)
             return
-        if done or (decision.status is Status.REFUSED and STANDS in decision.reason):
+        if done or (decision.status is Status.REFUSED and OTHER_REVISION in decision.reason):
             self._count('written' if done else 'compared')
             found = register_of(decision)
-            if attempt.request_id:
-                self._checker.exactly_once.answered(attempt.request_id, done, decision.index, found)
+            if operation.request_id:
+                self._checker.exactly_once.answered(
+                    operation.request_id, done, decision.index, found
+                )
             self._seen[event.subject] = found
             self.history.end(event, done, found)
-            self._think(attempt.client)
+            self._think(operation.client)
             return
-        if self._try_later(attempt, decision):
+        if self._try_later(operation, decision):
             return
-        self._hold_well(attempt, answer)
-        self._not_applied(attempt, decision.status)
+        self._hold_well(operation, answer)
+        self._not_applied(operation, decision.status, decision.reason)
 
-    def _proposed_agreed(self, attempt: _Try, event: HistoryEvent, decision: Decision) -> None:
+    def _proposed_agreed(
+        self, operation: _Operation, event: HistoryEvent, decision: Decision
+    ) -> None:
         found = register_of(decision)
         done = decision.status is Status.DECIDED
         # If the reported revision is the expected one, the refusal preceded it, in the same epoch.
-        stood = STANDS in decision.reason and decision.revision != event.expected
+        stood = OTHER_REVISION in decision.reason and decision.revision != event.expected
         if done or (decision.status is Status.REFUSED and stood):
             self._count('agreed' if done else 'agreed compared')
             self._seen[event.subject] = found
             self.history.end(event, done, found)
-            self._think(attempt.client)
+            self._think(operation.client)
             return
-        if self._try_later(attempt, decision):
+        if self._try_later(operation, decision):
             return
-        if attempt.client < 0:
+        if operation.client < 0:
             # Only final requests must succeed; other clients may retry requests lost during the
             # faults.
-            self._hold_well(attempt, decision)
-        if decision.status in (Status.UNKNOWN, Status.NO_QUORUM):
-            # At this level, a proposal waiting for a quorum stays active.
-            self._unclear(attempt)
-        else:
-            # The proposal was definitely not decided.
-            attempt.refused += 1
-            self._refused(attempt)
+            self._hold_well(operation, decision)
+        self._not_applied(operation, decision.status, decision.reason)
 
-    def _try_later(self, attempt: _Try, decision: Decision) -> bool:
+    def _try_later(self, operation: _Operation, decision: Decision) -> bool:
         """Schedule a retry of a final request that was refused as overloaded."""
         if not self._must or OVERLOADED not in decision.reason:
             return False
         self._put_off += 1
         pause_ns = self._random.randrange(self._plan.think_ns)
-        self._world.at(self._world.now_ns + pause_ns, lambda: self._once_more(attempt))
+        self._world.at(self._world.now_ns + pause_ns, lambda: self._once_more(operation))
         return True
 
-    def _once_more(self, attempt: _Try) -> None:
+    def _once_more(self, operation: _Operation) -> None:
         self._put_off -= 1
-        self._ask_write(attempt)
+        self._ask_write(operation)
 
-    def _not_applied(self, attempt: _Try, status: Status) -> None:
-        if status in (Status.REFUSED, Status.NO_QUORUM):
-            attempt.refused += 1
-            self._refused(attempt)
+    def _not_applied(self, operation: _Operation, status: Status, reason: str) -> None:
+        # An expired id says nothing about an earlier call.
+        if status is Status.UNKNOWN or (reason == EXPIRED and operation.tries > 1):
+            self._unclear(operation)
         else:
-            self._unclear(attempt)
+            self._refused(operation)
 
-    def _refused(self, attempt: _Try) -> None:
-        """Handle an attempt that is not in the log and never will be."""
-        if attempt.refused < attempt.tries:
-            # An earlier attempt may still be in the log.
-            self._unclear(attempt)
-            return
+    def _refused(self, operation: _Operation) -> None:
+        """Handle a result that promises that the operation never takes effect."""
         self._count('refused')
-        assert attempt.event is not None
-        if attempt.request_id:
-            if not self._is_agreed(attempt.subject):
-                self._checker.exactly_once.refused(attempt.request_id)
-        self.history.drop(attempt.event)
-        self._think(attempt.client)
+        assert operation.event is not None
+        if operation.request_id:
+            if not self._is_agreed(operation.subject):
+                self._checker.exactly_once.refused(operation.request_id)
+        self.history.drop(operation.event)
+        self._think(operation.client)
 
-    def _unclear(self, attempt: _Try) -> None:
-        """Handle an attempt with an unknown outcome: retry it or leave it open."""
+    def _unclear(self, operation: _Operation) -> None:
+        """Handle a call with an unknown outcome: repeat it or leave it open."""
         robot = self._robot()
-        if self._is_agreed(attempt.subject):
-            known = self._world.boots(attempt.robot) == attempt.boots
-            robot = attempt.robot if known and self._world.up(attempt.robot) else None
+        if self._is_agreed(operation.subject):
+            known = self._world.boots(operation.robot) == operation.boots
+            robot = operation.robot if known and self._world.up(operation.robot) else None
         if (
             robot is None
-            or not attempt.request_id
-            or attempt.tries == TRIES_MAX
+            or not operation.request_id
+            or operation.tries == TRIES_MAX
             or self._random.random() < 0.3
         ):
             self._count('unknown')
-            self._think(attempt.client)
+            self._think(operation.client)
             return
         self._count('again')
-        attempt.robot = robot
-        attempt.tries += 1
+        operation.robot = robot
+        operation.tries += 1
         pause_ns = self._random.randrange(self._plan.think_ns)
-        self._world.at(self._world.now_ns + pause_ns, lambda: self._again(attempt))
+        self._world.at(self._world.now_ns + pause_ns, lambda: self._again(operation))
 
-    def _again(self, attempt: _Try) -> None:
-        if self._is_agreed(attempt.subject) and (self._world.boots(attempt.robot) != attempt.boots):
-            self._unclear(attempt)
-        elif self._world.up(attempt.robot):
-            self._ask_write(attempt)
+    def _again(self, operation: _Operation) -> None:
+        if self._is_agreed(operation.subject) and (
+            self._world.boots(operation.robot) != operation.boots
+        ):
+            self._unclear(operation)
+        elif self._world.up(operation.robot):
+            self._ask_write(operation)
         else:
-            attempt.refused += 1
-            self._unclear(attempt)
+            self._unclear(operation)

@@ -106,7 +106,7 @@ class Storm:
         )
         for robot, permille in zip(self.world.robots, self._plan.clocks, strict=True):
             self.world.skew(robot, permille)
-        self._clients = Clients(self._plan, self.world, self._checker, Random(f'{seed}/clients'))
+        self._clients = Clients(self._plan, self.world, self._checker, seed)
         self._losses.clients = self._clients
         self._sharers = Sharers(
             self._plan.sharers, self.world, self._plan.think_ns, Random(f'{seed}/sharers')

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 import pytest
 
-from swarm_consensus.core.client.attempts import Attempts
+from swarm_consensus.core.client.attempts import Attempts, UnknownIds
 from swarm_consensus.core.raft.changes import begin, finish
 from swarm_consensus.core.raft.effects import Effects
 from swarm_consensus.core.raft.election import Elector
@@ -244,9 +244,9 @@ def first_answer_of_any_attempt(patch: pytest.MonkeyPatch) -> None:
     """End a call with its first response, although another attempt may still be applied."""
     original = Attempts.answered
 
-    def answered(attempts: Attempts, result: object) -> object:
+    def answered(attempts: Attempts, result: object, was_unknown: Callable[[], bool]) -> object:
         # Refusals of a repeated id stay correct, so that only concurrent attempts reveal this.
-        return original(attempts, result) if attempts._was_unknown() else result
+        return original(attempts, result, was_unknown=was_unknown) if was_unknown() else result
 
     patch.setattr(Attempts, 'answered', answered)
 
@@ -258,8 +258,7 @@ def attempt_lost_in_a_crash_has_no_effect(patch: pytest.MonkeyPatch) -> None:
 
 def repeated_id_refused_after_unknown(patch: pytest.MonkeyPatch) -> None:
     """Report the refusal of a repeated id, although its earlier call may have an effect."""
-    original = Attempts.__init__
-    patch.setattr(Attempts, '__init__', lambda attempts, unknown, _: original(attempts, unknown))
+    patch.setattr(UnknownIds, 'add', lambda ids, request_id: None)
 
 
 MUTATIONS: tuple[Mutation, ...] = (

@@ -1,5 +1,5 @@
 """
-The harness detects known Raft and agreement bugs, injected one at a time.
+The harness detects known Raft, agreement and client bugs, injected one at a time.
 
 The search starts at a seed known to catch the mutation and continues through all SEEDS_MAX seeds.
 `python test/simulation/test_mutations.py` searches from seed 1 and prints the first seed that
@@ -41,6 +41,9 @@ CAUGHT_AT = {
     'agreed_words_not_durable': 59,
     'agreed_proposal_put_in_again': 155,
     'agreed_before_what_was_caught_up': 28,
+    'first_answer_of_any_attempt': 8,
+    'attempt_lost_in_a_crash_has_no_effect': 49,
+    'repeated_id_refused_after_unknown': 22,
 }
 
 

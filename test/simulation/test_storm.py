@@ -55,7 +55,7 @@ def test_storms_are_storms() -> None:
     assert sum(report.shared for report in reports) > 400
     ends = (
         'read, not read, written, compared, put, ranged, again, unknown, refused, '
-        'agreed, agreed compared, read agreed'
+        'agreed, agreed compared, read agreed, overlapping'
     )
     for name in ends.split(', '):
         assert outcomes[name] > 50, (name, outcomes)
