@@ -20,7 +20,7 @@ class MemoryFiles(dict[str, bytes]):
     def create(self, name: str, data: bytes) -> None:
         self[name] = data
 
-    def write(self, name: str, at: int, data: bytes) -> None:
+    def write(self, name: str, at: int, data: bytes | bytearray) -> None:
         self[name] = self[name][:at].ljust(at, b'\0') + data
 
     def remove(self, name: str) -> None:

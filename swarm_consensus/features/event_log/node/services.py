@@ -324,6 +324,7 @@ class StreamServices(NodePart):
     ) -> ReadRecords.Response:
         """Serve `read_records`."""
         found = await self._response(self.read, read_from_message(request))
+        assert found is not None
         return fill_read_response(response, found)
 
     def _response(self, serve: Callable[[Any, Any], None], request: object) -> YieldingFuture[Any]:
