@@ -48,6 +48,14 @@ def measure_text(what: str, text: str, maximum: int) -> Measure:
     return what, len(text), SizeLimit(maximum, 'characters')
 
 
+def watched_prefix(prefix: str, maximum: int) -> str:
+    """Return the prefix of a watch; raise ValueError if it is longer than any key."""
+    what, size, limit = measure_text('the prefix', prefix, maximum)
+    if size > maximum:
+        raise ValueError(limit.exceeded(what, size))
+    return prefix
+
+
 def measure_request_id(request: Any) -> Measure:
     """Return the measure of the id of a request."""
     return measure_text('the request id', request.request_id, TEXT_CHARACTERS_MAX)

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.bounds import Uint32
+from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
-from swarm_consensus.features.shared_state.protocol.kinds import ITEM_BYTES_MAX
+from swarm_consensus.features.shared_state.protocol.kinds import ITEM_BYTES_MAX, KEY_CHARACTERS_MAX
 from swarm_consensus.features.shared_state.protocol.operations import (
     Action,
     SharedItem,
@@ -47,6 +48,12 @@ class SharedReadRequest(FeatureInput):
     prefix: str = ''
     after: str = ''
     count_max: Uint32 = 1
+
+    def validate(self) -> None:
+        """Raise ValueError if the key or the prefix is longer than any key."""
+        what, text = ('the key', self.name) if self.name else ('the prefix', self.prefix)
+        if len(text) > KEY_CHARACTERS_MAX:
+            raise ValueError(SizeLimit(KEY_CHARACTERS_MAX, 'characters').exceeded(what, len(text)))
 
 
 @value

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from rclpy.callback_groups import CallbackGroup
 
@@ -34,6 +34,7 @@ from swarm_consensus.features.keyvalue.client.values import (
 from swarm_consensus.features.keyvalue.messages import RangeRequest
 from swarm_consensus.features.keyvalue.protocol.operations import (
     ANY,
+    KEY_CHARACTERS_MAX,
     Check,
     Delete,
     Expected,
@@ -252,6 +253,7 @@ class KeyValueMethods(ClientMethods):
             'range',
             message,
             value=value,
+            measure=_measure_read,
             result=key_range_of,
             convert=key_range_from,
             otherwise=lambda why: KeyRange(Status.UNKNOWN, why),
@@ -341,7 +343,7 @@ class KeyValueMethods(ClientMethods):
         prefix: str,
         from_index: int,
     ) -> Watch:
-        chosen = KeyEventFilter(carried(prefix), from_index)
+        chosen = KeyEventFilter(watched_prefix(carried(prefix), KEY_CHARACTERS_MAX), from_index)
         convert = self._connection.known(chosen.take, 'a change of a key')
         receive = as_subscription(callback, convert)
         return self._connection.listen(
@@ -380,3 +382,8 @@ def _expected(version: int, index: int, value: bytes | str | None) -> Expected:
 
 def _unknown_change(why: str) -> KeyChange:
     return KeyChange(Status.UNKNOWN, f'{why}; it may yet be done')
+
+
+def _measure_read(request: Range.Request) -> Iterator[Measure]:
+    yield measure_text('the key', request.key, KEY_CHARACTERS_MAX)
+    yield measure_text('the prefix', request.prefix, KEY_CHARACTERS_MAX)

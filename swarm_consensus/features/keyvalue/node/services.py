@@ -101,7 +101,11 @@ class KeyValueServices(NodePart):
         return response
 
     async def _on_range(self, request: Range.Request, response: Range.Response) -> Range.Response:
-        first, last = convert.bounds_from_request(request)
+        try:
+            first, last = convert.bounds_from_request(request)
+        except ValueError as error:
+            convert.fill_range_response(response, RangeResponse(0, Status.REFUSED, str(error), 0))
+            return response
         timeout_ns = duration_ns(request.timeout)
         answer = await self._ask(
             lambda key: RangeRequest(

@@ -75,7 +75,11 @@ def key_bounds(key: str, prefix: str, first: str, last: str, after: str) -> tupl
     Return the bounds of a read with the fields of the service `range`: `first` <= key < `last`.
 
     :returns: (first, last); an empty last means no upper bound.
+    :raises ValueError: the key or the prefix is longer than any key.
     """
+    what, text = ('the key', key) if key else ('the prefix', prefix)
+    if len(text) > KEY_CHARACTERS_MAX:
+        raise ValueError(SizeLimit(KEY_CHARACTERS_MAX, 'characters').exceeded(what, len(text)))
     if key:
         return key, key_after(key)
     firsts = (first, prefix, key_after(after) if after else '')

@@ -14,6 +14,7 @@ from rclpy.event_handler import QoSPublisherMatchedInfo
 
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.same_fields import to_message
@@ -73,11 +74,13 @@ class SharedServices(NodePart):
         self, request: SharedRead.Request, response: SharedRead.Response
     ) -> SharedRead.Response:
         """Serve `shared_read`."""
-        answer = await self._ask(
-            lambda key: SharedReadRequest(
-                key, request.key, request.prefix, request.after, request.count_max
-            )
-        )
+        read = SharedReadRequest(0, request.key, request.prefix, request.after, request.count_max)
+        try:
+            read.validate()
+        except ValueError as error:
+            response.status, response.reason = int(Status.REFUSED), str(error)
+            return response
+        answer = await self._ask(lambda key: replace(read, key=key))
         if answer is None:
             response.status, response.reason = int(Status.REFUSED), INACTIVE
             return response
