@@ -12,6 +12,7 @@ from swarm_consensus.cli._support.termination import termination_as_interrupt
 from swarm_consensus.cli.asking import add_file_arguments
 from swarm_consensus.core.cli.arguments import file_name, seconds
 from swarm_consensus.operations.backup.archive import Archive, BackupError
+from swarm_consensus.operations.backup.damage import damaged_files
 from swarm_consensus.operations.backup.description import INCOMPLETE, describe
 
 GROUP = 'operate'
@@ -62,14 +63,15 @@ def run(arguments: argparse.Namespace) -> int:
         )
         with path.open('rb') as file:
             archive = Archive(file)
-            print(*describe(archive), sep='\n')
+            damaged = damaged_files(archive)
+            print(*describe(archive, damaged), sep='\n')
     except (BackupError, ValueError) as error:
         print(error, file=sys.stderr)
         return 1
     except OSError as error:
         print(f'{path} cannot be written: {error.strerror}', file=sys.stderr)
         return 1
-    return INCOMPLETE if archive.index.missing else 0
+    return INCOMPLETE if archive.index.missing or damaged else 0
 
 
 def _problem(path: Path, arguments: argparse.Namespace) -> str:

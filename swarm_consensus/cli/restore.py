@@ -12,6 +12,7 @@ from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.operations.backup.archive import Archive, BackupError
+from swarm_consensus.operations.backup.damage import damaged_files
 from swarm_consensus.operations.backup.description import INCOMPLETE, describe
 from swarm_consensus.operations.backup.restore import left_out, restore
 
@@ -48,6 +49,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         action='store_true',
         help='accept an incomplete archive, or one with robots that the file does not name',
     )
+    parser.add_argument(
+        '--allow-damaged',
+        action='store_true',
+        help='accept damaged files; each robot handles them like damage on its own disk',
+    )
 
 
 @termination_as_interrupt()
@@ -63,7 +69,11 @@ def run(arguments: argparse.Namespace) -> int:
     try:
         with open(arguments.archive, 'rb') as file:
             archive = Archive(file)
-            print(*describe(archive), sep='\n', flush=True)
+            damaged = damaged_files(archive)
+            print(*describe(archive, damaged), sep='\n', flush=True)
+            if damaged and not arguments.allow_damaged:
+                reason = 'it has damaged files (--allow-damaged accepts them)'
+                raise BackupError('\n  '.join([reason, *damaged]))
             if not arguments.describe:
                 _restore(archive, arguments)
     except BackupError as error:
@@ -73,7 +83,7 @@ def run(arguments: argparse.Namespace) -> int:
     except OSError as error:
         print(f'{arguments.archive} cannot be read: {error.strerror or error}', file=sys.stderr)
     else:
-        return INCOMPLETE if arguments.describe and archive.index.missing else 0
+        return INCOMPLETE if arguments.describe and (archive.index.missing or damaged) else 0
     return 1
 
 
@@ -107,4 +117,5 @@ def _restore(archive: Archive, arguments: argparse.Namespace) -> None:
         print('a stop was in force; the robots stay stopped until `swarm stop --release`')
     given = f'{shlex.quote(arguments.archive)} --swarm-file {shlex.quote(arguments.file)}'
     given += f' --label={shlex.quote(label)}' + ' --allow-missing' * bool(lost)
+    given += ' --allow-damaged' * arguments.allow_damaged
     print(f'for a robot on another host, run there: swarm restore {given} --robots NAME')

@@ -16,12 +16,12 @@ import shutil
 import sqlite3
 
 _NAME = r'[A-Za-z0-9][A-Za-z0-9_.-]*'
-_MEMORIES, _OBJECTS = 'memories.db', 'objects.json'
-_MEMORY_JOURNAL = f'{_MEMORIES}-pending'
+MEMORIES, _OBJECTS = 'memories.db', 'objects.json'
+_MEMORY_JOURNAL = f'{MEMORIES}-pending'
 # Patterns of the relative paths, by the name of their content.
 CONTENTS = {
     'streams': re.compile(rf'streams/(@{_NAME}/)?{_NAME}(@[0-9]+)?/[0-9]{{20}}\.mcap'),
-    'memories': re.compile(f'{re.escape(_MEMORIES)}|{re.escape(_MEMORY_JOURNAL)}'),
+    'memories': re.compile(f'{re.escape(MEMORIES)}|{re.escape(_MEMORY_JOURNAL)}'),
     'objects': re.compile(re.escape(_OBJECTS)),
     'models': re.compile(rf'models/(chunks/[0-9a-f]+|{_NAME}/[0-9a-f]+\.npz)'),
 }
@@ -62,11 +62,11 @@ def capture_files(folder: Path, target: Path) -> None:
             _capture_stream(folder, stream, target / stream.relative_to(folder))
     if (folder / _OBJECTS).exists():
         _link(folder / _OBJECTS, target / _OBJECTS)
-    if (folder / _MEMORIES).exists():
+    if (folder / MEMORIES).exists():
         # The journal comes first: whatever has left it since is then in the database.
         with suppress(FileNotFoundError):
             _copy(folder / _MEMORY_JOURNAL, target / _MEMORY_JOURNAL)
-        _capture_database(folder / _MEMORIES, target / _MEMORIES)
+        _capture_database(folder / MEMORIES, target / MEMORIES)
 
 
 def _directories(parent: Path) -> Iterator[Path]:

@@ -1,7 +1,8 @@
 """
 The archive of a backup: a tar file whose last member is the checksum of all bytes before it.
 
-docs/backup.md describes the format. `Archive` verifies all of it before it returns anything.
+docs/backup.md describes the format. `Archive` verifies all of it before it returns anything,
+except for the content of the robots' files (damage.py).
 """
 
 from __future__ import annotations
@@ -175,6 +176,14 @@ class Archive:
         for path, member in self._files(robot):
             sizes[content_of(path)] += member.size
         return sizes
+
+    def paths(self, robot: str) -> list[str]:
+        """Return the paths of a robot's files, relative to its directory."""
+        return [path for path, _ in self._files(robot)]
+
+    def open(self, robot: str, path: str) -> IO[bytes]:
+        """Open one of a robot's `paths` for reading."""
+        return self._open(self._parts[robot][f'{FILES}/{path}'])
 
     def extract(self, robot: str, folder: Path) -> None:
         """

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from swarm_consensus.operations.backup.archive import Archive
 
-# Exit code for a sound archive that lacks robots.
+# Exit code for an archive that lacks robots, or for a new one that has damaged files.
 INCOMPLETE = 3
 
 
-def describe(archive: Archive) -> Iterator[str]:
-    """Yield the lines of the description."""
+def describe(archive: Archive, damaged: Sequence[str]) -> Iterator[str]:
+    """Yield the lines of the description; `damaged` is the result of `damaged_files`."""
     index, state = archive.index, archive.state()
     yield f'backup of swarm {index.swarm}, taken at {index.created}'
     yield f'{_size(archive.size)}, SHA-256 {archive.checksum}'
@@ -26,12 +26,14 @@ def describe(archive: Archive) -> Iterator[str]:
         yield f'{robot}: {", ".join([f"{len(archive.records(robot))} records", *files])}'
     for robot, reason in index.missing.items():
         yield f'{robot}: MISSING: {reason}'
+    for line in damaged:
+        yield f'DAMAGED: {line}'
     if index.missing:
         yield (
             'INCOMPLETE: it lacks the streams, memories and objects of the missing robots, and '
             'whatever else they had not passed on to another robot'
         )
-    else:
+    elif not damaged:
         yield 'complete'
 
 

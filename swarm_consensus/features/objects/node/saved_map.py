@@ -50,7 +50,7 @@ class ObjectMemory:
         """
         path = folder / FILE
         try:
-            known, self.frame = _decoded(path.read_bytes())
+            known, self.frame = decode_objects(path.read_bytes())
         except FileNotFoundError:
             known = ()
         except OSError as error:
@@ -121,7 +121,7 @@ def _encoded(known: Sequence[Remembered], frame: FrameName) -> bytes:
     return json.dumps(found, ensure_ascii=False).encode()
 
 
-def _decoded(data: bytes) -> tuple[tuple[Remembered, ...], FrameName]:
+def decode_objects(data: bytes) -> tuple[tuple[Remembered, ...], FrameName]:
     """Parse the file contents; raise ValueError or TypeError if they are invalid."""
     found = json.loads(data)
     if not isinstance(found, dict) or found.get('version') != 1:

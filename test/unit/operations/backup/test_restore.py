@@ -248,7 +248,7 @@ def test_the_members_are_those_of_the_new_file(archive, tmp_path):
     assert restore(archive, tmp_path, robots=robots, consensus={'voters_max': 1})[0] == 0
     membership = stored(tmp_path, 'a').snapshot.mark.membership
     assert (membership.voters, membership.learners) == (('r3',), ('a', 'b', 'c'))
-    assert (tmp_path / 'new/zoo/r3/objects.json').read_text() == '{}'
+    assert (tmp_path / 'new/zoo/r3/objects.json').read_text() == '{"version": 1}'
 
 
 def test_one_directory_that_is_not_empty_stops_the_whole_restore(archive, tmp_path):
