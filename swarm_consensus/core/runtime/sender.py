@@ -17,7 +17,7 @@ from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.formats import Formats
 from swarm_consensus.core.runtime.ports import Transport
 from swarm_consensus.core.runtime.wire import KINDS, MESSAGES, coalescing_key
-from swarm_consensus.core.transport.budget import Budget
+from swarm_consensus.core.transport.budget import Budget, TokenBucket
 from swarm_consensus.core.transport.compression import Compressor
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.core.transport.frame import (
@@ -37,6 +37,8 @@ if TYPE_CHECKING:
 
 # A new proposal is refused if the queued data would take longer than this to send.
 DELAY_MAX_MS = 500
+# Share of a byte budget that the extra probes of all lanes may use.
+PROBES_PERCENT = 5
 
 
 def open_outbox(
@@ -114,6 +116,9 @@ class Sender:
         self.radio = Radio(Budget(rate, rate, now_ns) if rate else None, self._listeners)
         self._budgets = [each for each in (outbox.budget, self.radio.budget) if each is not None]
         self.budgeted = bool(self._budgets)
+        if self.budgeted:
+            share = min(each.rate for each in self._budgets) * PROBES_PERCENT // 100
+            self.links.probe_allowance = TokenBucket(share, share, now_ns)
         self._with_heartbeat: dict[type, object] = {}
         self.stations: Collection[str] = ()
         self._transport = transport

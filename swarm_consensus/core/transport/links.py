@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from swarm_consensus.core.transport.budget import wire_bytes
+from swarm_consensus.core.transport.budget import TokenBucket, wire_bytes
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import DIRECT_MARK, Frame, TrafficClass, batch_bytes_max
 from swarm_consensus.core.transport.framer import Framer
@@ -55,6 +55,8 @@ class Links:
     :param applied: returns the index up to which this robot has applied the log.
     :param dropped: counter of batches dropped because their lane was full.
     :ivar batch_bytes: the largest batch that fits into one packet.
+    :ivar probes: whether lanes send extra probes to a peer that is heard on a lossy link.
+    :ivar probe_allowance: limits the bytes of those probes; None sets no limit.
     :ivar lossy: peers whose link loses datagrams.
     :ivar voters: peers for which, on a lossy link, small log batches are also acknowledged and
         resent, so recovery takes a few round trips instead of a heartbeat period.
@@ -79,6 +81,8 @@ class Links:
         room = PACKET_BYTES - header_bytes - PIECE_OVERHEAD_BYTES
         self._piece_bytes = max(PIECE_BYTES_MIN, room)
         self.batch_bytes = self._piece_bytes + PIECE_OVERHEAD_BYTES
+        self.probes = True
+        self.probe_allowance: TokenBucket | None = None
         self.lossy: set[str] = set()
         self.voters: Collection[str] = ()
         self._links: dict[str, _Link] = {}
@@ -141,7 +145,7 @@ class Links:
         frames: list[Frame] = []
         for (robot, traffic_class), lane in tuple(self._active.items()):
             if lane and now_ns >= lane.due_ns and traffic_class not in held:
-                for piece in lane.take(now_ns, robot in self.lossy):
+                for piece in lane.take(now_ns, robot in self.lossy, self.probe_allowance):
                     batch = self._codec.encode_batch((piece,))
                     frames.append(self._frame(robot, traffic_class, batch, now_ns))
             if not lane:
@@ -211,6 +215,9 @@ class Links:
                     link.incoming[traffic_class] = IncomingLane(TrafficClass(traffic_class), size)
                 wholes += link.incoming[traffic_class].receive(message)
                 self._acks_due.setdefault(robot, {})[link.incoming[traffic_class]] = None
+        if self.probes and robot in self.lossy and link.meter.round_trip_ns is not None:
+            for lane in link.outgoing.values():
+                lane.heard(now_ns, link.meter.round_trip_ns)
         return wholes
 
 

@@ -6,6 +6,9 @@ selectively, and a piece counts as lost once a later one has arrived (RACK, RFC 
 sends a single piece as a probe, at growing intervals. A lane that gets no answer discards its
 batches: the protocols tolerate the loss of any message.
 
+The backoff is meant for a peer that is silent or slow. On a lossy link whose peer is still heard,
+the lane sends extra probes between its timeouts, at a constant interval.
+
 A datagram carries a *run* of consecutive pieces. Runs grow while nothing is lost, and reset to one
 piece at the first loss.
 """
@@ -19,6 +22,7 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.transport.budget import TokenBucket, wire_bytes
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.core.transport.frame import TrafficClass
 
@@ -33,6 +37,10 @@ RUN_GROWTH = 4
 TIMEOUT_NS_MIN, TIMEOUT_NS_MAX = 15_000_000, 1_000_000_000
 # Consecutive timeouts after which the sender backs off, and after which it discards its batches.
 BACKOFF_TIMEOUTS, TIMEOUTS_MAX = 3, 10
+# Interval of extra probes. It includes many round trips, so that a congested link gets none.
+PROBE_NS, PROBE_ROUND_TRIPS = 20_000_000, 8
+# Extra probes end when the peer has been silent for this long.
+SILENCE_NS = 1_000_000_000
 # How long runs stay short after a loss; doubled whenever a longer run is lost.
 HOLD_NS_MIN, HOLD_NS_MAX = 1_000_000_000, 64_000_000_000
 
@@ -126,6 +134,9 @@ class OutgoingLane:
         self._arrived_us = -1
         self._timeouts = 0
         self._timeout_at_ns = 0
+        self._probed_ns = self._heard_until_ns = self._link_round_trip_ns = 0
+        # Set until the next acknowledgement: the peer may be heard without hearing this robot.
+        self._gave_up = False
         self.due_ns = 0
 
     def __len__(self) -> int:
@@ -151,11 +162,19 @@ class OutgoingLane:
         self._timeouts = min(self._timeouts, BACKOFF_TIMEOUTS)
         self._run = 1
 
-    def take(self, now_ns: int, lossy: bool) -> list[BatchPiece]:
+    def heard(self, now_ns: int, round_trip_ns: int) -> None:
+        """Record a frame from the peer of a lossy link, which enables extra probes."""
+        self._heard_until_ns, self._link_round_trip_ns = now_ns + SILENCE_NS, round_trip_ns
+        self.due_ns = min(self.due_ns, self._probe_at_ns())
+
+    def take(
+        self, now_ns: int, lossy: bool, allowance: TokenBucket | None = None
+    ) -> list[BatchPiece]:
         """
         Return the datagrams to send now.
 
         :param lossy: whether the link is known to lose datagrams, which limits runs to one piece.
+        :param allowance: limits the bytes of extra probes; None sets no limit.
         """
         if lossy:
             self._run = 1
@@ -166,6 +185,7 @@ class OutgoingLane:
             self._timeouts += 1
             if self._timeouts > self._timeouts_max:
                 self.clear()
+                self._gave_up = True
                 return []
             self._mark_lost(self._arrived_us + 1, now_ns)
         pieces = self._fill_window(transfers, now_ns)
@@ -173,7 +193,13 @@ class OutgoingLane:
             pieces = [self._datagram(0, _lowest(transfers[0].unacked), 1, now_ns)]
         if timed_out or not waiting:
             self._start_timer(now_ns)
-        self.due_ns = self._timeout_at_ns
+        elif now_ns >= self._probe_at_ns():
+            self._probed_ns = now_ns
+            if not pieces and (allowance is None or allowance.level(now_ns) > 0):
+                pieces = [self._datagram(0, _lowest(transfers[0].unacked), 1, now_ns)]
+                if allowance is not None:
+                    allowance.owe(wire_bytes(0, 0, PIECE_OVERHEAD_BYTES + len(pieces[0].data), 0))
+        self.due_ns = self._probe_at_ns()
         return pieces
 
     def acknowledged(self, ack: PieceAck, now_ns: int) -> None:
@@ -200,12 +226,24 @@ class OutgoingLane:
         # Allow half a round trip for reordered datagrams.
         self._mark_lost(self._arrived_us - self._round_trip_ns // 2000, now_ns)
         self._timeouts = self.due_ns = 0
+        self._gave_up = False
         self._start_timer(now_ns)
 
     def _start_timer(self, now_ns: int) -> None:
         timeout_ns = TIMEOUT_NS_MIN + 2 * self._round_trip_ns
         timeout_ns <<= max(0, self._timeouts - BACKOFF_TIMEOUTS + 1)
         self._timeout_at_ns = now_ns + min(timeout_ns, TIMEOUT_NS_MAX)
+        self._probed_ns = now_ns
+
+    def _probe_at_ns(self) -> int:
+        """Return the time of the next extra probe, or of the timeout if that comes first."""
+        if self._timeouts < BACKOFF_TIMEOUTS or self._gave_up:
+            return self._timeout_at_ns
+        round_trip_ns = max(self._round_trip_ns, self._link_round_trip_ns)
+        at_ns = self._probed_ns + PROBE_NS + PROBE_ROUND_TRIPS * round_trip_ns
+        return (
+            at_ns if at_ns < min(self._heard_until_ns, self._timeout_at_ns) else self._timeout_at_ns
+        )
 
     def _mark_lost(self, before_us: int, now_ns: int) -> None:
         """Schedule the unacknowledged pieces that were sent before a time for resending."""

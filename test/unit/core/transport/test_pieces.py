@@ -10,6 +10,7 @@ from random import Random
 import pytest
 from swarm_testing.seeds import seeds
 
+from swarm_consensus.core.transport.budget import TokenBucket
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.pieces import (
@@ -157,3 +158,33 @@ def test_an_invalid_piece_is_refused_and_does_not_damage_its_batch(changes):
         lane.receive(replace(pieces[1], **changes))
     assert lane.receive(pieces[2]) == []
     assert lane.receive(pieces[1]) == [b''.join(piece.data for piece in pieces)]
+
+
+def probes_in(lane, seconds, heard_s, round_trip_ms=1, allowance=None, start_s=0):
+    """Return the number of datagrams for one batch that is never acknowledged."""
+    lane.put(b'a' * PIECE)
+    count = 0
+    for ms in range(start_s * 1000, (start_s + seconds) * 1000):
+        if ms < heard_s * 1000 and ms % 100 == 0:
+            lane.heard(ms * MS, round_trip_ms * MS)
+        if lane and ms * MS >= lane.due_ns:
+            count += len(lane.take(ms * MS, True, allowance))
+    return count
+
+
+def test_extra_probes_follow_the_peer_the_round_trip_and_the_allowance():
+    def probes(**settings):
+        return probes_in(OutgoingLane(0, PIECE, 1, 10_000), 3, **settings)
+
+    silent = probes(heard_s=0)
+    assert silent <= 11 and probes(heard_s=3) > 80
+    assert probes(heard_s=0.1) < 50
+    assert probes(heard_s=3, round_trip_ms=500) == silent
+    assert probes(heard_s=3, allowance=TokenBucket(1_000, 1_000, 0)) <= silent + 4
+
+
+def test_extra_probes_end_for_a_peer_that_is_heard_but_never_acknowledges():
+    lane = OutgoingLane(0, PIECE, 1, 10_000)
+    probes_in(lane, 10, heard_s=20)
+    assert not lane
+    assert probes_in(lane, 10, heard_s=20, start_s=10) <= 11
