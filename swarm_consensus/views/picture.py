@@ -79,11 +79,14 @@ class Picture:
         stamp_ns = now_ns if stamp_ns is None else stamp_ns
         robot = self._robots.get(status.robot)
         if robot is None or status.incarnation > robot.status.incarnation:
+            if robot is not None:
+                self._subjects.rebooted(status.robot)
             robot = self._robots[status.robot] = _Robot(status, now_ns)
         elif status.incarnation < robot.status.incarnation:
             return
         robot.status, robot.told_ns = replace(status, radio=robot.status.radio), now_ns
         robot.rates.tell(status, stamp_ns)
+        self._subjects.mark(status.robot)
         if status.radio is not None:
             self.tell_radio(status.robot, status.incarnation, status.radio, stamp_ns)
 
@@ -105,9 +108,11 @@ class Picture:
         """
         Add a decision.
 
-        :param time_ns: when the robot learned of it, in ns on its own clock.
+        :param time_ns: when the robot learned of it, in ns on its own clock; 0 for a decision
+            from its snapshot, which is in force but is no event.
         """
-        self._log.tell(robot, decision, time_ns)
+        if time_ns:
+            self._log.tell(robot, decision, time_ns)
         if decision.status.answered:
             self._subjects.tell_answer(robot, decision)
 

@@ -31,6 +31,8 @@ class _Belief:
 class _Told:
     beliefs: dict[str, _Belief] = field(default_factory=dict)
     answers: dict[str, Decision] = field(default_factory=dict)
+    # Each robot's last answer since its last status; it may be the first of a new boot.
+    recent: dict[str, Decision] = field(default_factory=dict)
 
 
 class SubjectViews:
@@ -85,10 +87,27 @@ class SubjectViews:
 
     def tell_answer(self, robot: str, decision: Decision) -> None:
         """Add a decision that has an answer; one older than the known one is ignored."""
-        answers = self._of(decision.subject).answers
-        known = answers.get(robot)
+        told = self._of(decision.subject)
+        told.recent[robot] = decision
+        known = told.answers.get(robot)
         if known is None or _order(known) <= _order(decision):
-            answers[robot] = decision
+            told.answers[robot] = decision
+
+    def mark(self, robot: str) -> None:
+        """Record that a robot's answers so far belong to the boot of its latest status."""
+        for told in self._told.values():
+            told.recent.pop(robot, None)
+
+    def rebooted(self, robot: str) -> None:
+        """
+        Drop the answers of a robot's earlier boots; it publishes those still in force again.
+
+        Fused revisions restart with each boot, and a restore or a recovery may lose decisions.
+        """
+        for told in self._told.values():
+            told.answers.pop(robot, None)
+            if robot in told.recent:
+                told.answers[robot] = told.recent[robot]
 
     def look(self, heard: Collection[str], now_ns: int) -> tuple[SubjectView, ...]:
         """

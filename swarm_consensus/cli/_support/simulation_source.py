@@ -11,7 +11,11 @@ from dataclasses import replace
 import threading
 import time
 
-from swarm_consensus.core.decisions.messages import DecisionMade
+from swarm_consensus.core.decisions.messages import (
+    DecisionMade,
+    DecisionRepeated,
+    DecisionsRestored,
+)
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.events import Output, StatusReport
 from swarm_consensus.features.missions.messages import (
@@ -90,8 +94,13 @@ class SimulationSource:
             with self._lock:
                 self._picture.tell_status(output.status, now_ns)
         elif isinstance(output, DecisionMade):
+            time_ns = 0 if type(output) is DecisionRepeated else time.time_ns()
             with self._lock:
-                self._picture.tell_decision(robot, output.decision, time.time_ns())
+                self._picture.tell_decision(robot, output.decision, time_ns)
+        elif isinstance(output, DecisionsRestored):
+            with self._lock:
+                for decision in output.decisions:
+                    self._picture.tell_decision(robot, decision, 0)
         elif isinstance(output, MissionNotification) and output.view is not None:
             self._missions.add_event(_mission_line(output.view), time.time())
 

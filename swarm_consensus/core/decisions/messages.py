@@ -118,6 +118,18 @@ class DecisionMade(FeatureOutput):
 
 
 @value
+class DecisionRepeated(DecisionMade):
+    """A decision of the level AGREED from before this boot, which is still in force."""
+
+
+@value
+class DecisionsRestored(FeatureOutput):
+    """The newest decisions in force in the snapshot that the robot started from, in log order."""
+
+    decisions: tuple[Decision, ...]
+
+
+@value
 class ProposeResponse(FeatureOutput):
     """Response to a ProposeRequest; always sent."""
 

@@ -23,6 +23,8 @@ from swarm_consensus.core.decisions.messages import (
     DecisionMade,
     DecisionReadRequest,
     DecisionReadResponse,
+    DecisionRepeated,
+    DecisionsRestored,
     ProposeRequest,
     ProposeResponse,
     StampedProposal,
@@ -40,14 +42,18 @@ from swarm_consensus.srv import Propose, Read
 class SubjectServices(NodePart):
     """Node part for subjects."""
 
-    outputs: ClassVar[tuple[type, ...]] = (DecisionMade, DecideProgress)
+    outputs: ClassVar[tuple[type, ...]] = (
+        DecisionMade,
+        DecisionRepeated,
+        DecisionsRestored,
+        DecideProgress,
+    )
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
         self._goals: dict[int, ServerGoalHandle] = {}
-        self._decisions = self._advertise(
-            Decision, 'decision', latched_qos(context.values['decision_depth'])
-        )
+        self._depth: int = context.values['decision_depth']
+        self._decisions = self._advertise(Decision, 'decision', latched_qos(self._depth))
         self._serve(Propose, 'propose', self._on_propose, partial(self._submit, StampedProposal))
         self._serve(Read, 'read', self._on_read, partial(self._submit, StampedReading))
         action = ActionServer(
@@ -68,14 +74,20 @@ class SubjectServices(NodePart):
         super().end()
         self._goals.clear()
 
-    def deliver(self, output: DecisionMade | DecideProgress) -> None:
+    def deliver(self, output: DecisionMade | DecisionsRestored | DecideProgress) -> None:
         """Publish a decision, or send progress feedback to a goal."""
         if isinstance(output, DecisionMade):
             if self._driver is not None:
                 # The leader notifies its followers first, since they are waiting for the same
                 # decision.
                 self._driver.flush()
-            self._decisions.publish(convert.decision_to_message(output.decision, self._stamp()))
+            stamp = Time() if type(output) is DecisionRepeated else self._stamp()
+            self._decisions.publish(convert.decision_to_message(output.decision, stamp))
+        elif isinstance(output, DecisionsRestored):
+            # These are no events: they have no time, and the event log, recall and the metrics
+            # must not take them.
+            for decision in output.decisions[-self._depth :]:
+                self._decisions.publish_untapped(convert.decision_to_message(decision, Time()))
         else:
             self._requests.in_turn(self._feedback, output)
 

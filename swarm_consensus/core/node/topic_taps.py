@@ -62,16 +62,18 @@ class TopicTaps:
         return options | {'event_callbacks': PublisherEventCallbacks(matched=count)}
 
     def tap(self, kind: type, topic: str, publisher: Any) -> Any:
-        """Attach a topic's taps to a new publisher and return it."""
+        """Attach a topic's taps to a new publisher; its `publish_untapped` bypasses them."""
+        publisher.publish_untapped = publisher.publish
         takers = self._takers.pop(topic, None)
         if takers is None:
             return publisher
         publish, listeners = publisher.publish, publisher.get_subscription_count
 
         def publish_and_tell(message: Any) -> None:
-            publish(message)
+            # Taps come first: a subscriber may read the event log as soon as it has the message.
             for take in takers:
                 take(kind, message)
+            publish(message)
 
         publisher.publish = publish_and_tell
         if topic in self._listened:

@@ -16,7 +16,7 @@ import msgspec
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.messages import DecisionMade
+from swarm_consensus.core.decisions.messages import DecisionMade, DecisionRepeated
 from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Restored
@@ -390,6 +390,9 @@ def _comparable(output: str) -> str:
     for former, now in FORMER_TEXTS.items():
         output = output.replace(former, now)
     name, bracket, content = output.partition('(')
+    if name == DecisionRepeated.__name__:
+        # Earlier releases did not tell it from a new decision.
+        name = DecisionMade.__name__
     return FORMER_NAMES.get(name, name) + bracket + _NESTED_NAME.sub(r'\1', content)
 
 

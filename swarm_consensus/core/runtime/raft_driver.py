@@ -63,6 +63,7 @@ class RaftDriver:
 
     :param features: this robot's features, which are notified of log events.
     :param linger_ns: how long a commit notice may wait during a series of local key-value changes.
+    :param in_log_order: whether to publish the decisions of a peer's snapshot in log order.
     :ivar outdated: why this release cannot apply further entries; '' while it can.
     :ivar notice_due_ns: until then, the commit notice may wait for the next append to carry it.
     """
@@ -76,6 +77,7 @@ class RaftDriver:
         voter_changes: VoterChanges,
         features: FeatureSet,
         linger_ns: int,
+        in_log_order: bool,
     ) -> None:
         self._config = core.config
         self._raft = core.raft
@@ -120,6 +122,7 @@ class RaftDriver:
         # Bytes applied since the latest snapshot.
         self._applied_bytes = 0
         self._linger_ns = linger_ns
+        self._in_log_order = in_log_order
         self._series_until_ns = self.notice_due_ns = 0
 
     @property
@@ -283,9 +286,12 @@ class RaftDriver:
         self._lease_clock.observe(self._state.keyvalue.leases.time_ms, now_ns)
         for feature in self._features:
             feature.installed(now_ns, outputs)
-        for subject, decision in self._state.ledger.in_force.items():
-            if before.get(subject) != decision:
-                self._decided(decision, now_ns, outputs)
+        news = [x for name, x in self._state.ledger.in_force.items() if before.get(name) != x]
+        if self._in_log_order:
+            # Subscribers take a decision with a lower index than the last one for a duplicate.
+            news.sort(key=lambda decision: decision.index)
+        for decision in news:
+            self._decided(decision, now_ns, outputs)
 
     def _continues(self, entries: Sequence[Entry], snapshot: Snapshot) -> bool | None:
         """

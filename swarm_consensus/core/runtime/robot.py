@@ -17,6 +17,7 @@ from swarm_consensus.core.decisions.agreed_level import AgreedLevel
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.belief_health import NoEvidence
 from swarm_consensus.core.decisions.coordinator import DecisionCoordinator
+from swarm_consensus.core.decisions.messages import DecisionsRestored
 from swarm_consensus.core.decisions.requests import SubjectRequests
 from swarm_consensus.core.fusion.carried_items import CarriedItems
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
@@ -88,6 +89,9 @@ SUBJECTS_ORDER, MEMBERSHIP_ORDER = 0, 20
 # Recordings of earlier releases must replay. Those do all work in every step and tick, wait for
 # every live robot's evidence, never delay a commit notice, and may refuse a repeated request.
 LEAN_STEPS_FORMAT = 17
+# Earlier releases send no extra probes, do not announce the decisions of their own snapshot, and
+# publish those of a peer's snapshot in the order of their subjects.
+PROBES_FORMAT = 18
 
 
 def input_types() -> list[type[Any]]:
@@ -231,6 +235,8 @@ class RobotRuntime:
             lambda: self._state.index,
             now_ns,
         )
+        self._sender.links.probes = probes = release_format >= PROBES_FORMAT
+        self._restored = self._state.ledger.newest_in_force() if probes else ()
         self._touched: set[str] = set()
         self._requests = Requests()
         self._log_members = LogMembers(config, self._raft)
@@ -303,6 +309,7 @@ class RobotRuntime:
             voter_changes=voter_changes,
             features=features,
             linger_ns=config.linger_ns if lean else 0,
+            in_log_order=probes,
         )
         self._handovers = release_format >= HANDOVER_FORMAT
         self._reporter = Reporter(
@@ -400,6 +407,9 @@ class RobotRuntime:
                 return outputs
         self._transfers.forward(now_ns, outputs)
         if not self._members.probing:
+            if self._restored:
+                outputs.append(DecisionsRestored(self._restored))
+                self._restored = ()
             self._swim.carry_out(self._sender, now_ns, outputs)
             self._evidence.carry_out(self._sender, now_ns)
             self._subjects.judge(ticked, now_ns, outputs)

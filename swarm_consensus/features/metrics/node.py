@@ -136,6 +136,9 @@ class MetricsEndpoint(NodePart):
         if level is Level.COMMITTED and status.answered:
             if boot_index is None or decision.index <= boot_index:
                 return
+        if level is Level.AGREED and not (decision.stamp.sec or decision.stamp.nanosec):
+            # The decision is from before this boot.
+            return
         self._metrics.decided(level, status, decision.latency)
 
     def _on_stop_state(self, _kind: type, state: StopState) -> None:

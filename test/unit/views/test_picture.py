@@ -180,6 +180,29 @@ def test_the_log_is_bounded_and_what_it_forgot_does_not_come_back() -> None:
     assert len(picture.look(0).subjects) == SUBJECTS_MAX
 
 
+def test_a_decision_from_a_snapshot_is_an_answer_and_no_line_of_the_log() -> None:
+    picture = Picture()
+    picture.tell_decision('a', decision(choice='night'), 0)
+    seen = picture.look(0)
+    assert (seen.subjects[0].answer.choice, seen.decisions) == ('night', ())
+
+
+@pytest.mark.parametrize('status_first', [True, False])
+def test_the_answers_of_an_earlier_boot_are_dropped(swarm: Swarm, status_first: bool) -> None:
+    """A restore may go back to an older decision, or to none."""
+    picture, status = Picture(), status_of(swarm)
+    picture.tell_decision('r1', decision('mode', choice='day', index=9, revision=2), 1)
+    picture.tell_decision('r1', decision('lost', index=10), 1)
+    picture.tell_status(status, 2)
+    rebooted = replace(status, incarnation=status.incarnation + 1)
+    if status_first:
+        picture.tell_status(rebooted, 3)
+    picture.tell_decision('r1', decision('mode', choice='night', index=5), 0)
+    picture.tell_status(rebooted, 4)
+    answers = [each.answer and each.answer.choice for each in picture.look(4).subjects]
+    assert answers == [None, 'night']
+
+
 def test_robots_without_an_answer_for_one_reason_are_one_line_that_is_renewed() -> None:
     picture = Picture()
     for time_ns in (1, 2, 3):

@@ -14,7 +14,7 @@ from typing import Any
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.core.decisions.agreed_level import AgreedLevel
-from swarm_consensus.core.decisions.messages import DecisionMade
+from swarm_consensus.core.decisions.messages import DecisionMade, DecisionRepeated
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.core import Core
@@ -150,7 +150,7 @@ class AgreedFeature(AgreedLevel):
         self._ticks = 0
         # Republish the decisions from before the reboot, which current subscribers have not
         # received.
-        self._restored = [DecisionMade(decision) for decision in self.subjects.in_force()]
+        self._restored = [DecisionRepeated(decision) for decision in self.subjects.in_force()]
         # Creation time of the oldest message waiting to be batched; -1 if there is none.
         self._said_ns = -1
         # A swarm with no policy at this level sends no messages for it.
