@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from random import Random
 
-from swarm_consensus.core.client.attempts import Attempts, Retry, UnknownIds
+from swarm_consensus.core.client.attempts import Attempts, Resend, UnknownIds
 from swarm_consensus.core.decisions.messages import ProposeRequest, ProposeResponse
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
@@ -40,7 +40,7 @@ class _Call:
 
     client: int
     request: WriteRequest
-    retry: Retry
+    retry: Resend
     attempts: Attempts[WriteResponse]
     robot: str
     boots: int
@@ -76,7 +76,7 @@ class SimulatedCalls:
         client: int,
         robot: str,
         request: WriteRequest,
-        retry: Retry,
+        retry: Resend,
         unknown: Callable[[str], WriteResponse],
         on_end: Callable[[WriteResponse], None],
     ) -> None:
@@ -123,7 +123,7 @@ class SimulatedCalls:
         world.put(robot, request)
 
     def _plan_resend(self, call: _Call) -> None:
-        if call.retry is not Retry.NEVER:
+        if call.retry is not Resend.NEVER:
             self._world.at(self._world.now_ns + call.resend_ns, lambda: self._resend(call))
 
     def _resend(self, call: _Call) -> None:
@@ -132,7 +132,7 @@ class SimulatedCalls:
         self._plan_resend(call)
         world = self._world
         robots: tuple[str, ...]
-        if call.retry is Retry.SAME_ROBOT:
+        if call.retry is Resend.SAME_ROBOT:
             robots = (call.robot,) if world.boots(call.robot) == call.boots else ()
         else:
             after = world.robots.index(call.robot) + 1

@@ -14,7 +14,7 @@ from itertools import count
 from random import Random
 
 from swarm_consensus.core.base.reasons import EXPIRED, OTHER_REVISION
-from swarm_consensus.core.client.attempts import Retry
+from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.decisions.messages import (
     DecisionReadRequest,
     DecisionReadResponse,
@@ -271,11 +271,11 @@ class Clients:
             operation.client, operation.robot, request, self._retry(operation), unknown, on_end
         )
 
-    def _retry(self, operation: _Operation) -> Retry:
+    def _retry(self, operation: _Operation) -> Resend:
         # A final request tests one robot, so it must not succeed at another.
         if not operation.request_id or operation.client < 0:
-            return Retry.NEVER
-        return Retry.SAME_ROBOT if self._is_agreed(operation.subject) else Retry.ANY_ROBOT
+            return Resend.NEVER
+        return Resend.SAME_ROBOT if self._is_agreed(operation.subject) else Resend.ANY_ROBOT
 
     def _unknown(self, event: HistoryEvent, reason: str) -> WriteResponse:
         if event.kind is RegisterCallKind.PUT:

@@ -8,7 +8,7 @@ from functools import partial
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.attempts import Retry
+from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
@@ -117,7 +117,7 @@ class AdministrationMethods(ClientMethods):
             otherwise=lambda why: Leadership(Status.UNKNOWN, why, ''),
             timeout=timeout,
             # Without a target, a duplicate would transfer leadership again.
-            retry=Retry.SAME_ROBOT if target else Retry.NEVER,
+            retry=Resend.SAME_ROBOT if target else Resend.NEVER,
         )
 
     def change_membership(
@@ -143,7 +143,7 @@ class AdministrationMethods(ClientMethods):
             otherwise=lambda why: Members(Status.UNKNOWN, why, (), ()),
             timeout=timeout,
             # A robot that gets the request late would undo a later change.
-            retry=Retry.SAME_ROBOT,
+            retry=Resend.SAME_ROBOT,
         )
 
 

@@ -23,7 +23,7 @@ T = TypeVar('T')
 UNKNOWN_IDS_MAX = 10_000
 
 
-class Retry(Enum):
+class Resend(Enum):
     """Where a client may resend a request that has no response."""
 
     # It changes nothing, so any robot may serve it, and the first response counts.

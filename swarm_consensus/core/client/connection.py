@@ -21,7 +21,7 @@ from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.subscription import Subscription
 
 from swarm_consensus.core.channel.endpoint import channel_endpoints
-from swarm_consensus.core.client.attempts import Retry
+from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import FirstMessageCall, FoundCall, GoalCall
 from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.discovery import foreign, robots_there
@@ -115,7 +115,7 @@ class RobotConnection:
         convert: Callable[[Any], T],
         otherwise: Callable[[str], T],
         timeout: float,
-        retry: Retry,
+        retry: Resend,
         value: Callable[[int], Any] | None = None,
         result: Callable[[Any], T] | None = None,
         measure: Callable[[Any], Iterable[Measure]] | None = None,

@@ -11,7 +11,7 @@ from rclpy.task import Future
 from swarm_consensus.action import Decide
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.size_limits import VALUE
-from swarm_consensus.core.client.attempts import Retry
+from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.given import as_bytes, carried, octets
@@ -177,7 +177,7 @@ class DecisionMethods(ClientMethods):
             convert=lambda response: decision_from(response.decision),
             otherwise=lambda why: _unknown(subject, f'{why}; it may yet be decided'),
             timeout=timeout,
-            retry=Retry.ANY_ROBOT,
+            retry=Resend.ANY_ROBOT,
             may_move=self._failover_rule(subject) if expected_revision == ANY_REVISION else None,
         )
 
@@ -272,7 +272,7 @@ class DecisionMethods(ClientMethods):
             convert=lambda response: reading_from(subject, response),
             otherwise=lambda why: Reading(subject, Status.UNKNOWN, why, 0, '', ()),
             timeout=timeout,
-            retry=Retry.READ,
+            retry=Resend.READ,
         )
 
     def status(self, *, timeout: float = DISCOVERY_TIMEOUT_S) -> PollingFuture[RobotStatus]:

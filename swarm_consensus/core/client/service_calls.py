@@ -19,7 +19,7 @@ from rclpy.task import Future
 from swarm_consensus.core.base.calls import CallStatus, duration_ns
 from swarm_consensus.core.base.reasons import INTERRUPTED
 from swarm_consensus.core.channel.endpoint import ChannelEndpoint
-from swarm_consensus.core.client.attempts import Attempts, Retry, UnknownIds
+from swarm_consensus.core.client.attempts import Attempts, Resend, UnknownIds
 from swarm_consensus.core.client.calls import Call
 from swarm_consensus.core.client.channels import Channels, RobotChannel, Step
 from swarm_consensus.core.client.errors import RobotNotFoundError
@@ -100,7 +100,7 @@ class ServiceCall(Call[T]):
         value: Callable[[int], Any] | None,
         result: Callable[[Any], T],
         otherwise: Callable[[str], T],
-        retry: Retry,
+        retry: Resend,
         may_move: Callable[[Callable[[], None]], bool] | None,
         timeout: float,
         attempt_timeout: Callable[[float], float],
@@ -180,9 +180,9 @@ class ServiceCall(Call[T]):
         if not robots:
             robots.append(routes.choose(0))
             return robots[0]
-        if self._retry is Retry.NEVER:
+        if self._retry is Resend.NEVER:
             return None
-        moves = self._retry is not Retry.SAME_ROBOT and len(routes.clients) > 1
+        moves = self._retry is not Resend.SAME_ROBOT and len(routes.clients) > 1
         if moves and self._may_move is not None:
             moves = self._may_move(self._resend_now)
         robot = routes.choose(len(robots)) if moves else robots[0]
@@ -209,7 +209,7 @@ class ServiceCall(Call[T]):
             # The request is pending at the ROS service; do not send a duplicate.
             self._value = None
             return None
-        if self._retry is Retry.NEVER and self._attempts.in_doubt:
+        if self._retry is Resend.NEVER and self._attempts.in_doubt:
             return partial(self.finish, partial(self._otherwise, INTERRUPTED))
         try:
             return self._send_to(robot, self._time_left(time.monotonic()))
@@ -303,7 +303,7 @@ class ServiceCall(Call[T]):
     ) -> None:
         """End the call with a response, unless it has to wait for other attempts."""
         result = convert(response)
-        if self._retry is not Retry.READ:
+        if self._retry is not Resend.READ:
             with self._routes.channels.lock:
                 if self._concluded:
                     return
@@ -337,7 +337,7 @@ class ServiceCall(Call[T]):
     def drop(self) -> None:
         with self._routes.channels.lock:
             self._concluded = True
-            if self._retry is not Retry.READ and self._attempts.in_doubt:
+            if self._retry is not Resend.READ and self._attempts.in_doubt:
                 self._routes.unknown_ids.add(self._request_id())
             while self._robots:
                 self._robots.pop().calls.pop(self._number, None)

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.client.answers import Outcome
-from swarm_consensus.core.client.attempts import Retry
+from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
@@ -62,7 +62,7 @@ class KeyMethods(ClientMethods):
             convert=answer_from,
             otherwise=lambda why: KeysAnswer(Status.UNKNOWN, why),
             timeout=timeout,
-            retry=Retry.READ,
+            retry=Resend.READ,
         )
 
     def commit(self, change: KeyringChange, *, timeout: float = 5.0) -> PollingFuture[KeysAnswer]:
@@ -83,7 +83,7 @@ class KeyMethods(ClientMethods):
             otherwise=lambda why: KeysAnswer(Status.UNKNOWN, why),
             timeout=timeout,
             # The command has checked the change against this robot's keys.
-            retry=Retry.SAME_ROBOT,
+            retry=Resend.SAME_ROBOT,
         )
 
 

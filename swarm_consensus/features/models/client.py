@@ -11,7 +11,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.attempts import Retry
+from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import carried
 from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
@@ -109,7 +109,7 @@ class ModelMethods(ClientMethods):
             convert=convert,
             otherwise=lambda why: ModelParameters(model, False, why),
             timeout=timeout,
-            retry=Retry.READ,
+            retry=Resend.READ,
         )
 
     def contribute(
@@ -148,7 +148,7 @@ class ModelMethods(ClientMethods):
             ),
             otherwise=lambda why: Contribution(False, f'{why}; it may yet be accepted', 0, ''),
             timeout=timeout,
-            retry=Retry.NEVER,
+            retry=Resend.NEVER,
         )
 
     def merge(
@@ -177,7 +177,7 @@ class ModelMethods(ClientMethods):
             ),
             otherwise=otherwise,
             timeout=timeout,
-            retry=Retry.SAME_ROBOT,
+            retry=Resend.SAME_ROBOT,
             attempt_timeout=lambda left: left / 2,
         )
 

@@ -11,7 +11,7 @@ import uuid
 from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer, Outcome
-from swarm_consensus.core.client.attempts import Retry
+from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import poll_timeout
 from swarm_consensus.core.client.given import carried, octets
 from swarm_consensus.core.client.limits import Measure, measure_text
@@ -177,7 +177,7 @@ class Memories(ClientMethods):
             convert=lambda response: RememberOutcome(Status(response.status), response.reason),
             otherwise=lambda why: RememberOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
-            retry=Retry.ANY_ROBOT,
+            retry=Resend.ANY_ROBOT,
         )
 
     def recall(
@@ -254,7 +254,7 @@ class Memories(ClientMethods):
             convert=_memories_from,
             otherwise=lambda why: MemoryList(Status.UNKNOWN, why),
             timeout=timeout,
-            retry=Retry.READ,
+            retry=Resend.READ,
             attempt_timeout=partial(poll_timeout, timeout),
         )
 

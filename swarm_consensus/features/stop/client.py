@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Outcome
-from swarm_consensus.core.client.attempts import Retry
+from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import poll_timeout
 from swarm_consensus.core.client.given import carried
 from swarm_consensus.core.client.methods import ClientMethods
@@ -90,7 +90,7 @@ class Fleet(ClientMethods):
             otherwise=lambda why: FleetMotion(False, why),
             timeout=timeout,
             # A second robot makes a stop of its own, which is better than none.
-            retry=Retry.ANY_ROBOT,
+            retry=Resend.ANY_ROBOT,
             attempt_timeout=partial(poll_timeout, timeout),
         )
 
@@ -122,7 +122,7 @@ class Fleet(ClientMethods):
             otherwise=lambda why: ReleasedStops(Status.UNKNOWN, why),
             timeout=timeout,
             # Without names, a robot that gets the request late would release later stops too.
-            retry=Retry.ANY_ROBOT if names and not alone else Retry.SAME_ROBOT,
+            retry=Resend.ANY_ROBOT if names and not alone else Resend.SAME_ROBOT,
         )
 
 

@@ -18,7 +18,7 @@ import uuid
 import msgspec
 from rclpy.node import Node
 
-from swarm_consensus.core.client.attempts import Retry
+from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.errors import RobotNotFoundError
@@ -108,7 +108,7 @@ class _Robots:
             convert=lambda response: response,
             otherwise=lambda why: Backup.Response(status=int(Status.UNKNOWN), reason=why),
             timeout=timeout_s or self._timeout_s,
-            retry=Retry.READ,
+            retry=Resend.READ,
         )
 
     def wait(self, answer: Answer) -> Backup.Response:

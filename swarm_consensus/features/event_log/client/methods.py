@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 from rclpy.serialization import serialize_message
 
 from swarm_consensus.core.base.size_limits import SizeLimit
-from swarm_consensus.core.client.attempts import Retry
+from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.errors import NoAnswerError
@@ -219,7 +219,7 @@ class EventLog(ClientMethods):
             convert=appended_from,
             otherwise=lambda why: AppendedRecords(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
-            retry=Retry.SAME_ROBOT,
+            retry=Resend.SAME_ROBOT,
         )
         if lane is not None:
             answer.add_done_callback(lambda _: self._lanes.give_back(lane))
@@ -294,7 +294,7 @@ class EventLog(ClientMethods):
             convert=convert,
             otherwise=otherwise,
             timeout=timeout,
-            retry=Retry.READ,
+            retry=Resend.READ,
         )
 
     def _require_one_robot(self) -> None:

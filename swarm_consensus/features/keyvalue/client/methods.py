@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from rclpy.callback_groups import CallbackGroup
 
-from swarm_consensus.core.client.attempts import Retry
+from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import as_bytes, carried
 from swarm_consensus.core.client.limits import Measure, measure_text, watched_prefix
 from swarm_consensus.core.client.loops import Job
@@ -183,7 +183,7 @@ class KeyValueMethods(ClientMethods):
             measure=measure_change,
             otherwise=_unknown_change,
             timeout=timeout,
-            retry=Retry.ANY_ROBOT,
+            retry=Resend.ANY_ROBOT,
         )
 
     # -- reading ------------------------------------------------------------------------------
@@ -258,7 +258,7 @@ class KeyValueMethods(ClientMethods):
             convert=key_range_from,
             otherwise=lambda why: KeyRange(Status.UNKNOWN, why),
             timeout=timeout,
-            retry=Retry.READ,
+            retry=Resend.READ,
         )
 
     # -- locks --------------------------------------------------------------------------------

@@ -13,7 +13,7 @@ import uuid
 
 from swarm_consensus.action import RunMission
 from swarm_consensus.core.base.size_limits import SizeLimit
-from swarm_consensus.core.client.attempts import Retry
+from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import LastingGoalCall
 from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.core.client.follow import followed
@@ -202,7 +202,7 @@ class MissionMethods(ClientMethods):
             convert=change_from,
             otherwise=lambda why: MissionChange(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
-            retry=Retry.ANY_ROBOT,
+            retry=Resend.ANY_ROBOT,
         )
 
     def query_mission(
@@ -218,7 +218,7 @@ class MissionMethods(ClientMethods):
             convert=answer_from,
             otherwise=lambda why: MissionAnswer(None, why),
             timeout=timeout,
-            retry=Retry.READ,
+            retry=Resend.READ,
         )
 
     def missions(
@@ -286,7 +286,7 @@ class MissionMethods(ClientMethods):
             convert=list_from,
             otherwise=lambda why: MissionList(Status.UNKNOWN, why),
             timeout=timeout,
-            retry=Retry.READ,
+            retry=Resend.READ,
         )
 
 

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.core.base.size_limits import VALUE, SizeLimit
-from swarm_consensus.core.client.attempts import Retry
+from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import as_bytes, carried, octets
 from swarm_consensus.core.client.limits import (
     Measure,
@@ -141,7 +141,7 @@ class SharedState(ClientMethods):
             ),
             timeout=timeout,
             # Except for counters, request ids are deduplicated only per robot.
-            retry=Retry.SAME_ROBOT,
+            retry=Resend.SAME_ROBOT,
         )
 
     # -- reading ------------------------------------------------------------------------------
@@ -181,7 +181,7 @@ class SharedState(ClientMethods):
             convert=reading_from,
             otherwise=lambda why: SharedReading(Status.UNKNOWN, why),
             timeout=timeout,
-            retry=Retry.READ,
+            retry=Resend.READ,
         )
 
     # -- watching -----------------------------------------------------------------------------

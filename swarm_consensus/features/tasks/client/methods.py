@@ -11,7 +11,7 @@ from rcl_interfaces.srv import GetParameters
 from swarm_consensus.core.base.size_limits import VALUE
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer, Outcome
-from swarm_consensus.core.client.attempts import Retry
+from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.follow import followed
 from swarm_consensus.core.client.given import as_bytes, carried, octets
 from swarm_consensus.core.client.limits import (
@@ -257,7 +257,7 @@ class Tasks(ClientMethods):
             convert=lambda x: _outcome(Status(x.status), x.reason, x.index),
             otherwise=lambda why: TaskOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
-            retry=Retry.ANY_ROBOT,
+            retry=Resend.ANY_ROBOT,
         )
 
     def list(
@@ -293,7 +293,7 @@ class Tasks(ClientMethods):
             convert=partial(from_message, TaskList),
             otherwise=lambda why: TaskList(Status.UNKNOWN, why),
             timeout=timeout,
-            retry=Retry.READ,
+            retry=Resend.READ,
         )
 
     def changes(self, prefix: str = '', *, past: bool = False) -> WatchIterator[TaskState]:
@@ -411,7 +411,7 @@ class Tasks(ClientMethods):
             convert=lambda found: found.values[0].double_value or None if found.values else None,
             otherwise=lambda _: None,
             timeout=REPORT_TIMEOUT_S,
-            retry=Retry.READ,
+            retry=Resend.READ,
         )
 
     def _report(self, task: str, award: int, kind: int, reason: str) -> PollingFuture[ReportAnswer]:
@@ -423,7 +423,7 @@ class Tasks(ClientMethods):
             convert=lambda x: ReportAnswer(x.taken, x.reason),
             otherwise=lambda why: ReportAnswer(False, why),
             timeout=REPORT_TIMEOUT_S,
-            retry=Retry.SAME_ROBOT,
+            retry=Resend.SAME_ROBOT,
         )
 
 

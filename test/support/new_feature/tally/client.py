@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from swarm_consensus.core.client.answers import Outcome
-from swarm_consensus.core.client.attempts import Retry
+from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
@@ -37,7 +37,7 @@ class TallyMethods(ClientMethods):
             convert=lambda response: TallyChange(Status(response.status), response.reason),
             otherwise=lambda why: TallyChange(Status.UNKNOWN, why),
             timeout=timeout,
-            retry=Retry.ANY_ROBOT,
+            retry=Resend.ANY_ROBOT,
         )
 
 

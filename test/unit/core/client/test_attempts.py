@@ -9,7 +9,7 @@ from rclpy.task import Future
 
 from swarm_consensus.core.base.reasons import EXPIRED, MAY_BE_DECIDED
 from swarm_consensus.core.client import calls, service_calls
-from swarm_consensus.core.client.attempts import Attempts, Retry
+from swarm_consensus.core.client.attempts import Attempts, Resend
 from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import Robots
@@ -107,7 +107,7 @@ class Client:
         channels = Channels(None, 2, SimpleNamespace(subscribe_at=print), None)
         self._routes = ServiceRoutes(None, services, ['', ''], channels, Robots('12'), str)
 
-    def put(self, retry=Retry.ANY_ROBOT, key='gate'):
+    def put(self, retry=Resend.ANY_ROBOT, key='gate'):
         self.call = ServiceCall(
             *(self._routes, KeyValue.Request(key=key, request_id='id'), lambda x: x, None, None),
             *(unknown, retry, None, 4.0, float, 1.0, RobotNotFoundError),
@@ -153,11 +153,11 @@ def test_program_that_repeats_an_unknown_call_gets_no_rejection(client):
 @pytest.mark.parametrize(
     ('retry', 'key', 'expected'),
     [
-        (Retry.ANY_ROBOT, 'gate', (3, 2)),
-        (Retry.SAME_ROBOT, 'gate', (5, 0)),
-        (Retry.NEVER, 'gate', (1, 0)),
-        (Retry.ANY_ROBOT, 'x' * 10**6, (1, 1)),
-        (Retry.SAME_ROBOT, 'x' * 200_000, (2, 0)),
+        (Resend.ANY_ROBOT, 'gate', (3, 2)),
+        (Resend.SAME_ROBOT, 'gate', (5, 0)),
+        (Resend.NEVER, 'gate', (1, 0)),
+        (Resend.ANY_ROBOT, 'x' * 10**6, (1, 1)),
+        (Resend.SAME_ROBOT, 'x' * 200_000, (2, 0)),
     ],
     ids=['any', 'same', 'never', 'large', 'medium'],
 )

@@ -9,7 +9,7 @@ import pytest
 from rclpy.task import Future
 
 from swarm_consensus.core.client import calls as client_calls
-from swarm_consensus.core.client.attempts import Retry
+from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import Robots
@@ -73,7 +73,7 @@ def service_call(service, message, *, timeout, attempt_timeout=float, **_) -> Se
         value=None,
         result=str,
         otherwise=str,
-        retry=Retry.READ,
+        retry=Resend.READ,
         may_move=None,
         timeout=timeout,
         attempt_timeout=attempt_timeout,
