@@ -75,6 +75,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar='NAME',
         help='your key, if this machine has those of several stations',
     )
+    group.add_argument(
+        '--trust',
+        default='',
+        metavar='DIGEST',
+        help='accept earlier changes that neither swarm.yaml nor a majority of its robots confirms',
+    )
     group.add_argument('--robot', help='robot to connect to (default: the first that answers)')
     group.add_argument(
         '--timeout', type=seconds, default=10.0, help='timeout in seconds (default: %(default)s)'
@@ -124,6 +130,8 @@ def _misplaced(arguments: argparse.Namespace, running: bool) -> str:
         return '--out is only for making keys'
     if arguments.role is not None and not (arguments.own or arguments.admit or arguments.replace):
         return '--role needs --own, --admit or --replace'
+    if arguments.trust and (arguments.list or not running):
+        return '--trust needs --admit, --revoke or --replace'
     if (arguments.robot or arguments.author) and not running:
         return '--robot and --as need --admit, --revoke, --replace or --list'
     return ''
@@ -142,7 +150,8 @@ def _ask_robot(swarm: Swarm, arguments: argparse.Namespace) -> int:
             key = b'' if text is None else public_key_from(text)
         except ValueError as error:
             raise ValueError(f'the key of {name} {error}') from None
-        order = KeyOrder(name, key, arguments.role or '', not arguments.admit, arguments.force)
+        role, revokes = arguments.role or '', not arguments.admit
+        order = KeyOrder(name, key, role, revokes, arguments.force, arguments.trust)
         keys = station_keys(swarm, arguments.author)
         assert keys is not None
         question = partial(

@@ -10,6 +10,7 @@ from swarm_consensus.core.transport.keyring import Keyring
 from swarm_consensus.features.access.history.gossip import KeyGossip
 from swarm_consensus.features.access.history.key_history import KeyHistory
 from swarm_consensus.features.access.history.messages import KeyNews
+from swarm_consensus.features.access.messages import KeyChangeAnnounced
 from swarm_consensus.features.access.overheard import NewsReader, sent_by_robot
 
 # Robots broadcast each change, so asking only repairs losses. A station that cannot verify a change
@@ -29,22 +30,31 @@ class KeyFollower:
         self._gossip = KeyGossip(station, self._history)
         self._reader = NewsReader()
         self._problem = ''
+        # The highest count that each robot has broadcast, and the outputs that are not taken yet.
+        self._counts: dict[str, int] = {}
+        self._announced: list[Output] = []
         self.due_ns = now_ns
 
     def overhear(self, frame: FrameArrived, now_ns: int) -> None:
         """Process a frame of this swarm that is not addressed to the station."""
-        history = self._history
+        history, sender = self._history, frame.header.sender
         for news in self._reader.read(frame):
-            if news.count <= history.count:
+            is_new = news.count > self._counts.get(sender, 0)
+            if news.count <= history.count and not is_new:
                 continue
             if sent_by_robot(frame, history.keyring):
-                self._gossip.receive(frame.header.sender, frame.header.incarnation, news)
+                self._gossip.receive(sender, frame.header.incarnation, news)
+                if is_new:
+                    self._counts[sender] = news.count
+                    self._announced.append(KeyChangeAnnounced(sender, news.head))
             else:
                 self._gossip.receive_unproven(news, now_ns, partial(sent_by_robot, frame))
 
     def question(self, now_ns: int, outputs: list[Output]) -> KeyNews | None:
-        """Return the message to broadcast, if one is due."""
+        """Append the pending outputs, and return the message to broadcast, if one is due."""
         history = self._history
+        outputs += self._announced
+        self._announced.clear()
         if now_ns < self.due_ns:
             return None
         if history.problem not in ('', self._problem):

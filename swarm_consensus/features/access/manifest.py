@@ -25,7 +25,11 @@ MANIFEST = Manifest(
         RuntimePart(
             'runtime:AccessFeature',
             order=15,
-            requests=('messages:KeyChangeRequest', 'messages:KeyReportRequest'),
+            requests=(
+                'messages:KeyChangeRequest',
+                'messages:KeyReportRequest',
+                'messages:KeyAttestationRequest',
+            ),
             receives=True,
             # Revocations must hold before the first frame is read.
             needed=lambda core: core.keyring is not None,

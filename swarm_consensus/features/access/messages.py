@@ -14,6 +14,8 @@ from swarm_consensus.features.access.history.messages import CHANGES_MAX, Keyrin
 
 # The `key` with which `list_keys` reports more than the changes.
 MEMBERS = 'members'
+# The `key` with which it returns the robot's signature of a change instead.
+ATTESTATION = 'attestation'
 AFTER_DIGITS_MAX = 9
 
 _LONG = Bounds(length_max=100_000)
@@ -81,6 +83,35 @@ class KeyReportResponse(FeatureOutput):
 
     key: int
     report: KeyReport
+
+
+@value
+class KeyAttestationRequest(FeatureInput):
+    """Request for this robot's signature of its change `number`."""
+
+    key: int
+    number: Annotated[int, Bounds(maximum=10**AFTER_DIGITS_MAX - 1)]
+
+
+@value
+class KeyAttestationResponse(FeatureOutput):
+    """Response to a KeyAttestationRequest; the signature is empty if there is no such change."""
+
+    key: int
+    signature: bytes
+
+
+@value
+class KeyChangeAnnounced(FeatureOutput):
+    """Output of a station: a robot has broadcast that `head` is the digest of its last change."""
+
+    robot: str
+    head: bytes
+
+
+def announcement_label(head: bytes) -> str:
+    """Return the key in a station's diagnostics that lists the robots with this last change."""
+    return f'key change {head.hex()}'
 
 
 REPORTS: Codec[KeyReport] = Codec({1: KeyReport})

@@ -16,8 +16,10 @@ from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.access.history.changes import CHANGES
 from swarm_consensus.features.access.messages import (
     AFTER_DIGITS_MAX,
+    ATTESTATION,
     MEMBERS,
     REPORTS,
+    KeyAttestationRequest,
     KeyChangeRequest,
     KeyChangeResponse,
     KeyReportRequest,
@@ -54,6 +56,13 @@ class KeyServices(NodePart):
         response.status = int(Status.REFUSED)
         if not (after.isascii() and after.isdigit()) or len(after) > AFTER_DIGITS_MAX:
             response.reason = '`after` must be the number of a change'
+        elif request.key == ATTESTATION:
+            signed = await self._ask(lambda key: KeyAttestationRequest(key, int(after)))
+            if signed and signed.signature:
+                response.status = int(Status.DECIDED)
+                response.items = [KeyValueItem(key=request.key, value=signed.signature)]
+            else:
+                response.reason = f'this robot has no change {after}' if signed else INACTIVE
         elif answer := await self._ask(
             lambda key: KeyReportRequest(key, int(after), request.key == MEMBERS)
         ):

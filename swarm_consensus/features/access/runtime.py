@@ -7,6 +7,7 @@ trusted: it only decides which of two concurrent changes came first.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
@@ -15,9 +16,11 @@ from typing import Any
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.events import FrameArrived, Notice, Output
 from swarm_consensus.core.runtime.features import Feature, ticks_until
+from swarm_consensus.core.runtime.formats import known_format
 from swarm_consensus.core.state.commands import keyvalue_command
 from swarm_consensus.core.state.replicated import Event, Outcome
 from swarm_consensus.core.storage.errors import StorageFull
@@ -25,12 +28,14 @@ from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.core.transport.frame import FrameHeader
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.core.transport.keyring import KeyHolder, Keyring
-from swarm_consensus.features.access.history.changes import CHANGES, describe, digest
+from swarm_consensus.features.access.history.changes import CHANGES, attestation, describe, digest
 from swarm_consensus.features.access.history.gossip import ROUND_CHANGES, KeyGossip
 from swarm_consensus.features.access.history.key_history import OVERTAKEN, KeyHistory
 from swarm_consensus.features.access.history.messages import KeyNews, KeyringChange, KeyStanding
 from swarm_consensus.features.access.manifest import MANIFEST, RECORD_PREFIX
 from swarm_consensus.features.access.messages import (
+    KeyAttestationRequest,
+    KeyAttestationResponse,
     KeyChangeRequest,
     KeyChangeResponse,
     KeyReport,
@@ -52,6 +57,8 @@ LOG_PREFIX = f'{RESERVED_PREFIX}keys/'
 _LOG_END = f'{RESERVED_PREFIX}keys0'
 # Limits of one read of the store.
 _READ_COUNT_MAX, _READ_BYTES_MAX = 10_000, 4_000_000
+# Recordings of this format and older ones replay with the behaviour of their release.
+_EARLIER_FORMAT = 17
 
 
 def log_key(swarm: str, change: KeyringChange) -> str:
@@ -78,25 +85,35 @@ class AccessFeature(Feature):
         self._stored = self._enforced = self._history.count
         self._robots: dict[str, KeyHolder] = {}
         self._problems: tuple[str, ...] = ()
+        # The proposals of each change that are in flight or have an unknown outcome.
+        self._undecided: Counter[KeyringChange] = Counter()
+        self._earlier_release = known_format(config) <= _EARLIER_FORMAT
         self._exclude_revoked()
 
     # -- requests ----------------------------------------------------------------------------------
 
     def handle(
-        self, request: KeyChangeRequest | KeyReportRequest, now_ns: int, outputs: list[Output]
+        self,
+        request: KeyChangeRequest | KeyReportRequest | KeyAttestationRequest,
+        now_ns: int,
+        outputs: list[Output],
     ) -> None:
         """Propose a change, or report the keys."""
         if isinstance(request, KeyReportRequest):
             outputs.append(KeyReportResponse(request.key, self._report(request, now_ns)))
+            return
+        if isinstance(request, KeyAttestationRequest):
+            outputs.append(KeyAttestationResponse(request.key, self._attestation(request.number)))
             return
         change = request.change
         if self._holds(change):
             # A client repeats its request until it gets a response.
             outputs.append(KeyChangeResponse(request.key, Status.DECIDED))
             return
-        if refusal := self._history.refusal(change, self._config.robots):
-            outputs.append(KeyChangeResponse(request.key, Status.REFUSED, refusal))
+        if refusal := self._history.refusal(change, self._config.robots) or self._lag(now_ns):
+            outputs.append(self._failure(request, Status.REFUSED, refusal))
             return
+        self._undecided[change] += 1
         put = Put(log_key(self._config.swarm, change), CHANGES.encode(change))
         key: Any = request
         self._core.proposals.request(
@@ -107,17 +124,51 @@ class AccessFeature(Feature):
         """Return the response to a request whose change was applied to the store."""
         assert isinstance(outcome, Result)
         if outcome.status is not ResultStatus.DONE:
-            return KeyChangeResponse(key.key, Status.REFUSED, REASONS[outcome.status])
+            return self.refuse(key, Status.REFUSED, REASONS[outcome.status], now_ns)
         self._read_log()
-        if self._holds(key.change):
-            return KeyChangeResponse(key.key, Status.DECIDED)
-        return KeyChangeResponse(key.key, Status.REFUSED, OVERTAKEN)
+        return self._failure(key, Status.REFUSED, OVERTAKEN)
 
     def refuse(self, key: KeyChangeRequest, status: Status, reason: str, now_ns: int) -> Output:
         """Return the response to a request whose change failed or has an unknown outcome."""
-        if self._holds(key.change):
-            return KeyChangeResponse(key.key, Status.DECIDED)
-        return KeyChangeResponse(key.key, status, reason)
+        if status is not Status.UNKNOWN:
+            self._undecided -= Counter([key.change])
+        return self._failure(key, status, reason)
+
+    def _failure(self, request: KeyChangeRequest, status: Status, reason: str) -> Output:
+        """Return a failure, unless another request for the change has or may have succeeded."""
+        change = request.change
+        if self._holds(change):
+            return KeyChangeResponse(request.key, Status.DECIDED)
+        is_open = change.number > self._history.count and not self._earlier_release
+        if is_open and status is not Status.UNKNOWN and self._may_hold(change):
+            status, reason = Status.UNKNOWN, f'{reason}; an earlier request for it may take effect'
+        return KeyChangeResponse(request.key, status, reason)
+
+    def _may_hold(self, change: KeyringChange) -> bool:
+        """Return whether a change is proposed, or may be one that this robot lacks."""
+        head = digest(self._config.swarm, change)
+        return change in self._undecided or self._gossip.may_be_held(change.number, head)
+
+    def _lag(self, now_ns: int) -> str:
+        """
+        Return why this robot is too far behind to propose a change, or ''.
+
+        It would accept a rival of a change that it cannot verify, and diverge for good. Only voters
+        that could block the quorum anyway can cause this refusal.
+        """
+        voters, count = self._core.raft.membership.voters, self._history.count
+        standings = (self._gossip.standing(*boot) for boot in self._alive(now_ns).items())
+        ahead = sorted(x.robot for x in standings if x.count > count and x.robot in voters)
+        if self._earlier_release or not ahead or len(voters) - len(ahead) >= majority(len(voters)):
+            return ''
+        return f'this robot lacks changes of keys; ask {ahead[0]}'
+
+    def _attestation(self, number: int) -> bytes:
+        swarm, keys = self._config.swarm, self._core.keys
+        if keys is None or not 0 < number <= self._history.count:
+            return b''
+        head = digest(swarm, self._history.changes[number - 1])
+        return attestation(swarm, head, keys.signing_key)
 
     def _holds(self, change: KeyringChange) -> bool:
         return self._history.contains(change.number, digest(self._config.swarm, change))
@@ -185,6 +236,11 @@ class AccessFeature(Feature):
         for message in receipt.messages:
             if isinstance(message, KeyNews):
                 self._gossip.asked_by_station(message.count, now_ns)
+        if not receipt.messages and self._history.count and not self._earlier_release:
+            # An operator who has revoked their own key learns the outcome only from broadcasts.
+            last = self._history.changes[-1]
+            if last.revoked and header.sender == last.name == last.author:
+                self._gossip.asked_by_station(last.number - 1, now_ns)
 
     # -- effects -----------------------------------------------------------------------------------
 
@@ -196,6 +252,8 @@ class AccessFeature(Feature):
             for change in history.changes[self._enforced :]:
                 outputs.append(Notice(f'key change {change.number}: {describe(change)}'))
             self._enforced = history.count
+            for change in [each for each in self._undecided if each.number <= history.count]:
+                del self._undecided[change]
             self._exclude_revoked()
         if not (ticked or changed):
             return

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+import math
 import sys
 import time
 from typing import TYPE_CHECKING
@@ -15,9 +16,9 @@ from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.core.transport.rights import ROBOT
-from swarm_consensus.features.access.history.changes import describe, signed
+from swarm_consensus.features.access.history.changes import describe, digest, signed
 from swarm_consensus.features.access.history.key_history import KeyHistory
-from swarm_consensus.features.access.history.messages import KeyringChange
+from swarm_consensus.features.access.history.messages import KeyringChange, KeyStanding
 from swarm_consensus.features.access.manifest import FORMAT
 from swarm_consensus.features.access.messages import KeyReport
 
@@ -37,6 +38,7 @@ class KeyOrder:
     :param role: its role; '' keeps the current one.
     :param revokes: whether the name's current key is to be revoked.
     :param force: go on although the change costs the quorum, or the robot may lack changes.
+    :param trust: digest of the last change, in hexadecimal, if the user has checked the history.
     """
 
     name: str
@@ -44,6 +46,7 @@ class KeyOrder:
     role: str = ''
     revokes: bool = False
     force: bool = False
+    trust: str = ''
 
 
 async def list_keys(client: AsyncioSwarmClient, timeout: float) -> int:
@@ -68,31 +71,162 @@ async def change_keys(
     :raises ValueError: the change was not made; the message says why.
     """
     report = await _read(client, timeout)
-    change = signed(swarm.name, _draft(swarm, keys, order, report), keys.signing_key)
+    ahead = max(report.robots, key=lambda each: each.count, default=None)
+    if ahead is None or ahead.count <= report.count or order.force:
+        return await _change(client, swarm, keys, order, report, timeout)
+    # A new robot lacks the changes of operators that its swarm.yaml no longer lists.
+    print(escaped(f'{report.robot} lacks changes of keys; asking {ahead.robot}'))
+    namespace = next((x.namespace for x in swarm.robots if x.name == ahead.robot), ahead.robot)
+    async with type(client)(namespace=namespace, discovery_timeout=timeout) as other:
+        return await _change(other, swarm, keys, order, await _read(other, timeout), timeout)
+
+
+async def _change(
+    client: AsyncioSwarmClient,
+    swarm: Swarm,
+    keys: Keys,
+    order: KeyOrder,
+    report: KeyReport,
+    timeout: float,
+) -> int:
+    history = KeyHistory(swarm.name, keys.keyring())
+    history.extend(report.changes)
+    verified = history.count == report.count
+    if not verified:
+        history = await _confirmed_history(client, swarm, order, report, history, timeout)
+    # An admission is signed again if that vouches for changes which this swarm.yaml cannot verify.
+    if (done := _done_by(order, report)) and (verified or not order.key):
+        print(escaped(f'change {done.number} is committed already: {describe(done)}'))
+        return await _await_confirmations(client, report, done.number, timeout)
+    change = signed(swarm.name, _draft(history, keys.robot, order, report), keys.signing_key)
     if not order.force and (doubt := next(_doubts(report, change), '')):
         raise ValueError(escaped(f'{doubt}. Nothing has changed; to go on, add --force'))
-    answer = await client.keys.commit(change, timeout=timeout)
-    if answer.status is Status.UNKNOWN:
-        raise ValueError(
-            escaped(f'UNKNOWN: {answer.reason}. Check with --list whether the change holds')
-        )
-    if answer.status is not Status.DECIDED:
-        raise ValueError(escaped(f'{answer.status.name}: {answer.reason}. Nothing has changed'))
+    # With its key or its role, a station may lose the right to get the response.
+    cut_off = change.name == keys.robot and swarm.network.link != 'shared'
+    holders: set[str] = set()
+    if cut_off:
+        from swarm_consensus.features.access.cli.witnesses import watch_announcements
+
+        await watch_announcements(client, digest(swarm.name, change), holders.update)
+    await _commit(client, change, report.robot, holders, timeout, cut_off)
     print(f'change {change.number} is committed: {describe(change)}', flush=True)
     for note in _notes(swarm, report, change):
         print(escaped(note))
+    if not cut_off:
+        return await _await_confirmations(client, report, change.number, timeout)
+    robots = [each.robot for each in report.robots]
+    await _wait(lambda: holders.issuperset(robots), CONFIRM_S)
+    standings = tuple(KeyStanding(x, change.number if x in holders else -1) for x in robots)
+    return _print_confirmations(replace(report, robots=standings), change.number)
+
+
+async def _confirmed_history(
+    client: AsyncioSwarmClient,
+    swarm: Swarm,
+    order: KeyOrder,
+    report: KeyReport,
+    verified: KeyHistory,
+    timeout: float,
+) -> KeyHistory:
+    """
+    Return the reported history, of which swarm.yaml verifies only a part.
+
+    The next signature vouches for all of it, so the word of the connected robot is not enough.
+
+    :raises ValueError: neither a majority of the robots nor the user confirms it.
+    """
+    # Imported late, so that `swarm --help` does not wait for ROS.
+    from swarm_consensus.features.access.cli.witnesses import attesting_robots
+
+    rest = report.changes[verified.count :]
+    history = verified.copy(rest)
+    if history.count != report.count:
+        reason = 'it does not follow the change before it'
+        raise ValueError(
+            escaped(f'change {history.count + 1} of {report.robot} is not valid here: {reason}')
+        )
+    if order.trust == history.head.hex():
+        return history
+    robots = await attesting_robots(client, swarm, history, timeout)
+    if len(robots) >= (needed := majority(len(swarm.robots))):
+        return history
+    lines = [
+        f'{swarm.file.name} cannot verify these changes of {report.robot}: {verified.unverified}',
+        *(f'  change {x.number}: {describe(x)} {x.key.hex()}'.rstrip() for x in rest),
+        f'{len(robots)} of its robots confirm them, and it takes {needed}. Nothing has changed.',
+        'Start or update more robots. Or check every change and key above, and then add',
+        f'  --trust {history.head.hex()}',
+    ]
+    raise ValueError('\n'.join(map(escaped, lines)))
+
+
+def _done_by(order: KeyOrder, report: KeyReport) -> KeyringChange | None:
+    """Return the change that has carried out an order, if its result still holds."""
+    last = next((each for each in reversed(report.changes) if each.name == order.name), None)
+    held = next((each.key for each in report.holders if each.name == order.name), b'')
+    if last is None or not last.key == held == order.key:
+        return None
+    return last if order.role in ('', last.role) else None
+
+
+async def _commit(
+    client: AsyncioSwarmClient,
+    change: KeyringChange,
+    robot: str,
+    holders: set[str],
+    timeout: float,
+    cut_off: bool,
+) -> None:
+    """
+    Commit a change; an announcement counts like the response.
+
+    :param holders: the robots that are known to hold the change; another thread adds to it.
+    :param cut_off: whether announcements are watched.
+    :raises ValueError: the change was not made, or its outcome is unknown.
+    """
+    request = asyncio.create_task(client.keys.commit(change, timeout=timeout))
+    await _wait(lambda: request.done() or bool(holders), math.inf)
+    if not request.done():
+        request.cancel()
+        return
+    answer = request.result()
+    if answer.status is Status.DECIDED:
+        holders.add(robot)
+    elif answer.status is Status.UNKNOWN and cut_off:
+        await _wait(lambda: bool(holders), CONFIRM_S)
+    if holders:
+        return
+    advice = 'This command has changed nothing'
+    if answer.status is Status.UNKNOWN:
+        advice = 'Check with --list whether the change holds; repeating the command is safe'
+    raise ValueError(escaped(f'{answer.status.name}: {answer.reason}. {advice}'))
+
+
+async def _wait(condition: Callable[[], bool], timeout: float) -> None:
+    deadline = time.monotonic() + timeout
+    while not condition() and time.monotonic() < deadline:  # noqa: ASYNC110
+        await asyncio.sleep(POLL_S)
+
+
+async def _await_confirmations(
+    client: AsyncioSwarmClient, report: KeyReport, number: int, timeout: float
+) -> int:
     deadline = time.monotonic() + CONFIRM_S
     while True:
-        latest = (await client.keys.read(change.number, timeout=timeout)).report
-        done = latest is not None and not _unconfirmed(latest, change.number)
-        if done or time.monotonic() > deadline:
+        latest = (await client.keys.read(number, timeout=timeout)).report
+        if (latest is not None and not _unconfirmed(latest, number)) or time.monotonic() > deadline:
             break
         await asyncio.sleep(POLL_S)
     if latest is None:
         print(f'{report.robot} no longer answers; check with --list', file=sys.stderr)
         return 1
-    print('\n'.join(map(escaped, _confirmations(latest, change.number))))
-    return 0 if done else 1
+    return _print_confirmations(latest, number)
+
+
+def _print_confirmations(report: KeyReport, number: int) -> int:
+    """Print where a change holds, and return the exit code."""
+    print('\n'.join(map(escaped, _confirmations(report, number))))
+    return 1 if _unconfirmed(report, number) else 0
 
 
 async def _read(client: AsyncioSwarmClient, timeout: float) -> KeyReport:
@@ -108,15 +242,8 @@ async def _read(client: AsyncioSwarmClient, timeout: float) -> KeyReport:
             return replace(report, changes=changes)
 
 
-def _draft(swarm: Swarm, keys: Keys, order: KeyOrder, report: KeyReport) -> KeyringChange:
-    """Return the unsigned change. Its signature vouches for all earlier ones, so verify them."""
-    history = KeyHistory(swarm.name, keys.keyring())
-    history.extend(report.changes)
-    if history.count != report.count:
-        reason = history.unverified or 'it does not follow the change before it'
-        raise ValueError(
-            escaped(f'change {history.count + 1} of {report.robot} is not valid here: {reason}')
-        )
+def _draft(history: KeyHistory, author: str, order: KeyOrder, report: KeyReport) -> KeyringChange:
+    """Return the unsigned change that continues a history."""
     # swarm.yaml on this machine may already list the new key, so the robot names the old one.
     held = next((each for each in report.holders if each.name == order.name), None)
     if order.revokes and held is None:
@@ -130,7 +257,7 @@ def _draft(swarm: Swarm, keys: Keys, order: KeyOrder, report: KeyReport) -> Keyr
         raise ValueError(f'add --role: {", ".join(history.keyring.roles)}')
     role = role if order.key else ''
     number = history.count + 1
-    return KeyringChange(number, history.head, order.name, order.key, role, revoked, keys.robot)
+    return KeyringChange(number, history.head, order.name, order.key, role, revoked, author)
 
 
 def _doubts(report: KeyReport, change: KeyringChange) -> Iterator[str]:
@@ -162,6 +289,11 @@ def _notes(swarm: Swarm, report: KeyReport, change: KeyringChange) -> Iterator[s
             yield f'{name} can now join: swarm up {swarm.file.name} --guests {name}'
         else:
             yield f'{name} can join only if `robots` lists it, or with `membership: open`'
+    if change.revoked and change.key and name == change.author:
+        yield (
+            'put the new key file in place of the old one, list the key under `members`, and '
+            'repeat this command, so that the new key vouches for the changes of the old one'
+        )
     if change.revoked and not change.key and name in report.voters:
         yield f'{name} remains a voter, but never answers; remove it with `swarm members --remove`'
     agreed = any(subject.get('level') == 'agreed' for subject in swarm.subjects.values())

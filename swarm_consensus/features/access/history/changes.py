@@ -15,6 +15,7 @@ CHANGES: Codec[KeyringChange] = Codec({1: KeyringChange})
 
 # Domain separation tag, so that a signature of other data is never valid for a change.
 _TAG = b'swarm_consensus/key_change/1'
+_ATTESTATION_TAG = b'swarm_consensus/key_attestation/1'
 
 
 def signed_bytes(swarm: str, change: KeyringChange) -> bytes:
@@ -40,10 +41,23 @@ def signed(swarm: str, change: KeyringChange, signing_key: bytes) -> KeyringChan
 
 def is_signed_by(swarm: str, change: KeyringChange, key: bytes) -> bool:
     """Return whether the change has a valid signature of a public key."""
+    return _verifies(key, change.signature, signed_bytes(swarm, change))
+
+
+def attestation(swarm: str, head: bytes, signing_key: bytes) -> bytes:
+    """Return a robot's signature that it has accepted the changes up to the digest `head`."""
+    key = Ed25519PrivateKey.from_private_bytes(signing_key)
+    return key.sign(_ATTESTATION_TAG + head + swarm.encode())
+
+
+def is_attested_by(swarm: str, head: bytes, signature: bytes, key: bytes) -> bool:
+    """Return whether a signature is the `attestation` of a public key."""
+    return _verifies(key, signature, _ATTESTATION_TAG + head + swarm.encode())
+
+
+def _verifies(key: bytes, signature: bytes, data: bytes) -> bool:
     try:
-        Ed25519PublicKey.from_public_bytes(key).verify(
-            change.signature, signed_bytes(swarm, change)
-        )
+        Ed25519PublicKey.from_public_bytes(key).verify(signature, data)
     except InvalidSignature:
         return False
     return True

@@ -71,6 +71,11 @@ class KeyGossip:
             robot, count, count <= history.count and not history.contains(count, head)
         )
 
+    def may_be_held(self, number: int, head: bytes) -> bool:
+        """Return whether another robot has reported this change, or a later one."""
+        told = self._told.values()
+        return any(count > number or last == head for _, count, last in told)
+
     def receive(self, sender: str, incarnation: int, news: KeyNews) -> None:
         """Process the message of a robot with a valid key."""
         told = self._told.get(sender)

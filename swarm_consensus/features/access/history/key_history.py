@@ -56,17 +56,18 @@ class KeyHistory:
         """Return `unverified` as a message for the user, or ''."""
         return self.unverified and (
             f'key change {self.count + 1} does not hold here: {self.unverified}; compare '
-            '`members` and `roles` with the swarm.yaml of the others'
+            '`members` and `roles` with the swarm.yaml of the others, or let an operator that '
+            'this file lists make a change'
         )
 
     def contains(self, number: int, head: bytes) -> bool:
         """Return whether the change with this number has the digest `head`."""
         return number <= self.count and self._digests[number] == head
 
-    def copy(self) -> KeyHistory:
-        """Return an equal history with a keyring of its own."""
+    def copy(self, trusted: Iterable[KeyringChange] = ()) -> KeyHistory:
+        """Return this history with a keyring of its own, continued by unverified changes."""
         keyring = Keyring(self.keyring.initial.values(), self.keyring.roles)
-        return KeyHistory(self.swarm, keyring, self.changes)
+        return KeyHistory(self.swarm, keyring, [*self.changes, *trusted])
 
     def extend(self, offered: Iterable[KeyringChange]) -> None:
         """
@@ -89,11 +90,18 @@ class KeyHistory:
                 if before.number != path[-1].number - 1 or before.number <= self.count:
                     break
                 path.append(before)
-            if self._follows(path[-1]):
-                for each in reversed(path):
-                    self._append(each)
-                self.unverified = ''
-                self._publish()
+            if not self._follows(path[-1]):
+                continue
+            path.reverse()
+            # The files may still list an author that one of the vouched changes has revoked.
+            if path[1:] and (refusal := self.copy(path[:-1])._author_refusal(change)):
+                self.unverified = refusal
+                waiting[digest(self.swarm, change)] = change
+                continue
+            for each in path:
+                self._append(each)
+            self.unverified = ''
+            self._publish()
 
     def refusal(self, change: KeyringChange, robots: Collection[str]) -> str:
         """

@@ -10,6 +10,7 @@ from rclpy.node import Node
 
 from swarm_consensus.core.client.refusals import REFUSALS_TOPIC
 from swarm_consensus.core.ros.qos import reliable_qos
+from swarm_consensus.features.access.messages import announcement_label
 from swarm_consensus.features.stations.node.mirrors import RobotMirrors
 
 PERIOD_S = 1.0
@@ -37,6 +38,7 @@ class StationReport:
     Publishes the state of a station, and logs its changes.
 
     :param link_problems: returns what impairs the link.
+    :ivar key_heads: the digest of the last change of keys that each robot has announced.
     """
 
     def __init__(
@@ -49,6 +51,7 @@ class StationReport:
         self._due_at = 0.0
         self._refused: dict[str, str] = {}
         self._summary = ''
+        self.key_heads: dict[str, bytes] = {}
         # When each problem was last seen.
         self._seen: dict[str, float] = {}
 
@@ -94,6 +97,9 @@ class StationReport:
             'not heard': ' '.join(sorted(mirrors.lost)),
             'open calls': str(len(mirrors.calls)),
         }
+        for robot, head in sorted(self.key_heads.items()):
+            label = announcement_label(head)
+            values[label] = f'{values.get(label, "")} {robot}'.lstrip()
         message = DiagnosticArray(
             status=[self._status(level, '; '.join(problems) or summary, values)]
         )

@@ -31,6 +31,7 @@ from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.features.access.messages import KeyChangeAnnounced
 from swarm_consensus.features.stations.identity import station_identity
 from swarm_consensus.features.stations.manifest import STATION_NODE
 from swarm_consensus.features.stations.node.mirrors import RobotMirrors, StationOutput
@@ -60,6 +61,7 @@ class StationNode(ManagedNode):
         self._settings.warn_of_unknown()
         self._active = ExitStack()
         self._mirrors: RobotMirrors | None = None
+        self._report: StationReport | None = None
         self._outputs: deque[Output] = deque()
 
     def configure(self) -> None:
@@ -86,7 +88,7 @@ class StationNode(ManagedNode):
                 self._register(stack, swarm, name)
             link = _open_link(swarm, name)
             stack.callback(link.destroy)
-            report = StationReport(self, swarm.name, name, link.problems)
+            report = self._report = StationReport(self, swarm.name, name, link.problems)
             stack.callback(report.destroy)
             driver = Driver(
                 lambda: _runtime(swarm, name, keys, link),
@@ -133,7 +135,7 @@ class StationNode(ManagedNode):
 
     def deactivate(self) -> None:
         """Remove the mirrors and close the link; pending requests get no response."""
-        self._mirrors = None
+        self._mirrors = self._report = None
         self._active.close()
         self._outputs.clear()
 
@@ -153,6 +155,8 @@ class StationNode(ManagedNode):
             output = self._outputs.popleft()
             if isinstance(output, StationOutput):
                 self._mirrors.deliver(output)
+            elif isinstance(output, KeyChangeAnnounced) and self._report is not None:
+                self._report.key_heads[output.robot] = output.head
             elif isinstance(output, Notice) and (output.warning or output.error):
                 self.get_logger().warning(output.text)
             elif isinstance(output, Notice):

@@ -1,12 +1,13 @@
 """An operator admits and revokes keys with `swarm keys` while real robots run."""
 
+from functools import partial
 import os
 import re
 import subprocess
 import sys
 
 import pytest
-from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, write_keys_section
+from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, write_keys_section
 from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
 
 ROBOTS = ['robot_1', 'robot_2']
@@ -18,23 +19,25 @@ consensus: {membership: open, event_streams: false, election_ticks: 100}
 """
 
 
+def run_keys(processes, directory, *options: str) -> tuple[int, str]:
+    command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'keys', 'swarm.yaml']
+    done = subprocess.run(
+        [*command, *options],
+        cwd=directory,
+        env=processes.environment,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=90,
+        check=False,
+    )
+    return done.returncode, done.stdout
+
+
 @pytest.mark.parametrize('link', ['shared', 'private'])
 def test_keys_change_without_a_restart(link, tmp_path):
     with shared_processes(tmp_path) as processes:
-
-        def keys(*options: str) -> tuple[int, str]:
-            command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'keys', 'swarm.yaml']
-            done = subprocess.run(
-                [*command, *options],
-                cwd=tmp_path,
-                env=processes.environment,
-                stdout=subprocess.PIPE,
-                stderr=subprocess.STDOUT,
-                text=True,
-                timeout=90,
-                check=False,
-            )
-            return done.returncode, done.stdout
+        keys = partial(run_keys, processes, tmp_path)
 
         def as_operator(*options: str) -> tuple[int, str]:
             return keys(*options, '--as', OPERATOR, '--timeout', '30')
@@ -61,3 +64,34 @@ def test_keys_change_without_a_restart(link, tmp_path):
         code, text = as_operator('--revoke', 'robot_2', '--force')
         assert code == 0 and 'change 2 holds on: robot_1, scout\n' in text, text
         robots.consensus('robot_2').wait_for_output('the key of this robot was revoked')
+
+
+@pytest.mark.parametrize('link', ['shared', 'private'])
+def test_an_operator_replaces_and_then_revokes_her_own_key(link, tmp_path):
+    with shared_processes(tmp_path) as processes:
+        keys = partial(run_keys, processes, tmp_path)
+
+        def succeeds(*options: str, expected: str) -> None:
+            code, text = keys(*options, '--as', OPERATOR, '--timeout', '30')
+            assert code == 0 and expected in text, text
+
+        network = f'network: {{link: {link}, domain_id: {os.environ["ROS_DOMAIN_ID"]}}}\n'
+        stations = {OPERATOR: 'operator', 'bob': 'operator'}
+        content = SWARM.replace('robots: 2', 'robots: 3') + network
+        content += write_keys_section(tmp_path, 'access', [*ROBOTS, 'robot_3'], stations)
+        robots = SwarmProcesses(processes, tmp_path, content)
+        robots.start(ROBOTS)
+        new = re.search('public key: (.*)', keys('--own', OPERATOR, '--out', 'new')[1])[1]
+        robots.wait_for_quorum()
+        succeeds('--replace', OPERATOR, new, expected='change 1 holds on: robot_1, robot_2\n')
+
+        (tmp_path / 'new' / f'{OPERATOR}.key').replace(tmp_path / 'keys' / f'{OPERATOR}.key')
+        robots.kill('robot_2')
+        content = content.replace(holder(OPERATOR).key.hex(), new)
+        updated = SwarmProcesses(processes, tmp_path, content)
+        updated.start(['robot_2', 'robot_3'])
+        updated.wait_for_quorum()
+        updated.consensus('robot_3').wait_for_output('key change 1 does not hold here')
+        everywhere = 'holds on: robot_1, robot_2, robot_3\n'
+        succeeds('--replace', OPERATOR, new, '--robot', 'robot_3', expected=f'2 {everywhere}')
+        succeeds('--revoke', OPERATOR, expected=f'3 {everywhere}')

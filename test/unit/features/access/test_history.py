@@ -105,3 +105,10 @@ def test_an_unknown_sender_cannot_introduce_a_change_that_does_not_admit_it():
     gossip.receive_unproven(news, 0, lambda keyring: keyring.is_robot('stranger'))
     gossip.receive('r2', 1, KeyNews(1, b''))
     assert found.count == 0
+
+
+def test_a_key_that_the_file_lists_cannot_vouch_for_its_own_revocation():
+    revoked = key_change(None, 'bob', revoke=holder('bob').key)
+    found = KeyHistory(SWARM, Keyring([holder('bob', 'operator')]))
+    found.extend([revoked, key_change(revoked, 'x', role='robot', author='bob')])
+    assert found.count == 0 and found.unverified == 'the key of "bob" was revoked'

@@ -284,3 +284,17 @@ def test_a_swarm_in_which_all_agree_sends_no_news(monkeypatch):
     )
     swarm.run(6.0)
     assert not received
+
+
+def test_a_repeated_change_is_unknown_while_the_first_request_may_take_effect():
+    swarm = AccessSwarm()
+    leader, change = swarm.leader, key_change(None, 'scout', role='robot')
+    others = [robot for robot in swarm.robots if robot != leader]
+    for robot in others:
+        swarm.world.crash(robot)
+    for _ in range(2):
+        assert swarm.answer(leader, swarm.submit(leader, change)).status is Status.UNKNOWN
+    swarm.world.start(others[0])
+    swarm.run(5.0)
+    assert swarm.keyring(leader).is_robot('scout')
+    assert swarm.answer(leader, swarm.submit(leader, change)).status is Status.DECIDED

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from swarm_testing.access_swarm import AccessSwarm
-from swarm_testing.keyed_swarm import OBSERVER, holder, stranger_keys
+from swarm_testing.access_swarm import SWARM, AccessSwarm
+from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, stranger_keys
 from swarm_testing.virtual_stations import StationSwarm
 
 from swarm_consensus.core.runtime.events import Notice
+from swarm_consensus.features.access.history.changes import digest, signed
+from swarm_consensus.features.access.messages import KeyChangeAnnounced
 
 
 class Fleet(AccessSwarm, StationSwarm):
@@ -55,3 +57,33 @@ def test_a_station_that_cannot_verify_a_change_says_so_once():
     swarm.run(4.0)
     (notice,) = swarm.outputs(OBSERVER, Notice)
     assert notice.text.startswith('key change 1 does not hold here: the key of "olga"')
+
+
+def test_a_station_that_revokes_its_key_hears_each_robot_confirm_it_after_a_loss():
+    swarm = Fleet()
+    swarm.admit('r1', 'bob', 'operator')
+    swarm.add_station(OPERATOR, swarm.keys[OPERATOR])
+    swarm.run(1.0)
+    for robot in swarm.robots:
+        swarm.world.network.cut_one_way(robot, OPERATOR)
+    swarm.revoke('r1', OPERATOR)
+    swarm.run(0.5)
+    swarm.world.network.heal()
+    swarm.run(2.0)
+    head = digest(SWARM, swarm.report('r1').changes[-1])
+    heard = [x.robot for x in swarm.outputs(OPERATOR, KeyChangeAnnounced) if x.head == head]
+    assert sorted(heard) == list(swarm.robots)
+
+
+def test_a_station_with_the_new_key_learns_the_changes_of_the_old_one():
+    swarm = Fleet()
+    swarm.revoke('r1', OBSERVER)
+    swarm.commit('r1', OPERATOR, role='operator', key=1, revoke=holder(OPERATOR).key)
+    members = (*map(holder, swarm.robots), holder(OPERATOR, 'operator', 1))
+    keys = replace(stranger_keys(OPERATOR, swarm.keys['r1'], 1), members=members)
+    station = swarm.add_station(OPERATOR, keys)
+    swarm.run(2.0)
+    change = swarm.draft('r1', OPERATOR, role='operator', key=1)
+    swarm.answer('r1', swarm.submit('r1', signed(SWARM, change, keys.signing_key)))
+    swarm.run(1.0)
+    assert station.keyring.is_revoked(OBSERVER)

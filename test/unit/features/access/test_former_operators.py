@@ -1,0 +1,176 @@
+"""`swarm keys` and simulated robots, when swarm.yaml no longer lists the signers of changes."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+from swarm_testing.access_swarm import SWARM, AccessSwarm, key_change
+from swarm_testing.keyed_swarm import (
+    OBSERVER,
+    OPERATOR,
+    holder,
+    secret_of,
+    stranger_keys,
+    write_keys_section,
+)
+
+from swarm_consensus.core.base.values import replace as with_fields
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.features.access.cli.running import KeyOrder, change_keys
+from swarm_consensus.features.access.history.changes import attestation, digest, signed
+from swarm_consensus.features.access.messages import KeyAttestationRequest, KeyAttestationResponse
+
+NEW_OLGA = holder(OPERATOR, 'operator', 1)
+BOB = holder('bob', 'operator')
+ADMIT_BOB = KeyOrder('bob', BOB.key, 'operator')
+REPLACE_OLGA = KeyOrder(OPERATOR, NEW_OLGA.key, revokes=True)
+REVOKE_OTTO = KeyOrder(OBSERVER, revokes=True)
+
+
+class Fleet(AccessSwarm):
+    """Three simulated robots, which the command reaches through a stand-in for the client."""
+
+    def __init__(self, directory):
+        super().__init__()
+        text = f'swarm: {SWARM}\nrobots: [r1, r2, r3]\n'
+        text += write_keys_section(directory, SWARM, self.robots)
+        self.file = parse_swarm(text, directory / 'swarm.yaml')
+        self.off = set()
+
+    def listing(self, name, *stations, number=0):
+        """Return the keys of a member whose swarm.yaml lists the robots and `stations`."""
+        keys = stranger_keys(name, self.keys['r1'], number)
+        return replace(keys, members=(*map(holder, self.robots), *stations))
+
+    def restart(self, robot, *stations, new_disk=False):
+        self.world.crash(robot)
+        if new_disk:
+            self.world.replace_disk(robot)
+        self.world._hosts[robot].keys = self.listing(robot, *stations)
+        self.world.start(robot)
+        self.run(3.0)
+
+    def attest(self, robot, number):
+        if robot in self.off:
+            return b''
+        self.world.put(robot, KeyAttestationRequest(0, number))
+        return self.outputs(robot, KeyAttestationResponse)[-1].signature
+
+    def command(self, keys, order, robot='r1'):
+        fleet = self
+
+        class Client:
+            def __init__(self, namespace, **_):
+                self.robot = namespace.strip('/')
+                self.keys = self._bridge = self
+
+            async def __aenter__(self):
+                return self
+
+            async def __aexit__(self, *_):
+                pass
+
+            async def read(self, after, timeout):
+                fleet.run(0.3)
+                report = fleet.report(self.robot)
+                return SimpleNamespace(report=with_fields(report, changes=report.changes[after:]))
+
+            async def commit(self, change, timeout):
+                return fleet.answer(self.robot, fleet.submit(self.robot, change))
+
+            async def ask(self, start):
+                namespace, number, _ = start.args
+                return fleet.attest(namespace.strip('/'), number)
+
+        return asyncio.run(change_keys(Client(robot), self.file, keys, order, 5.0))
+
+    def counts(self):
+        return [self.report(robot).count for robot in self.robots]
+
+
+@pytest.fixture
+def fleet(tmp_path):
+    return Fleet(tmp_path)
+
+
+def test_an_operator_replaces_her_key_twice_and_then_revokes_it(fleet):
+    assert fleet.command(fleet.keys[OPERATOR], REVOKE_OTTO) == 0
+    for number in (0, 1):
+        old, new = (holder(OPERATOR, 'operator', each) for each in (number, number + 1))
+        order = KeyOrder(OPERATOR, new.key, revokes=True)
+        assert fleet.command(fleet.listing(OPERATOR, old, number=number), order) == 0
+        fleet.restart('r1', new)
+    olga = fleet.listing(OPERATOR, new, number=2)
+    assert fleet.command(olga, ADMIT_BOB) == 0
+    assert fleet.command(olga, KeyOrder(OPERATOR, revokes=True)) == 0
+    assert fleet.counts() == [5, 5, 5]
+    for former in (fleet.keys[OPERATOR], olga):
+        with pytest.raises(ValueError, match='REFUSED: the key of "olga" was revoked'):
+            fleet.command(former, KeyOrder('x', holder('x').key, 'operator'))
+
+
+@pytest.mark.parametrize('listed', [(), (holder(OPERATOR, 'observer'),), (NEW_OLGA,)])
+def test_an_operator_continues_the_changes_of_a_signer_that_his_file_lacks(fleet, listed):
+    fleet.admit('r1', 'bob', 'operator')
+    fleet.admit('r1', 'scout')
+    assert fleet.command(fleet.listing('bob', BOB, *listed), REVOKE_OTTO) == 0
+    assert fleet.counts() == [3, 3, 3]
+
+
+def test_a_new_robot_catches_up_when_the_command_is_repeated_with_the_new_key(fleet):
+    fleet.command(fleet.keys[OPERATOR], REVOKE_OTTO)
+    fleet.command(fleet.keys[OPERATOR], REPLACE_OLGA)
+    fleet.restart('r1', NEW_OLGA, holder(OBSERVER, 'observer'), new_disk=True)
+    assert fleet.counts() == [0, 2, 2] and fleet.report('r1').problems
+    assert fleet.command(fleet.listing(OPERATOR, NEW_OLGA, number=1), REPLACE_OLGA) == 0
+    assert fleet.counts() == [3, 3, 3] and not fleet.report('r1').problems
+    assert fleet.keyring('r1').is_revoked(OBSERVER)
+
+
+def test_a_robot_that_cannot_verify_a_change_proposes_no_rival_of_it(fleet):
+    fleet.command(fleet.keys[OPERATOR], REPLACE_OLGA)
+    fleet.restart('r1', NEW_OLGA, new_disk=True)
+    rival = signed(SWARM, key_change(None, 'scout', role='robot'), secret_of(OPERATOR, 1))
+    answer = fleet.answer('r1', fleet.submit('r1', rival))
+    assert answer.status is Status.REFUSED and 'lacks changes of keys' in answer.reason
+    committed = fleet.report('r2').changes[0]
+    assert fleet.answer('r1', fleet.submit('r1', committed)).status is Status.UNKNOWN
+    assert fleet.counts() == [0, 1, 1]
+
+
+def test_a_history_that_only_one_robot_reports_is_not_signed(fleet, monkeypatch):
+    """The history looks like a replacement of the operator's key, and admits another operator."""
+    first = key_change(None, 'x', role='operator', author='x')
+    second = key_change(first, OPERATOR, role='operator', revoke=holder('x').key, author='x')
+    report = with_fields(fleet.report('r1'), count=2, changes=(first, second))
+    signature = attestation(SWARM, digest(SWARM, second), secret_of('r1'))
+    monkeypatch.setattr(fleet, 'report', lambda _: report)
+    monkeypatch.setattr(fleet, 'attest', lambda *_: signature)
+    with pytest.raises(ValueError, match='1 of its robots confirm them, and it takes 2'):
+        fleet.command(fleet.keys[OPERATOR], with_fields(REVOKE_OTTO, force=True))
+
+
+def test_without_a_majority_of_witnesses_the_operator_can_trust_a_digest(fleet):
+    fleet.command(fleet.keys[OPERATOR], REPLACE_OLGA)
+    fleet.off = {'r2', 'r3'}
+    olga = fleet.listing(OPERATOR, NEW_OLGA, number=1)
+    with pytest.raises(ValueError, match=NEW_OLGA.key.hex()) as error:
+        fleet.command(olga, with_fields(REVOKE_OTTO, trust='00'))
+    assert fleet.command(olga, with_fields(REVOKE_OTTO, trust=str(error.value).split()[-1])) == 0
+
+
+@pytest.mark.parametrize('order', [ADMIT_BOB, REPLACE_OLGA, REVOKE_OTTO])
+def test_a_repeated_command_changes_nothing(fleet, order, capsys):
+    assert [fleet.command(fleet.keys[OPERATOR], order) for _ in range(2)] == [0, 0]
+    assert 'change 1 is committed already' in capsys.readouterr().out
+    assert fleet.counts() == [1, 1, 1]
+
+
+def test_a_change_of_role_is_no_repetition(fleet):
+    for role in ('operator', 'observer', 'operator'):
+        assert fleet.command(fleet.keys[OPERATOR], with_fields(ADMIT_BOB, role=role)) == 0
+        assert fleet.keyring('r2').role('bob') == role
