@@ -344,15 +344,23 @@ class Stream(StreamReader):
             if error.errno not in _FULL:
                 self.failed = str(self._error('the disk failed', error))
                 raise StreamError(self.failed) from error
+            is_complete = self._may_have_chunk(segment, at)
             try:
                 self._files.write(segment.name, at, END)
                 self._files.sync(segment.name)
             except OSError:
                 # The next write or open repairs the file; an open keeps a complete chunk.
-                reason = self._error('the write could not be undone', error)
-                raise RollbackError(str(reason)) from error
+                if is_complete:
+                    reason = self._error('the write could not be undone', error)
+                    raise RollbackError(str(reason)) from error
             raise self._error('nothing was written', error) from error
         segment.size = at + len(data)
+
+    def _may_have_chunk(self, segment: Segment, at: int) -> bool:
+        try:
+            return chunks.chunk_at(self._files.read(segment.name, at), 0, at) is not None
+        except OSError:
+            return True
 
     def _error(self, what: str, error: OSError) -> StreamError:
         kind = StreamFullError if error.errno in _FULL else StreamError

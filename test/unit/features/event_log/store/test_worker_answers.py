@@ -159,6 +159,14 @@ def test_write_that_cannot_be_undone_is_not_refused(make, monkeypatch):
         assert not streams.append(note('b'))().certain
 
 
+def test_append_is_refused_if_the_disk_takes_neither_it_nor_the_rollback(make, monkeypatch):
+    streams = make()
+    streams.append(note('a'))()
+    with monkeypatch.context() as full:
+        full.setattr(Folder, 'write', no_space)
+        assert streams.append(note('b', 'p', 1))().certain
+
+
 def test_retry_is_not_refused_if_the_stream_cannot_be_opened(make):
     make().append(note('a', 'p', 1))()
     locked_out = make().append(note('a', 'p', 1))()
