@@ -31,7 +31,7 @@ CAUGHT_AT = {
     'stale_read_after_transfer': 21,
     'read_before_a_commit_of_the_term': 80,
     'acknowledgement_before_sync': 31,
-    'no_match_check_on_append': 589,
+    'no_match_check_on_append': 640,
     'two_votes_in_a_term': 1,
     'heartbeat_commits_what_may_not_match': 1743,
     'two_members_at_once': 852,
