@@ -285,7 +285,9 @@ def test_a_change_that_deactivation_interrupts_is_unknown(processes, local_chann
             assert is_open(swarm) == local_channel
             assert probe.change_state(NODE, Transition.TRANSITION_DEACTIVATE)
             interrupted = await put
-            assert interrupted.status is Status.UNKNOWN and 'deactivated' in interrupted.reason
+            assert interrupted.status is Status.UNKNOWN
+            # The robot says so on the service; on the channel, the client's retry is refused.
+            assert 'deactivated' in interrupted.reason or 'not active' in interrupted.reason
             refused = await swarm.put('k', b'')
             assert (refused.status, refused.reason) == (Status.REFUSED, 'the node is not active')
             assert probe.change_state(NODE, Transition.TRANSITION_ACTIVATE)

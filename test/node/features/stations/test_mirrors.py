@@ -266,12 +266,17 @@ def test_a_refused_repetition_of_a_request_that_may_have_run_is_unknown(bench, f
     client.close()
 
 
-def test_a_waiting_request_holds_few_calls_and_keeps_its_first(bench):
+def test_a_waiting_request_holds_few_calls_and_every_retry_gets_a_response(bench):
     client = bench.user.create_client(Propose, '/r1/propose')
     bench.until(client.service_is_ready)
-    for _ in range(10):
-        client.call_async(Propose.Request(request_id='same'))
-    bench.until(lambda: [each.call for each in bench.calls('propose')] == [1, 9, 10])
+    retries = [client.call_async(Propose.Request(request_id='same')) for _ in range(10)]
+    # Requests arrive in order, so this one marks the end of the retries.
+    client.call_async(Propose.Request(request_id='other'))
+    bench.until(lambda: len(bench.calls('propose')) >= 4)
+    assert [each.call for each in bench.calls('propose')] == [1, 2, 3, 4]
+    for call in bench.calls('propose')[:3]:
+        bench.end(call, CallStatus.REFUSED)
+    bench.until(lambda: all(each.done() for each in retries))
 
 
 def test_a_robot_on_the_same_graph_is_not_mirrored_and_a_guest_is(bench):
