@@ -35,6 +35,7 @@ from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.domains import link_domain
 from swarm_consensus.core.processes.interface_imports import import_type_support_alone
+from swarm_consensus.core.processes.named_peers import resolved_peers
 from swarm_consensus.core.processes.parameter_file import tool_environment
 from swarm_consensus.core.ros.dds_writes import retry_writes
 from swarm_consensus.core.ros.host_addresses import (
@@ -81,7 +82,7 @@ def _join(settings: LinkSettings, context: Context) -> DdsTopics:
         robots = max(len(settings.robots), 1)
         network = _dds_network(settings.network)
         os.environ |= tool_environment(network, Path(folder), hears_itself=False, robots=robots)
-        with loopback_too():
+        with loopback_too(), resolved_peers():
             context.init(args=[], initialize_logging=False)
             topics = DdsTopics(context, settings)
         os.chdir('/')

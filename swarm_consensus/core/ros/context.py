@@ -10,6 +10,7 @@ from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.signals import SignalHandlerOptions
 
 from swarm_consensus.core.processes import middleware
+from swarm_consensus.core.processes.named_peers import resolved_peers
 from swarm_consensus.core.processes.ros_home import NoLogFolderError, use_home
 from swarm_consensus.core.ros.parking import parking_events_executor, parking_single_executor
 from swarm_consensus.core.settings.version import KILTED_RCLPY, rclpy_major
@@ -31,7 +32,8 @@ def init_ros(**options: Any) -> None:
     middleware.use_profile()
     use_home()
     try:
-        rclpy.init(**options)
+        with resolved_peers(options.get('domain_id')):
+            rclpy.init(**options)
     except rclpy_implementation.RCLError as error:
         if 'initialize logging' not in str(error):
             raise
