@@ -11,15 +11,17 @@ start.
 from __future__ import annotations
 
 import atexit
+from contextlib import ExitStack
 from pathlib import Path
-import tempfile
 
 from launch import LaunchContext, LaunchDescription
 from launch.action import Action
 from launch.actions import DeclareLaunchArgument, LogInfo, OpaqueFunction
 from launch.launch_description_sources import get_launch_description_from_python_launch_file
 
-from swarm_consensus.cli._support.launch import actions_of, argument, load
+from swarm_consensus.cli._support.launch import actions_of, argument, flag, load, scoped, warn
+from swarm_consensus.cli._support.launch_arguments import example_warnings
+from swarm_consensus.core.processes.run_directory import run_directory
 from swarm_consensus.examples.demo.gazebo_search.plan import (
     prepare_search,
     prepare_tour,
@@ -36,7 +38,7 @@ def generate_launch_description() -> LaunchDescription:
     swarm = get_launch_description_from_python_launch_file(
         str(Path(__file__).with_name('swarm.launch.py'))
     )
-    return LaunchDescription(
+    return scoped(
         [
             DeclareLaunchArgument(
                 'swarm_file',
@@ -47,7 +49,8 @@ def generate_launch_description() -> LaunchDescription:
             DeclareLaunchArgument(
                 'world',
                 default_value='',
-                description='SDF of the world. Empty: generated from the section `simulation`.',
+                description='SDF file or Fuel URL of the world. Empty: generated from the section '
+                '`simulation`.',
             ),
             DeclareLaunchArgument(
                 'model',
@@ -69,14 +72,10 @@ def generate_launch_description() -> LaunchDescription:
             DeclareLaunchArgument(
                 'tasks',
                 default_value='false',
-                choices=['true', 'false'],
                 description='The robots find objects, share a map, and drive to each.',
             ),
             DeclareLaunchArgument(
-                'headless',
-                default_value='false',
-                choices=['true', 'false'],
-                description='Only the server, without a window.',
+                'headless', default_value='false', description='Only the server, without a window.'
             ),
             *(each for each in swarm.get_launch_arguments() if each.name in INHERITED),
             OpaqueFunction(function=_actions),
@@ -88,19 +87,22 @@ def _actions(context: LaunchContext) -> list[Action]:
     file, *own = (argument(context, name) for name in ('swarm_file', 'world', 'model', 'bridge'))
     if file or any(own):
         swarm = load(context, file or search_file().with_name('swarm.yaml'))
-        make_plan = prepare_tour if argument(context, 'tasks') == 'true' else prepare
+        make_plan = prepare_tour if flag(context, 'tasks') else prepare
     else:
         swarm, make_plan = load(context, search_file()), prepare_search
+    if not file:
+        warn(example_warnings(context.launch_configurations, swarm, simulated=True))
     if frame := argument(context, 'map_frame'):
         swarm = swarm.with_sections(simulation={**swarm.simulation, 'map_frame': frame})
-    gui, notes = argument(context, 'headless') == 'false', []
+    gui, notes = not flag(context, 'headless'), []
     if gui and not installation.has_display():
         gui, notes = False, ['there is no display, so Gazebo runs without its window']
     # Clean up at exit, not at the shutdown event: the robots write here until they have exited.
-    directory = tempfile.TemporaryDirectory(prefix='swarm_gazebo_')
-    atexit.register(directory.cleanup)
+    stack = ExitStack()
+    atexit.register(stack.close)
+    directory = stack.enter_context(run_directory())
     options = GazeboOptions(*own, gui=gui, ros_gz=True)
-    plan = make_plan(swarm, installation.find(bindings=False), options, Path(directory.name))
+    plan = make_plan(swarm, installation.find(bindings=False), options, directory)
     return [
         *(LogInfo(msg=note) for note in (*notes, *plan.notes)),
         *actions_of(context, swarm, plan.nodes, plan.programs, use_sim_time=True),

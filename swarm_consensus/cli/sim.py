@@ -10,7 +10,6 @@ import math
 from pathlib import Path
 import statistics
 import sys
-import tempfile
 from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._support.dashboard_flag import (
@@ -196,6 +195,7 @@ def _ros(arguments: argparse.Namespace) -> int:
 
 def _gazebo(arguments: argparse.Namespace) -> int:
     from swarm_consensus.cli.up import run_nodes
+    from swarm_consensus.core.processes.run_directory import run_directory
     from swarm_consensus.examples.demo.gazebo_search import plan as search
     from swarm_consensus.simulation.gazebo import installation
     from swarm_consensus.simulation.gazebo.plan import GazeboOptions, prepare
@@ -207,8 +207,8 @@ def _gazebo(arguments: argparse.Namespace) -> int:
         _refuse(arguments, 'seconds animation', 'is for the search: --gazebo without a file')
     swarm = _swarm(arguments, arguments.file or search.search_file())
     options = GazeboOptions(arguments.world, arguments.model, arguments.bridge, arguments.gui)
-    with tempfile.TemporaryDirectory(prefix='swarm_gazebo_') as directory:
-        common = swarm, installation.find(), options, Path(directory)
+    with run_directory() as directory:
+        common = swarm, installation.find(), options, directory
         if arguments.file is None:
             limit_s = arguments.seconds or search.LIMIT_S
             plan = search.prepare_search(*common, limit_s, arguments.animation)

@@ -12,7 +12,6 @@ from functools import partial
 import math
 from pathlib import Path
 import sys
-import tempfile
 from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._support.console import LOG_FORMATS
@@ -21,6 +20,7 @@ from swarm_consensus.cli._support.swarm_run import READY_TIMEOUT_S, STOP_TIMEOUT
 from swarm_consensus.core.cli.arguments import file_name, seconds
 from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.in_child import in_child
+from swarm_consensus.core.processes.run_directory import run_directory
 
 if TYPE_CHECKING:
     from swarm_consensus.core.processes.node_spec import NodeSpec
@@ -95,9 +95,9 @@ def run(arguments: argparse.Namespace) -> int:
     if not 0.0 < arguments.stop_timeout < math.inf:
         print(f'--stop-timeout is {arguments.stop_timeout:g} s, give more than 0', file=sys.stderr)
         return 2
-    with tempfile.TemporaryDirectory(prefix='swarm_') as folder:
+    with run_directory() as folder:
         try:
-            plan = in_child(partial(_plan, arguments, Path(folder)))
+            plan = in_child(partial(_plan, arguments, folder))
         except ChildProcessError as error:
             plan = RefusedRun(f'{arguments.file} could not be checked: {error}', 1)
         if isinstance(plan, RefusedRun):
@@ -161,9 +161,9 @@ def run_nodes(
     """
     from swarm_consensus.cli._support.planning import plan_run
 
-    with tempfile.TemporaryDirectory(prefix='swarm_') as name:
+    with run_directory() as folder:
         plan = plan_run(
-            swarm, specs, Path(name), log_level=log_level, log_format=log_format, programs=programs
+            swarm, specs, folder, log_level=log_level, log_format=log_format, programs=programs
         )
         if isinstance(plan, RefusedRun):
             return _refuse(plan)

@@ -2,21 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
-import shutil
 import sys
-import tempfile
 
-from launch import LaunchContext
+from launch import LaunchContext, LaunchDescription
 from launch.action import Action
-from launch.actions import EmitEvent, ExecuteProcess, LogInfo, RegisterEventHandler, Shutdown
+from launch.actions import (
+    EmitEvent,
+    ExecuteProcess,
+    GroupAction,
+    LogInfo,
+    OpaqueFunction,
+    RegisterEventHandler,
+    Shutdown,
+)
 from launch.event_handlers import OnProcessExit, OnShutdown
 from launch.events import matches_action
 from launch.events.process import ProcessExited, ShutdownProcess
+from launch.logging import get_logger
 from launch.substitutions import LaunchConfiguration
 from launch_ros.actions import Node
 
+from swarm_consensus.cli._support import launch_arguments
 from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.node_commands import by_process, host_arguments, hosted_nodes
@@ -27,6 +37,7 @@ from swarm_consensus.core.processes.parameter_file import (
     prepare,
     tool_environment,
 )
+from swarm_consensus.core.processes.run_directory import run_directory
 from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
@@ -37,6 +48,25 @@ from swarm_consensus.views.view_spec import compose_view
 RESPAWN_DELAY = 2.0  # s
 
 
+def scoped(actions: list[Action], *, selects_robots: bool = True) -> LaunchDescription:
+    """Return a description whose defaults and arguments do not reach later includes."""
+    mark = OpaqueFunction(
+        function=lambda context: launch_arguments.mark_used(context.launch_configurations)
+    )
+    return LaunchDescription([GroupAction(actions), *([mark] if selects_robots else [])])
+
+
+def warn(warnings: Iterable[str]) -> None:
+    """Log warnings; the action LogInfo has no other level."""
+    for warning in warnings:
+        get_logger('swarm_consensus').warning(warning)
+
+
+def flag(context: LaunchContext, name: str) -> bool:
+    """Return the value of a Boolean launch argument."""
+    return launch_arguments.flag(context.launch_configurations, name)
+
+
 def argument(context: LaunchContext, name: str) -> str:
     """Return the value of a launch argument."""
     return str(LaunchConfiguration(name).perform(context))
@@ -44,16 +74,17 @@ def argument(context: LaunchContext, name: str) -> str:
 
 def load(context: LaunchContext, file: str | Path) -> Swarm:
     """Load a swarm.yaml for the robots and guests that the launch arguments select."""
-    robots, guests = _names(context, 'robots', 'robot'), _names(context, 'guests')
+    selected = launch_arguments.selection(context.launch_configurations)
+    warn(selected.warnings)
+    robots, guests = selected.robots, selected.guests
     return load_swarm(file, robots=robots if robots or guests else None, guests=guests)
 
 
-def _temporary_directory(context: LaunchContext) -> Path:
+def _run_directory(context: LaunchContext) -> Path:
     """Return a directory that is removed at shutdown."""
-    directory = Path(tempfile.mkdtemp(prefix='swarm_'))
-    context.register_event_handler(
-        OnShutdown(on_shutdown=lambda event, context: shutil.rmtree(directory, True))
-    )
+    stack = ExitStack()
+    directory = stack.enter_context(run_directory())
+    context.register_event_handler(OnShutdown(on_shutdown=lambda event, context: stack.close()))
     return directory
 
 
@@ -66,24 +97,29 @@ def actions_of(
     use_sim_time: bool,
 ) -> list[Action]:
     """Return the actions that start nodes and programs, per the swarm.launch.py arguments."""
-    directory = _temporary_directory(context)
+    directory = _run_directory(context)
     environment = tool_environment(swarm.network, directory)
-    respawn = argument(context, 'respawn') == 'true'
-    wanted = _names(context, 'robots', 'robot', 'guests')
+    respawn = flag(context, 'respawn')
+    given = context.launch_configurations
+    log_level, selected = launch_arguments.log_level(given), launch_arguments.selection(given)
+    wanted = selected.robots + selected.guests
     # Always keep the world nodes, which belong to no robot.
     specs = [spec for spec in specs if not wanted or spec.robot in ('', *wanted)]
     require_valid(swarm, specs)
     actions: list[Action] = []
-    if argument(context, 'view') == 'true':
-        specs.append(compose_view(swarm, use_sim_time=use_sim_time))
+    view = compose_view(swarm, use_sim_time=use_sim_time) if flag(context, 'view') else None
+    running = _running_nodes(context)
+    specs, duplicates = running.add(swarm, [*specs, view] if view else specs)
+    warn([*duplicates, *launch_arguments.namespace_warnings(given, swarm, specs)])
+    if view in specs:
         actions.append(_frame_of_markers(environment))
     actions += [LogInfo(msg=warning) for warning in start_warnings(swarm, len(specs))]
-    log_level = argument(context, 'log_level')
     for spec, others in by_process(specs):
         hosted = hosted_nodes(others, directory)
         python = host_arguments(spec, hosted, directory, log_level, respawn) if hosted else []
         node = _node(prepare(spec, directory), python, log_level, respawn)
-        actions += [node, _on_exit(node, spec.full_name, respawn, spec.essential)]
+        ended = partial(running.remove, swarm, [spec, *others])
+        actions += [node, _on_exit(node, spec.full_name, respawn, spec.essential, ended)]
     for program in programs:
         # No respawn: launch would also restart a program that has finished its work.
         process = ExecuteProcess(
@@ -96,10 +132,11 @@ def actions_of(
     return actions
 
 
-def _names(context: LaunchContext, *arguments: str) -> list[str]:
-    """Return the names in comma-separated arguments, without duplicates."""
-    joined = ','.join(context.launch_configurations.get(name, '') for name in arguments)
-    return list(dict.fromkeys(name.strip() for name in joined.split(',') if name.strip()))
+def _running_nodes(context: LaunchContext) -> launch_arguments.RunningNodes:
+    """Return the record that all includes share; unlike a configuration, a global has no scope."""
+    running = context.get_locals_as_dict().get('swarm_nodes') or launch_arguments.RunningNodes()
+    context.extend_globals({'swarm_nodes': running})
+    return running
 
 
 def _node(prepared: Prepared, python: list[str], log_level: str, respawn: bool) -> Node:
@@ -140,13 +177,21 @@ def _frame_of_markers(environment: dict[str, str]) -> Node:
     )
 
 
-def _on_exit(process: ExecuteProcess, name: str, respawn: bool, essential: bool) -> Action:
+def _on_exit(
+    process: ExecuteProcess,
+    name: str,
+    respawn: bool,
+    essential: bool,
+    ended: Callable[[], None] = lambda: None,
+) -> Action:
     """Prevent useless restarts, and shut down the launch when an essential process exits."""
 
     def exited(event: ProcessExited, context: LaunchContext) -> list[Action] | None:
         misconfigured = event.returncode == EXIT_CONFIGURATION
         if context.is_shutdown:
             return None
+        if misconfigured or not respawn:
+            ended()
         if essential and (misconfigured or not respawn):
             if event.returncode:
                 # Only an exception makes `ros2 launch` exit with a nonzero code.

@@ -16,6 +16,7 @@ import random
 import socket
 import zlib
 
+from swarm_consensus.core.processes.run_directory import kept
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 # 0 is the default ROS domain. Above 101, the DDS ports overlap Linux's ephemeral ports (32768 and
@@ -87,7 +88,7 @@ def reserve_domain_id(avoid: Collection[int] = ()) -> Iterator[int]:
         if domain_id in avoid or _has_participant(domain_id):
             continue
         # The lock also covers the domain of the link.
-        with open(folder / str(domain_id % _LINK_OFFSET), 'w') as lock:
+        with kept(folder), open(folder / str(domain_id % _LINK_OFFSET), 'w') as lock:
             try:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:

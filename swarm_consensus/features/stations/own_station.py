@@ -12,13 +12,9 @@ import threading
 
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.processes.child_process import ChildProcess
-from swarm_consensus.core.processes.domains import (
-    graph_domain,
-    link_domain,
-    lock_folder,
-    reserve_domain_id,
-)
+from swarm_consensus.core.processes.domains import graph_domain, link_domain, reserve_domain_id
 from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.processes.run_directory import run_directory
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.stations.identity import station_identity
 from swarm_consensus.features.stations.registry import running_station
@@ -50,10 +46,8 @@ def station_domain(swarm: Swarm, name: str) -> Iterator[tuple[int, Callable[[], 
         yield running.domain_id, lambda: True
         return
     name, _ = station_identity(swarm, name)
-    with reserve_domain_id(avoid=(graph_domain(swarm.network), link)) as domain:
-        # The reservation covers the directory, so a killed command leaves no new files behind.
-        folder = lock_folder() / f'station_files_{domain}'
-        folder.mkdir(exist_ok=True)
+    taken = graph_domain(swarm.network), link
+    with reserve_domain_id(avoid=taken) as domain, run_directory() as folder:
         spec = compose_station(swarm, domain, name, exclusive=True)
         (command,) = node_commands([spec], folder, environment=_LOG_FORMAT)
         station = ChildProcess(command)

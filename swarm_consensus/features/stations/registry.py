@@ -17,6 +17,7 @@ from typing import IO
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.processes.domains import lock_folder
+from swarm_consensus.core.processes.run_directory import kept
 from swarm_consensus.core.settings.swarm import Swarm
 
 # A command that looks for a station holds the lock for a moment.
@@ -44,7 +45,8 @@ def running_station(swarm: Swarm, link_domain_id: int) -> RunningStation | None:
 @contextmanager
 def registered(swarm: Swarm, link_domain_id: int, station: RunningStation) -> Iterator[bool]:
     """Register a station within the context; yield False if another one is registered."""
-    with _path(swarm, link_domain_id).open('a+', encoding='utf-8') as file:
+    path = _path(swarm, link_domain_id)
+    with kept(path.parent), path.open('a+', encoding='utf-8') as file:
         for _ in range(_ATTEMPTS):
             if _lock(file, fcntl.LOCK_EX):
                 file.truncate(0)
