@@ -12,7 +12,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.inference.compressed import decode
+from swarm_consensus.inference.compressed import decode_file
 from swarm_consensus.inference.detection.detector import Thresholds
 from swarm_consensus.inference.errors import InvalidOutputError, ModelError, NonFiniteOutputError
 from swarm_consensus.inference.likelihood import SUM_TOLERANCE, LikelihoodRule, as_logits
@@ -29,7 +29,7 @@ def look(network: Network, picture: bytes, temperature: float, thresholds: Thres
     """
     Run a model on an image and return one line per result.
 
-    :param picture: JPEG or PNG.
+    :param picture: contents of an image file.
     :param temperature: used only by a classifier.
     :param thresholds: used only by a detector.
     :raises FrameError: the image is invalid for this model.
@@ -39,7 +39,7 @@ def look(network: Network, picture: bytes, temperature: float, thresholds: Thres
     preprocessor = network.preprocessor
     if not isinstance(preprocessor, ImagePreprocessor):
         return []
-    preprocessor.write(decode(picture, network.spec.image_pixels_max))
+    preprocessor.write(decode_file(picture, network.spec.image_pixels_max))
     labels = network.spec.labels
     if isinstance(network, LoadedModel):
         rule = LikelihoodRule(network.spec.output_kind, prior=network.spec.prior)

@@ -183,6 +183,21 @@ def test_a_compressed_picture_and_labels_from_a_file(processes, probe, model, tm
     assert 'no JPEG or PNG' in said['last_error']
 
 
+def test_a_compressed_bayer_image_has_colour_or_a_warning(processes, probe, model):
+    node = start(processes, model=str(model), input='compressed_image')
+    node.wait_for_output(READY)
+    sensor = Sensor(probe, CompressedImage, 'image/compressed')
+    sensor.ready()
+    mosaic, buffer = np.zeros((16, 16), np.uint8), io.BytesIO()
+    mosaic[::2, ::2] = 255
+    Pillow.fromarray(mosaic).save(buffer, 'PNG')
+    data = array('B', buffer.getvalue())
+    belief = sensor.answer(CompressedImage(format='bayer_rggb8; png compressed ', data=data))
+    assert np.allclose(belief.log_likelihood, log_softmax([10.0, 0.0, 0.0]), atol=1e-3)
+    sensor.answer(CompressedImage(format='bayer_rggb8; jpeg compressed mono8', data=data))
+    node.wait_for_output('converts its bayer_rggb8 images to gray')
+
+
 def test_a_laser_scan(processes, probe, passing):
     start(processes, model=str(passing), input='laser_scan').wait_for_output(READY)
     sensor = Sensor(probe, LaserScan, 'scan')

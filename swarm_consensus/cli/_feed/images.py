@@ -8,7 +8,6 @@ import re
 
 import numpy as np
 from numpy.typing import NDArray
-from PIL import Image, ImageOps
 
 from swarm_consensus.cli._feed.messages import image_message
 from swarm_consensus.cli._feed.source import (
@@ -19,6 +18,11 @@ from swarm_consensus.cli._feed.source import (
     SourceMessage,
     SourceTopic,
 )
+from swarm_consensus.inference.compressed import decode_file
+from swarm_consensus.inference.errors import FrameError
+
+# Just below the size at which Pillow refuses a file.
+PIXELS_MAX = 178_000_000
 
 
 class ImageFiles:
@@ -44,11 +48,9 @@ def _natural_order(file: Path) -> list[str | float]:
 
 def _read(file: Path) -> NDArray[np.uint8]:
     try:
-        with Image.open(file) as stored:
-            image = ImageOps.exif_transpose(stored)
-            if image.mode.startswith('I'):
-                # Pillow would clip 16-bit gray to white.
-                image = Image.fromarray((np.asarray(image) >> 8).astype(np.uint8))
-            return np.asarray(image.convert('RGB'))
-    except (OSError, SyntaxError, ValueError, Image.DecompressionBombError) as error:
+        pixels = decode_file(file.read_bytes(), PIXELS_MAX)
+    except (OSError, FrameError) as error:
         raise FeedError(f'{file} cannot be read as an image: {error}') from error
+    height, width = pixels.geometry.height, pixels.geometry.width
+    values = pixels.items >> 8 if pixels.items.itemsize == 2 else pixels.items
+    return np.broadcast_to(values.astype(np.uint8).reshape(height, width, -1), (height, width, 3))

@@ -36,7 +36,7 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
     """
     Load each model that the nodes use, and run it on synthetic input.
 
-    :param picture: JPEG or PNG to run the image models on.
+    :param picture: contents of an image file to run the image models on.
     """
     nodes = [spec for spec in specs if spec.executable == INFERENCE_NODE]
     if not nodes:

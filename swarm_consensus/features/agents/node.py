@@ -295,12 +295,12 @@ class AgentNode(ManagedNode):
         """Return the image of a message as the model gets it."""
         # Pillow is slow to import, and most models take no images.
         from swarm_consensus.features.agents.images import jpeg
-        from swarm_consensus.inference.compressed import decode
+        from swarm_consensus.inference.compressed import decode_message
 
         if isinstance(picture, Image):
             pixels = read_image(picture, PIXELS_MAX)
         else:
-            pixels = decode(picture.data, PIXELS_MAX)
+            pixels = decode_message(picture.data, picture.format, PIXELS_MAX)
         values: Mapping[str, Any] = self._settings.values
         return jpeg(pixels, values['picture_side_max'])[0]
 

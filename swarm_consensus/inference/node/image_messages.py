@@ -7,7 +7,7 @@ import struct
 from sensor_msgs.msg import CompressedImage, Image
 
 from swarm_consensus.core.ros.cdr import ORDERS, CdrReader
-from swarm_consensus.inference.compressed import decode
+from swarm_consensus.inference.compressed import decode_message
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.inference.pixels import Pixels, read_image, view_pixels
 
@@ -17,7 +17,7 @@ PIXELS_MAX = 50_000_000
 def pixels_of(message: Image | CompressedImage) -> Pixels:
     """Return the pixels of a raw or compressed image; raises FrameError."""
     if isinstance(message, CompressedImage):
-        return decode(message.data, PIXELS_MAX)
+        return decode_message(message.data, message.format, PIXELS_MAX)
     return read_image(message, PIXELS_MAX)
 
 
@@ -32,8 +32,8 @@ def pixels_from_serialized(kind: type, data: bytes) -> Pixels:
         reader.stamp_ns()
         reader.text()  # frame
         if kind is CompressedImage:
-            reader.text()  # format
-            return decode(reader.octets(), PIXELS_MAX)
+            format_ = reader.text()
+            return decode_message(reader.octets(), format_, PIXELS_MAX)
         height, width, encoding = reader.length(), reader.length(), reader.text()
         (is_bigendian,), step = reader.numbers('B', 1), reader.length()
         items = reader.octets()

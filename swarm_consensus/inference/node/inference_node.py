@@ -404,6 +404,8 @@ class InferenceNode(ManagedNode):
             self._complain(f'frame dropped: {error}')
             return
         written = time.perf_counter()
+        if loaded.sensor.warning and (warning := loaded.sensor.warning(arrival.message)):
+            self._complain(warning)
         try:
             answer = loaded.model.run()
         except Exception as error:  # noqa: BLE001 -- onnxruntime's errors have no common type

@@ -22,7 +22,7 @@ from swarm_consensus.inference.preprocess import (
     ScanPreprocessor,
     TensorPreprocessor,
 )
-from swarm_consensus.inference.spec import InputKind, Spec
+from swarm_consensus.inference.spec import Color, InputKind, Spec
 
 
 @value
@@ -33,11 +33,13 @@ class Sensor:
     :param message_type: message type to subscribe to.
     :param write: puts the data of a message into the model's input; raises FrameError.
     :param read: returns the image in a message; None if the sensor has no images.
+    :param warning: returns why a valid message may give poor results, or ''.
     """
 
     message_type: type
     write: Callable[[Any], None]
     read: Callable[[Any], Pixels] | None = None
+    warning: Callable[[Any], str] | None = None
 
 
 # Default topic for each kind of input.
@@ -81,14 +83,17 @@ def _image(spec: Spec, preprocessor: Preprocessor) -> Sensor:
 def _compressed_image(spec: Spec, preprocessor: Preprocessor) -> Sensor:
     from sensor_msgs.msg import CompressedImage
 
-    from swarm_consensus.inference.compressed import decode
+    from swarm_consensus.inference.compressed import decode_message, lost_color
 
     assert isinstance(preprocessor, ImagePreprocessor)
 
     def read(message: CompressedImage) -> Pixels:
-        return decode(message.data, spec.image_pixels_max)
+        return decode_message(message.data, message.format, spec.image_pixels_max)
 
-    return Sensor(CompressedImage, lambda message: preprocessor.write(read(message)), read)
+    def warning(message: CompressedImage) -> str:
+        return '' if spec.color is Color.GRAY else lost_color(message.format)
+
+    return Sensor(CompressedImage, lambda message: preprocessor.write(read(message)), read, warning)
 
 
 def _laser_scan(_spec: Spec, preprocessor: Preprocessor) -> Sensor:

@@ -206,7 +206,7 @@ def test_check_says_what_a_detector_is_and_sees(
     ]
     picture.write_text('no picture')
     assert main(['check', str(good), '--picture', str(picture)]) == 0
-    assert 'sees nothing: no JPEG or PNG' in capsys.readouterr().out
+    assert 'sees nothing: no JPEG, PNG' in capsys.readouterr().out
     assert main(['check', str(good), '--picture', 'missing.png']) == 2
     assert 'missing.png: No such file' in capsys.readouterr().err
 

@@ -10,10 +10,14 @@ import zlib
 import numpy as np
 from PIL import Image
 import pytest
+from rclpy.serialization import serialize_message
+from sensor_msgs.msg import CompressedImage
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.inference.compressed import decode
+from swarm_consensus.inference.compressed import decode, decode_file, decode_message, lost_color
+from swarm_consensus.inference.detection.drawing import as_rgb
 from swarm_consensus.inference.errors import FrameError
+from swarm_consensus.inference.node.image_messages import pixels_from_serialized, pixels_of
 from swarm_consensus.inference.spec import Color
 
 PIXELS_MAX = 100_000
@@ -103,3 +107,64 @@ def test_damage_never_raises_anything_else(seed):
         decode(bytes(data), PIXELS_MAX)
     except FrameError:
         pass  # the only allowed outcome besides an image
+
+
+def mosaic(dtype=np.uint8) -> Image.Image:
+    values = np.zeros((8, 8), dtype)
+    values[::2, ::2] = np.iinfo(dtype).max
+    return Image.fromarray(values)
+
+
+RED, BLUE = (255, 0, 0), (0, 0, 255)
+
+
+@pytest.mark.parametrize(
+    ('format_', 'image', 'mean'),
+    [
+        ('bayer_rggb8; jpeg compressed ', mosaic(), RED),
+        ('bayer_bggr8; jpeg compressed bayer_bggr8', mosaic(), BLUE),
+        ('bayer_rggb16; png compressed ', mosaic(np.uint16), RED),
+        ('bayer_rggb16; jpeg compressed bayer_rggb16', mosaic(), RED),
+        ('bayer_rggb8; jpeg compressed mono8', mosaic(), (64, 64, 64)),
+        ('bayer_rggb8; jpeg compressed bgr8', Image.new('RGB', (8, 8), BLUE), BLUE),
+        ('rgb8; png compressed bgr8', Image.new('RGB', (8, 8), RED), RED),
+        ('rgb8; png compressed rgb8', Image.new('RGB', (8, 8), RED), BLUE),
+        ('rgb8', Image.new('RGB', (8, 8), RED), RED),
+        ('', mosaic(), (64, 64, 64)),
+    ],
+)
+def test_the_format_of_a_message_determines_its_colours(format_, image, mean):
+    message = CompressedImage(format=format_, data=encoded(image))
+    for pixels in (
+        pixels_of(message),
+        pixels_from_serialized(CompressedImage, serialize_message(message)),
+    ):
+        assert as_rgb(pixels).mean(axis=(0, 1)) == pytest.approx(mean, abs=1)
+
+
+@pytest.mark.parametrize(
+    ('format_', 'named'),
+    [('16UC1; compressedDepth png', 'compressedDepth'), ('bayer_xyz8; png compressed ', 'xyz8')],
+)
+def test_an_unsupported_format_is_named(format_, named):
+    with pytest.raises(FrameError, match=named):
+        decode_message(encoded(mosaic()), format_, PIXELS_MAX)
+
+
+def test_only_colour_that_the_publisher_dropped_gives_a_warning():
+    assert 'yuv422' in lost_color('yuv422; jpeg compressed mono8')
+    for format_ in ('mono8; jpeg compressed mono8', 'bayer_rggb8; png compressed ', 'jpeg'):
+        assert not lost_color(format_)
+
+
+@pytest.mark.parametrize('kind', ['JPEG', 'PNG', 'TIFF', 'WEBP'])
+def test_exif_orientation_applies_to_files(kind):
+    exif, file = Image.Exif(), io.BytesIO()
+    exif[0x0112] = 6
+    stored = np.zeros((16, 32, 3), np.uint8)
+    stored[:, :16] = 255
+    Image.fromarray(stored).save(file, kind, exif=exif)
+    upright = as_rgb(decode_file(file.getvalue(), PIXELS_MAX))
+    assert upright.shape == (32, 16, 3) and upright[:12].min() > 200 > upright[20:].max()
+    if kind == 'JPEG':
+        assert decode_message(file.getvalue(), 'jpeg', PIXELS_MAX).geometry.width == 32

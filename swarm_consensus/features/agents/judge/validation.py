@@ -78,10 +78,10 @@ def _case(example: Example, side_max: int) -> Case:
         return Case(example.notes)
     # Pillow takes time to import, and most models get no images.
     from swarm_consensus.features.agents.images import jpeg
-    from swarm_consensus.inference.compressed import decode
+    from swarm_consensus.inference.compressed import decode_file
 
     try:
-        pixels = decode(example.picture.read_bytes(), PIXELS_MAX)
+        pixels = decode_file(example.picture.read_bytes(), PIXELS_MAX)
         return Case(example.notes, jpeg(pixels, side_max)[0])
     except (OSError, FrameError) as error:
         raise ValueError(f'{example.picture} is no picture: {error}') from None

@@ -8,7 +8,7 @@ import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.cli.asking import add_robot_arguments, ask
-from swarm_consensus.core.cli.arguments import place_or_name
+from swarm_consensus.core.cli.arguments import file_name, place_or_name
 from swarm_consensus.core.cli.input import PICTURE_FILE, read_file
 from swarm_consensus.core.cli.printing import escaped
 
@@ -28,16 +28,16 @@ def _relation(text: str) -> tuple[str, str]:
 def _picture(file: str) -> bytes:
     # Imported late, so that `swarm --help` does not wait for numpy.
     from swarm_consensus.features.recall.protocol.messages import PICTURE_BYTES_MAX
-    from swarm_consensus.inference.compressed import decode
+    from swarm_consensus.inference.compressed import decode_file
     from swarm_consensus.inference.errors import FrameError
     from swarm_consensus.inference.thumbnails import image_of, thumbnail
 
     try:
-        data = read_file(Path(file), PICTURE_FILE)
+        data = read_file(Path(file_name(file)), PICTURE_FILE)
     except ValueError as error:
         raise argparse.ArgumentTypeError(str(error)) from None
     try:
-        return thumbnail(image_of(decode(data, PIXELS_MAX)), PICTURE_BYTES_MAX)
+        return thumbnail(image_of(decode_file(data, PIXELS_MAX)), PICTURE_BYTES_MAX)
     except (OSError, FrameError) as error:
         raise argparse.ArgumentTypeError(f'{file}: {error}') from None
 
