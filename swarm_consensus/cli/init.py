@@ -84,7 +84,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
     file = Path(os.path.abspath(os.path.expanduser(arguments.path)))
-    if file.suffix not in ('.yaml', '.yml'):
+    if file.suffix.lower() not in ('.yaml', '.yml'):
         file /= 'swarm.yaml'
     try:
         _require_free(file)

@@ -86,12 +86,12 @@ def _files(paths: Sequence[Path]) -> Iterator[Path]:
     for path in paths:
         # Yield an empty directory itself, so that it is reported as not a recording.
         listed = path.is_dir() and not (path / 'metadata.yaml').exists()
-        yield from (sorted(path.glob('*.mcap')) if listed else ()) or (path,)
+        yield from (sorted(path.glob('*.[mM][cC][aA][pP]')) if listed else ()) or (path,)
 
 
 def _refuse_sensor_data(path: Path) -> None:
     """Raise ValueError for `swarm feed` input, except MCAP files, which differ only in content."""
-    found = format_of(path) if path.exists() and path.suffix != '.mcap' else None
+    found = format_of(path) if path.exists() and path.suffix.lower() != '.mcap' else None
     if found is not None:
         raise ValueError(
             f'{path}: this is {found.value}, not the recording of a robot. To play it into robots, '

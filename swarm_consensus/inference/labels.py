@@ -34,7 +34,7 @@ def read_label_file(path: Path) -> list[str]:
         text = plain(decoded(path.read_bytes()))
     except UnicodeDecodeError:
         raise ValueError(f'{path} is no text in UTF-8; it must have one label a line') from None
-    if path.suffix == '.json':
+    if path.suffix.lower() == '.json':
         return _json_labels(path, text)
     labels = [line.strip() for line in text.rstrip().splitlines()]
     if not labels:
