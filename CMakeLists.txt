@@ -1,6 +1,10 @@
 # One build for both ways in: colcon on a robot with ROS 2, and setup.py against the ROS 2 wheels.
 # It generates the interfaces and puts them and our modules into one Python package.
 cmake_minimum_required(VERSION 3.20)
+if("$ENV{ROS_DISTRO}" MATCHES "^(foxy|galactic|humble|iron)$")
+  # The leading space keeps CMake from wrapping the line.
+  message(FATAL_ERROR " ROS 2 $ENV{ROS_DISTRO} is not supported: use Jazzy or later, or the container described in docs/humble.md")
+endif()
 project(swarm_consensus)
 
 if(NOT CMAKE_CXX_STANDARD)

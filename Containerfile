@@ -6,10 +6,12 @@
 #
 # Run it in the directory of swarm.yaml. DDS needs the network of the host, and its shared memory
 # for images. The volume keeps the robot's votes and data: do not run a robot without it.
-# With Docker, add `-f Containerfile` to the build.
+# With Docker, add `-f Containerfile` to the build. Beside ROS 2 Humble, read docs/humble.md first.
 
 ARG BASE_IMAGE=ros:jazzy-ros-base
 FROM ${BASE_IMAGE}
+
+RUN case "$ROS_DISTRO" in foxy|galactic|humble|iron) echo "ROS 2 $ROS_DISTRO is not supported: use Jazzy or later, or the container described in docs/humble.md" >&2; exit 1;; esac
 
 WORKDIR /ws
 COPY package.xml requirements-ros.txt src/swarm_consensus/

@@ -13,6 +13,16 @@ VENV := .venv$(if $(filter-out kilted,$(ROS)),-$(ROS))
 BIN := $(VENV)/bin
 PYTHON ?=
 
+TOO_OLD := foxy galactic humble iron
+UNSUPPORTED := is not supported: use Jazzy or later, or the container described in docs/humble.md
+ifneq ($(filter $(TOO_OLD),$(ROS)),)
+$(error ROS 2 $(ROS) $(UNSUPPORTED))
+endif
+# Only a warning: the wheels work beside a sourced ROS 2, given a newer Python.
+ifneq ($(filter $(TOO_OLD),$(ROS_DISTRO)),)
+$(warning ROS 2 $(ROS_DISTRO) $(UNSUPPORTED). Trying the wheels of $(ROS))
+endif
+
 export SWARM_CONSENSUS_ROS := $(ROS)
 export CXX PYTHON ONLY
 

@@ -102,6 +102,7 @@ def build_and_stage() -> None:
     # Not added to but replaced: a ROS 2 that is sourced beside would be found first.
     environment = {
         **os.environ,
+        'ROS_DISTRO': '',
         'AMENT_PREFIX_PATH': prefix,
         'CMAKE_PREFIX_PATH': prefix,
         'LD_LIBRARY_PATH': str(Path(prefix) / 'lib'),

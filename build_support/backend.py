@@ -37,8 +37,9 @@ prepare_metadata_for_build_editable = build_meta.prepare_metadata_for_build_whee
 
 def get_requires_for_build_wheel(config_settings=None):
     """Return the requirements of setuptools and of the interface build."""
-    needed = build_meta.get_requires_for_build_wheel(config_settings)
-    return [*needed, *requirements.build(requirements.distribution())]
+    # First, because setuptools runs setup.py, which an unsupported Python may fail to import.
+    ros = requirements.distribution()
+    return [*build_meta.get_requires_for_build_wheel(config_settings), *requirements.build(ros)]
 
 
 get_requires_for_build_editable = get_requires_for_build_wheel

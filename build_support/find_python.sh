@@ -22,5 +22,6 @@ done
     fi
     echo "Install one (Debian, Ubuntu: apt install python3 python3-venv python3-dev), or name it:"
     echo "    make PYTHON=/path/to/python3.12 ..."
+    echo "ROS 2 humble, with its Python 3.10, is not supported: see docs/humble.md"
 } >&2
 exit 1

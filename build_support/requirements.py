@@ -23,6 +23,9 @@ import sys
 
 DEFAULT_DISTRIBUTION = 'kilted'
 VARIABLE = 'SWARM_CONSENSUS_ROS'
+# CMakeLists.txt, the Makefile and the Containerfile have the same list and message.
+TOO_OLD = ('foxy', 'galactic', 'humble', 'iron')
+UNSUPPORTED = 'is not supported: use Jazzy or later, or the container described in docs/humble.md'
 
 # Runtime dependencies of the nodes, including the middleware.
 _ROS_RUNTIME: dict[str, tuple[str, ...]] = {
@@ -143,8 +146,8 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
     'demo': ('matplotlib >= 3.8', 'scikit-learn >= 1.4', 'threadpoolctl >= 3.2'),
     # `make docs`.
     'docs': ('furo >= 2024.8', 'myst-parser >= 4.0', 'sphinx >= 8.0'),
-    # `swarm feed`: video files and webcams, recordings.
-    'feed': ('av >= 18', 'rosbags >= 0.11'),
+    # `swarm feed`: video files and webcams, recordings, conversion of ROS 1 bags.
+    'feed': ('av >= 18', 'mcap >= 1.1', 'rosbags >= 0.11'),
     # `make fuzz`.
     'fuzz': ('atheris >= 3.0',),
     # `swarm log export` to Kafka.
@@ -201,12 +204,16 @@ def distribution(environment: Mapping[str, str] | None = None) -> str:
     """
     variables = os.environ if environment is None else environment
     wanted = variables.get(VARIABLE, '')
+    sourced = variables.get('ROS_DISTRO', '')
+    if (wanted or sourced) in TOO_OLD:
+        raise SystemExit(f'ROS 2 {wanted or sourced} {UNSUPPORTED}')
+    if sys.version_info[:2] < (3, 11):  # noqa: UP036 -- pip checks the version only after the build
+        raise SystemExit(f'Python before 3.11, as in ROS 2 humble, {UNSUPPORTED}')
     if wanted and wanted not in _ROS_RUNTIME:
         raise SystemExit(
             f"{VARIABLE}='{wanted}': there are no wheels of that ROS 2 distribution. "
             f'Choose one of {", ".join(_ROS_RUNTIME)}.'
         )
-    sourced = variables.get('ROS_DISTRO', '')
     if not wanted and sourced and variables.get('AMENT_PREFIX_PATH'):
         raise SystemExit(
             f'ROS 2 {sourced} is sourced in this shell. Build with it: '
