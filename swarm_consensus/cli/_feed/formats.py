@@ -9,6 +9,7 @@ from pathlib import Path
 from swarm_consensus.cli._feed.source import FeedError, FeedSource
 
 IMAGE_SUFFIXES = ('.bmp', '.jpeg', '.jpg', '.pgm', '.png', '.ppm', '.tif', '.tiff', '.webp')
+RECORDING_SUFFIXES = ('.db3', '.db3.zstd', '.mcap', '.mcap.zstd')
 VIDEO_SUFFIXES = ('.avi', '.m4v', '.mkv', '.mov', '.mp4', '.mpeg', '.mpg', '.ts', '.webm')
 
 
@@ -25,7 +26,7 @@ def format_of(path: Path) -> Format | None:
     """Guess the format from a path's name or contents; return None if it is unknown."""
     if path.is_char_device():
         return Format.WEBCAM
-    if path.suffix in ('.mcap', '.db3') or (path / 'metadata.yaml').is_file():
+    if path.name.lower().endswith(RECORDING_SUFFIXES) or (path / 'metadata.yaml').is_file():
         return Format.RECORDING
     if image_files(path):
         return Format.IMAGES
@@ -44,7 +45,7 @@ def image_files(path: Path) -> list[Path]:
 def require(module: str, purpose: str) -> None:
     """Raise FeedError if a module of the `feed` extra is not installed."""
     if find_spec(module) is None:
-        raise FeedError(f'{purpose} needs {module}, of the extra `feed`: pip install av rosbags')
+        raise FeedError(f'{purpose} needs {module}, of the extra `feed`: pip install av mcap')
 
 
 def open_source(path: Path, fps: float) -> FeedSource:
@@ -60,12 +61,12 @@ def open_source(path: Path, fps: float) -> FeedSource:
         raise FeedError(f'{path} cannot be read: {error.strerror}') from error
     if not path.exists():
         raise FeedError(f'{path}: no such file or directory')
-    if path.suffix == '.bag':
+    if path.suffix.lower() == '.bag':
         raise FeedError(
             f'{path} is a ROS 1 bag; convert it first: rosbags-convert --src {path} --dst DIRECTORY'
         )
     if found is Format.RECORDING:
-        require('rosbags', 'reading a recording')
+        require('mcap', 'reading a recording')
         from swarm_consensus.cli._feed.recording import Recording
 
         return Recording(path)

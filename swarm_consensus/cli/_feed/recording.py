@@ -1,4 +1,4 @@
-"""A rosbag2 directory, or an .mcap or .db3 file, as a source; read with rosbags."""
+"""A rosbag2 directory, or an .mcap or .db3 file, as a source."""
 
 from __future__ import annotations
 
@@ -8,9 +8,8 @@ from pathlib import Path
 from typing import Any
 
 from rclpy.serialization import deserialize_message
-from rosbags.interfaces import Connection
-from rosbags.rosbag2 import Reader
 
+from swarm_consensus.cli._feed.bag import Bag, Topic, open_bag
 from swarm_consensus.cli._feed.messages import headers, message_class
 from swarm_consensus.cli._feed.source import (
     COMPRESSED_IMAGE,
@@ -49,14 +48,14 @@ class Recording:
 
     def __init__(self, path: Path) -> None:
         self._path = path
-        with self._opened() as reader:
+        with self._opened() as bag:
             streams = {
-                each.topic: SourceTopic(each.topic, each.msgtype, _role(reader, each))
-                for each in reader.connections
-                if each.msgtype in ROLES and each.msgcount
+                name: SourceTopic(name, kind, _role(bag, name, kind))
+                for (name, kind), count in bag.counts.items()
+                if kind in ROLES and count
             }
-            self.duration_ns: int | None = reader.duration
-            topics = sorted({each.topic for each in reader.connections})
+            self.duration_ns: int | None = bag.duration_ns
+            topics = sorted({name for name, _ in bag.counts})
         self.streams: Sequence[SourceTopic] = [streams[name] for name in sorted(streams)]
         if not streams:
             if any(topic.endswith('/recording') for topic in topics):
@@ -68,15 +67,13 @@ class Recording:
 
     def items(self, streams: Sequence[str]) -> Iterator[SourceMessage]:
         """See Source."""
-        with self._opened() as reader:
-            connections = [
-                each for each in reader.connections if each.topic in streams and each.msgcount
-            ]
-            pacing = [each for each in connections if each.topic == streams[0]]
+        with self._opened() as bag:
+            topics = [(each.name, each.type) for each in self.streams if each.name in streams]
+            pacing = [each for each in topics if each[0] == streams[0]]
             # The stamps' clock minus the recorder's clock.
-            skew_ns = _skew_ns(*next(_messages(reader, pacing))[1:]) or 0
-            origin_ns = reader.start_time + skew_ns
-            for topic, logged_ns, message in _messages(reader, connections):
+            skew_ns = _skew_ns(*next(_messages(bag, pacing))[1:]) or 0
+            origin_ns = bag.start_ns + skew_ns
+            for topic, logged_ns, message in _messages(bag, topics):
                 if topic == streams[0] and (new_ns := _skew_ns(logged_ns, message)) is not None:
                     if abs(new_ns - skew_ns) > JUMP_NS:
                         origin_ns += new_ns - skew_ns
@@ -84,27 +81,26 @@ class Recording:
                 yield SourceMessage(topic, logged_ns + skew_ns - origin_ns, message, origin_ns)
 
     @contextmanager
-    def _opened(self) -> Iterator[Reader]:
+    def _opened(self) -> Iterator[Bag]:
         try:
-            with Reader(self._path) as reader:
-                yield reader
+            with open_bag(self._path) as bag:
+                yield bag
         except Exception as error:
             # The decompressors, SQLite and the CDR parser have no common error type.
             reason = str(error) or type(error).__name__
             raise FeedError(f'{self._path} is damaged or no ROS 2 recording: {reason}') from error
 
 
-def _messages(reader: Reader, connections: Sequence[Connection]) -> Iterator[tuple[str, int, Any]]:
+def _messages(bag: Bag, topics: Sequence[Topic]) -> Iterator[tuple[str, int, Any]]:
     """Yield the topic, the recorder's time and the message."""
-    for connection, logged_ns, data in reader.messages(connections):
+    for (name, kind), logged_ns, data in bag.records(topics):
         try:
-            message = deserialize_message(bytes(data), message_class(connection.msgtype))
+            message = deserialize_message(data, message_class(kind))
         except RuntimeError as error:
             raise ValueError(
-                f'the message on {connection.topic} at '
-                f'{(logged_ns - reader.start_time) / SECOND:.1f} s is no {connection.msgtype}'
+                f'the message on {name} at {(logged_ns - bag.start_ns) / SECOND:.1f} s is no {kind}'
             ) from error
-        yield connection.topic, logged_ns, message
+        yield name, logged_ns, message
 
 
 def _skew_ns(logged_ns: int, message: Any) -> int | None:
@@ -112,14 +108,14 @@ def _skew_ns(logged_ns: int, message: Any) -> int | None:
     return stamp_ns - logged_ns if stamp_ns > 0 else None
 
 
-def _role(reader: Reader, connection: Connection) -> SensorRole:
-    role = ROLES[connection.msgtype]
-    if role is SensorRole.TF and connection.topic.endswith('tf_static'):
+def _role(bag: Bag, name: str, kind: str) -> SensorRole:
+    role = ROLES[kind]
+    if role is SensorRole.TF and name.endswith('tf_static'):
         return SensorRole.TF_STATIC
     if role is SensorRole.IMAGE:
-        _, _, first = next(_messages(reader, [connection]))
-        encoding = first.encoding if connection.msgtype == IMAGE else first.format
-        named = encoding.startswith('mono16') and 'depth' in connection.topic
+        _, _, first = next(_messages(bag, [(name, kind)]))
+        encoding = first.encoding if kind == IMAGE else first.format
+        named = encoding.startswith('mono16') and 'depth' in name
         if encoding.startswith(DEPTH_ENCODINGS) or named:
             return SensorRole.DEPTH
     return role

@@ -6,14 +6,19 @@ import argparse
 from itertools import islice
 import multiprocessing
 from pathlib import Path
+import sqlite3
 import sys
 import threading
 import time
 
+import mcap.writer
 from mcap_ros2.writer import Writer
 import numpy as np
 import PIL.Image
 import pytest
+from rclpy.serialization import serialize_message
+from rosbags import rosbag2
+from rosbags.typesys import Stores, get_typestore
 from sensor_msgs.msg import CompressedImage, Image, LaserScan, PointCloud2
 from std_msgs.msg import String
 from swarm_testing.commands import swarm
@@ -164,6 +169,71 @@ def test_an_mcap_file_of_another_library_is_read(tmp_path):
     assert (item.message.format, bytes(item.message.data)) == ('jpeg', b'12')
 
 
+@pytest.mark.parametrize(
+    'options',
+    [
+        {},
+        {'use_chunking': False},
+        {'index_types': mcap.writer.IndexType.CHUNK},
+        {'use_statistics': False, 'repeat_channels': False, 'repeat_schemas': False},
+    ],
+    ids=['indexed', 'fastwrite', 'no_message_index', 'no_summary'],
+)
+def test_mcap_with_unknown_definitions_and_unordered_messages_is_played(tmp_path, options):
+    with (tmp_path / 'RUN.MCAP').open('wb') as file:
+        writer = mcap.writer.Writer(file, **options)
+        writer.start('ros2')
+        schema = writer.register_schema('sensor_msgs/msg/LaserScan', 'unknown', b'')
+        channels = [writer.register_channel(topic, 'cdr', schema) for topic in ('/a', '/b')]
+        for second in range(3):
+            for channel, late_ns in zip(channels, (20, 0), strict=True):
+                logged_ns = LOGGED_NS + second * SECOND + late_ns
+                writer.add_message(channel, logged_ns, serialize_message(LaserScan()), logged_ns)
+        writer.finish()
+    items = played(tmp_path / 'RUN.MCAP')
+    assert [item.time_ns // SECOND for item in items] == [0, 0, 1, 1, 2, 2]
+    assert sorted(item.stream for item in items) == ['/a'] * 3 + ['/b'] * 3
+
+
+def test_sqlite_with_an_empty_definition_and_a_write_ahead_log_is_played(tmp_path):
+    bag = write_bag(tmp_path / 'bag', [('/scan', LOGGED_NS, LaserScan())], mcap=False)
+    bag = bag.rename(tmp_path / 'run#1')
+    database = sqlite3.connect(next(bag.glob('*.db3')))
+    database.executescript(
+        "PRAGMA journal_mode=WAL; UPDATE message_definitions SET encoding = '';"
+        'INSERT INTO messages SELECT NULL, topic_id, timestamp + 1, data FROM messages;'
+    )
+    assert len(played(bag)) == 2
+    database.close()
+    assert len(played(bag)) == 2
+
+
+@pytest.mark.parametrize('plugin', ['MCAP', 'SQLITE3'])
+@pytest.mark.parametrize('mode', ['MESSAGE', 'FILE'])
+def test_a_compressed_bag_and_its_file_are_played(tmp_path, plugin, mode):
+    bag = tmp_path / 'bag'
+    writer = rosbag2.Writer(bag, version=9, storage_plugin=rosbag2.StoragePlugin[plugin])
+    writer.set_compression(rosbag2.CompressionMode[mode], rosbag2.CompressionFormat.ZSTD)
+    with writer:
+        topic = writer.add_connection('/image', IMAGE, typestore=get_typestore(Stores.ROS2_JAZZY))
+        writer.write(topic, LOGGED_NS, serialize_message(image_message(gray(90))))
+    for path in (bag, *bag.glob('bag*')):
+        (item,) = played(path)
+        assert (pixels(item.message) == 90).all()
+
+
+def test_the_files_of_a_split_bag_are_played_in_order(tmp_path):
+    for second in (0, 1):
+        part = write_bag(tmp_path / f'p{second}', [('/scan', (second + 1) * SECOND, LaserScan())])
+        next(part.glob('*.mcap')).rename(tmp_path / f'{second}.mcap')
+    metadata = 'rosbag2_bagfile_information: {relative_file_paths: [bag/0.mcap, 1.mcap]}'
+    (tmp_path / 'metadata.yaml').write_text(metadata)
+    assert [item.time_ns for item in played(tmp_path)] == [0, SECOND]
+    (tmp_path / '1.mcap').unlink()
+    with pytest.raises(FeedError, match='1.mcap'):
+        played(tmp_path)
+
+
 def test_the_stamps_set_the_pace_also_across_a_jump_of_their_clock(tmp_path):
     """The recorded simulation ran at half speed and was reset after the third image."""
     stamps_s = [100.0, 100.5, 101.0, 1.0, 1.5]
@@ -216,6 +286,7 @@ def test_what_cannot_be_played_gets_a_clear_error(tmp_path, bag):
         'x.mcap': 'is damaged or no ROS 2 recording',
         'x.db3': 'is damaged or no ROS 2 recording',
         'x.bag': 'is a ROS 1 bag; convert it first',
+        'y.BAG': 'is a ROS 1 bag; convert it first',
     }.items():
         (tmp_path / name).write_bytes(b'x' * 100)
         assert f'{name} {expected}' in error_of(tmp_path / name)
@@ -241,9 +312,9 @@ def test_a_wrong_output_or_model_is_refused_before_anything_runs(tmp_path, video
 
 
 def test_a_missing_extra_is_named(video, bag, monkeypatch):
-    for module, path in (('av', video), ('rosbags', bag)):
+    for module, path in (('av', video), ('mcap', bag)):
         monkeypatch.setitem(sys.modules, module, None)
-        assert f'needs {module}, of the extra `feed`: pip install av rosbags' in error_of(path)
+        assert f'needs {module}, of the extra `feed`: pip install av mcap' in error_of(path)
 
 
 def test_replay_points_to_feed(tmp_path, video, bag):
