@@ -8,8 +8,15 @@ Other arguments are passed on to Nav2. Start the gate with robot.launch.py; see 
 
 from __future__ import annotations
 
-from launch import LaunchDescription
-from launch.actions import DeclareLaunchArgument, GroupAction, IncludeLaunchDescription
+import os
+
+from launch import LaunchContext, LaunchDescription
+from launch.actions import (
+    DeclareLaunchArgument,
+    GroupAction,
+    IncludeLaunchDescription,
+    OpaqueFunction,
+)
 from launch.launch_description_sources import PythonLaunchDescriptionSource
 from launch.substitutions import LaunchConfiguration, PathJoinSubstitution, PythonExpression
 from launch_ros.actions import SetRemap
@@ -19,6 +26,7 @@ from launch_ros.substitutions import FindPackageShare
 # a rule for all nodes would override Nav2's own `cmd_vel:=cmd_vel_nav`, and the controller would
 # bypass the velocity smoother and the collision monitor.
 BASE_PUBLISHERS = ('collision_monitor', 'docking_server', 'following_server')
+PATH_ARGUMENTS = ('bringup', 'map', 'params_file', 'graph', 'keepout_mask', 'speed_mask')
 
 
 def generate_launch_description() -> LaunchDescription:
@@ -26,7 +34,8 @@ def generate_launch_description() -> LaunchDescription:
     stock = PathJoinSubstitution([FindPackageShare('nav2_bringup'), 'launch', 'bringup_launch.py'])
     has_namespace = PythonExpression(["'", LaunchConfiguration('namespace'), "' != ''"])
     gate_input = LaunchConfiguration('cmd_vel_in')
-    return LaunchDescription(
+    # The group keeps these defaults from later includes.
+    group = GroupAction(
         [
             DeclareLaunchArgument(
                 'namespace', default_value='', description='Namespace of the robot.'
@@ -37,15 +46,21 @@ def generate_launch_description() -> LaunchDescription:
             DeclareLaunchArgument(
                 'bringup', default_value=stock, description='Launch file that starts Nav2.'
             ),
-            GroupAction(
-                [
-                    *(SetRemap(f'{node}:cmd_vel', gate_input) for node in BASE_PUBLISHERS),
-                    IncludeLaunchDescription(
-                        PythonLaunchDescriptionSource(LaunchConfiguration('bringup')),
-                        # Jazzy ignores the namespace without this argument.
-                        launch_arguments={'use_namespace': has_namespace}.items(),
-                    ),
-                ]
+            OpaqueFunction(function=_expand_home),
+            *(SetRemap(f'{node}:cmd_vel', gate_input) for node in BASE_PUBLISHERS),
+            IncludeLaunchDescription(
+                PythonLaunchDescriptionSource(LaunchConfiguration('bringup')),
+                # Jazzy ignores the namespace without this argument.
+                launch_arguments={'use_namespace': has_namespace}.items(),
             ),
         ]
+    )
+    return LaunchDescription([group])
+
+
+def _expand_home(context: LaunchContext) -> None:
+    """Expand `~` in paths, which the shell does not do after `:=`."""
+    given = context.launch_configurations
+    given.update(
+        {name: os.path.expanduser(given[name]) for name in PATH_ARGUMENTS if name in given}
     )

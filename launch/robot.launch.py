@@ -15,10 +15,12 @@ from launch.actions import DeclareLaunchArgument, IncludeLaunchDescription
 from launch.launch_description_sources import PythonLaunchDescriptionSource
 from launch.substitutions import LaunchConfiguration
 
+from swarm_consensus.cli._support.launch import scoped
+
 
 def generate_launch_description() -> LaunchDescription:
     """Return the description that `ros2 launch` runs."""
-    return LaunchDescription(
+    return scoped(
         [
             DeclareLaunchArgument('robot', description='Name of the robot in the swarm.yaml.'),
             IncludeLaunchDescription(

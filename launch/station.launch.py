@@ -14,7 +14,7 @@ from launch.action import Action
 from launch.actions import DeclareLaunchArgument, OpaqueFunction
 from launch.launch_description_sources import get_launch_description_from_python_launch_file
 
-from swarm_consensus.cli._support.launch import actions_of, argument
+from swarm_consensus.cli._support.launch import actions_of, argument, scoped
 from swarm_consensus.core.processes.domains import graph_domain
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.stations.identity import station_identity
@@ -28,7 +28,7 @@ def generate_launch_description() -> LaunchDescription:
     swarm = get_launch_description_from_python_launch_file(
         str(Path(__file__).with_name('swarm.launch.py'))
     )
-    return LaunchDescription(
+    return scoped(
         [
             DeclareLaunchArgument('swarm_file', description='The swarm.yaml of the robots.'),
             DeclareLaunchArgument(
@@ -38,7 +38,8 @@ def generate_launch_description() -> LaunchDescription:
             ),
             *(each for each in swarm.get_launch_arguments() if each.name in INHERITED),
             OpaqueFunction(function=_nodes),
-        ]
+        ],
+        selects_robots=False,
     )
 
 

@@ -16,21 +16,21 @@ from launch.actions import DeclareLaunchArgument, OpaqueFunction
 from launch.substitutions import PathJoinSubstitution
 from launch_ros.substitutions import FindPackageShare
 
-from swarm_consensus.cli._support.launch import actions_of, argument, load
+from swarm_consensus.cli._support.launch import actions_of, argument, flag, load, scoped, warn
+from swarm_consensus.cli._support.launch_arguments import example_warnings
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.simulation.node.simulated import simulated
+
+EXAMPLE = PathJoinSubstitution([FindPackageShare('swarm_consensus'), 'config', 'swarm.yaml'])
 
 
 def generate_launch_description() -> LaunchDescription:
     """Return the description that `ros2 launch` runs."""
-    default_file = PathJoinSubstitution(
-        [FindPackageShare('swarm_consensus'), 'config', 'swarm.yaml']
-    )
-    return LaunchDescription(
+    return scoped(
         [
             DeclareLaunchArgument(
                 'swarm_file',
-                default_value=default_file,
+                default_value=EXAMPLE,
                 description='The swarm.yaml that says which robots there are, and all of them.',
             ),
             DeclareLaunchArgument(
@@ -50,33 +50,24 @@ def generate_launch_description() -> LaunchDescription:
                 'by commas, where it says `membership: open`; without `robots` these alone.',
             ),
             DeclareLaunchArgument(
-                'use_sim_time',
-                default_value='false',
-                choices=['true', 'false'],
-                description='Take the time from /clock.',
+                'use_sim_time', default_value='false', description='Take the time from /clock.'
             ),
             DeclareLaunchArgument(
                 'simulation',
                 default_value='false',
-                choices=['true', 'false'],
                 description='Start the embedded world as well, and take time and radio from it.',
             ),
             DeclareLaunchArgument(
                 'log_level',
                 default_value='info',
-                choices=['debug', 'info', 'warn', 'error', 'fatal'],
-                description='How much the nodes log.',
+                description='Log level of the nodes: debug, info, warn, error or fatal.',
             ),
             DeclareLaunchArgument(
-                'respawn',
-                default_value='true',
-                choices=['true', 'false'],
-                description='Restart a node that died.',
+                'respawn', default_value='true', description='Restart a node that died.'
             ),
             DeclareLaunchArgument(
                 'view',
                 default_value='false',
-                choices=['true', 'false'],
                 description='Also run view_node, which draws the swarm for RViz and Foxglove.',
             ),
             OpaqueFunction(function=_nodes),
@@ -87,7 +78,9 @@ def generate_launch_description() -> LaunchDescription:
 def _nodes(context: LaunchContext) -> list[Action]:
     """Return the actions for the nodes of the swarm."""
     swarm = load(context, argument(context, 'swarm_file'))
-    simulation = argument(context, 'simulation') == 'true'
-    use_sim_time = simulation or argument(context, 'use_sim_time') == 'true'
+    simulation = flag(context, 'simulation')
+    if argument(context, 'swarm_file') == EXAMPLE.perform(context):
+        warn(example_warnings(context.launch_configurations, swarm, simulated=simulation))
+    use_sim_time = simulation or flag(context, 'use_sim_time')
     specs = simulated(swarm) if simulation else compose(swarm, use_sim_time=use_sim_time)
     return actions_of(context, swarm, specs, use_sim_time=use_sim_time)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import replace
+import os
 from pathlib import Path
 from typing import Any
 
@@ -36,11 +37,13 @@ def load_swarm(
     """
     Read and check a swarm.yaml.
 
+    :param path: may begin with `~`, which the shell does not expand in `swarm_file:=~/swarm.yaml`.
     :param robots: robots that run on this machine; only their models must be present. None means
         all.
     :param guests: robots that run on this machine as guests of the swarm.
     :raises SwarmFileError: the file is invalid; lists all problems.
     """
+    path = os.path.expanduser(path)
     return parse_swarm(read_text(Path(path), str(path)), path, robots=robots, guests=guests)
 
 
