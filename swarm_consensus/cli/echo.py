@@ -10,6 +10,7 @@ from typing import Any
 
 import msgspec
 
+from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.cli.silence import warn_of_silence
 from swarm_consensus.core.decisions.types import Command
@@ -57,6 +58,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     parser.add_argument(
         'file',
+        type=file_name,
         nargs='?',
         metavar='FILE',
         help='swarm.yaml: listen on its link; without it, in the ROS graph of this shell',

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Callable
+import os
+from pathlib import Path
 import re
 from typing import Any
 
@@ -21,6 +23,7 @@ class Parser(argparse.ArgumentParser):
         self.color = False
         # An argument without a type is text.
         self.register('type', None, _text)
+        self.register('type', Path, lambda text: Path(file_name(text)))
 
 
 def _text(text: str) -> str:
@@ -33,8 +36,9 @@ def _text(text: str) -> str:
 
 
 def file_name(text: str) -> str:
-    """Return a path as it was typed. Unlike text, it may have bytes that are not UTF-8."""
-    return text
+    """Return a path. Unlike text, it may have bytes that are not UTF-8."""
+    # The shell does not expand `~` in `--option=~/file`.
+    return os.path.expanduser(text)
 
 
 def quantity(unit: str) -> Callable[[str], float]:

@@ -118,7 +118,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument('robots', nargs='*')
     parser.add_argument('--arena', type=Path, help='floor plan (default: the four rooms)')
     options = parser.parse_args(arguments)
-    arena = read_arena(options.arena) if options.arena else Arena(rooms(), (), {})
+    arena = read_arena(options.arena.expanduser()) if options.arena else Arena(rooms(), (), {})
     # Exit cleanly when the simulation sends SIGTERM.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:

@@ -44,3 +44,16 @@ def test_an_unclear_duration_gets_a_hint(
     with pytest.raises(SystemExit):
         main(['top', '--period', text])
     assert hint in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ('line', 'name'),
+    [('check ~/x', 'file'), ('echo ~/x', 'file'), ('record --output=~/x', 'output')],
+)
+def test_paths_may_begin_with_the_home_directory(line, name, monkeypatch):
+    monkeypatch.setenv('HOME', '/home/me')
+    words, given = line.split(), []
+    verb = importlib.import_module(verb_modules()[words[0]])
+    monkeypatch.setattr(verb, 'run', lambda arguments: given.append(arguments) or 0)
+    assert main(words) == 0
+    assert str(getattr(given[0], name)) == '/home/me/x'
