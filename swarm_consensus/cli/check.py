@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import os
 from pathlib import Path
 import sys
 
@@ -17,10 +18,11 @@ from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.problems import Problem, SwarmFileError
 from swarm_consensus.core.settings.schema import schemas
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.settings.swarm_checks import mistaken_settings
+from swarm_consensus.core.settings.swarm_checks import file_warning, mistaken_settings
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.operations.file_findings import check_findings, start_warnings, warning_line
+from swarm_consensus.operations.network_findings import machine_warnings
 from swarm_consensus.simulation.node.simulated import simulated
 
 GROUP = 'set up'
@@ -73,6 +75,7 @@ def run(arguments: argparse.Namespace) -> int:
         print(line)
     findings = check_findings(swarm, {spec.robot for spec in specs})
     for warning in (
+        *(file_warning(swarm, x) for x in machine_warnings(swarm.network, os.environ)),
         *start_warnings(swarm, len(specs)),
         *(warning_line(swarm, x) for x in findings),
     ):

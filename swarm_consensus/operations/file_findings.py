@@ -18,6 +18,7 @@ from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_checks import doubtful_settings, file_warning
+from swarm_consensus.operations.network_findings import cyclone_findings
 
 # The kernel charges this much of a receive buffer for one full packet.
 PACKET_BYTES = 2304
@@ -78,6 +79,7 @@ def check_findings(
             'have it',
             f'`export RMW_IMPLEMENTATION={theirs}`',
         )
+    yield from cyclone_findings(swarm.network, environ)
     if swarm.network.certificates:
         # Imported late, since it loads the cryptography.
         from swarm_consensus.core.link.zenoh.checks import date_problems

@@ -24,7 +24,7 @@ from swarm_consensus.core.channel.endpoint import channel_endpoints
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import FirstMessageCall, FoundCall, GoalCall
 from swarm_consensus.core.client.channels import Channels
-from swarm_consensus.core.client.discovery import foreign, robots_there
+from swarm_consensus.core.client.discovery import foreign, loopback_hint, robots_there
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.failover import Robots, watch_robots
 from swarm_consensus.core.client.given import maker, namespace_of
@@ -457,6 +457,8 @@ class RobotConnection:
         domain = self.node.context.get_domain_id()
         there = robots_there(self.node)
         others = f'there are: {", ".join(there)}' if there else 'there is no other either'
+        if hint := loopback_hint():
+            others += f'; {hint}'
         return RobotNotFoundError(
             f'no consensus_node answers in {", ".join(self.robots.namespaces)} on ROS_DOMAIN_ID '
             f'{domain}; {others}'

@@ -5,6 +5,8 @@ from __future__ import annotations
 from rclpy.node import Node, NodeNameNonExistentError
 from rclpy.utilities import get_rmw_implementation_identifier
 
+from swarm_consensus.core.processes import cyclone
+
 # OMG vendor ids, with which every participant's GUID starts (RTPS 2.5, 9.3.1.5).
 _VENDORS = {
     b'\x01\x0f': ('Fast DDS', 'rmw_fastrtps_cpp'),
@@ -29,6 +31,16 @@ def robots_there(node: Node) -> list[str]:
             if SERVICE_TYPE in types
         }
     return sorted(found)
+
+
+def loopback_hint() -> str:
+    """Return the setting that this process may lack to find the robots of its machine, or ''."""
+    if get_rmw_implementation_identifier() != cyclone.RMW or cyclone.may_use_loopback():
+        return ''
+    return (
+        'with Cyclone DDS, a robot or station whose graph is on loopback (as with `link: private`) '
+        f'is found only after {cyclone.export(cyclone.loopback())}'
+    )
 
 
 def foreign(node: Node, topic: str) -> str:

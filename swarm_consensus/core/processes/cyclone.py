@@ -7,6 +7,9 @@ from functools import cache
 import os
 from pathlib import Path
 import re
+import shlex
+
+RMW = 'rmw_cyclonedds_cpp'
 
 # From this version on, Cyclone DDS prunes addresses that have not answered for 30 s, or have been
 # silent for 60 s after a lease expired, so robots that were out of range for longer would never
@@ -22,6 +25,7 @@ _LOOPBACK_TOO = (
     f'{LOOPBACK_INTERFACE}</Interfaces></General>'
     f'<Discovery>{LOOPBACK_PEER}</Discovery></Domain></CycloneDDS>'
 )
+_SELECTS_LOOPBACK = re.compile(r'<NetworkInterface[^<]*["\'>](127\.0\.0\.1|lo|localhost)["\'<]')
 _INLINE = re.compile(r'(<CycloneDDS.*?</CycloneDDS>,?)*', re.DOTALL)
 
 
@@ -55,6 +59,18 @@ def loopback(environ: Mapping[str, str] = os.environ) -> str:
         f'<Peers><Peer address="127.0.0.1"/></Peers>{lasting_peers(environ)}</Discovery>'
         '</Domain></CycloneDDS>'
     )
+
+
+def may_use_loopback(environ: Mapping[str, str] = os.environ) -> bool:
+    """Return whether CYCLONEDDS_URI selects loopback, or names a file that might."""
+    uri = environ.get('CYCLONEDDS_URI', '').strip()
+    is_file = bool(uri) and not (uri.startswith('<') and uri.rstrip(',').endswith('>'))
+    return is_file or bool(_SELECTS_LOOPBACK.search(uri))
+
+
+def export(configuration: str) -> str:
+    """Return the shell command that sets a configuration."""
+    return f'export CYCLONEDDS_URI={shlex.quote(configuration)}'
 
 
 def with_loopback(configuration: str) -> str:

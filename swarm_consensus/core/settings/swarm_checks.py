@@ -23,6 +23,7 @@ from swarm_consensus.core.settings.draft import (
     texts,
     value_of,
 )
+from swarm_consensus.core.settings.network_mistakes import network_mistakes
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.problems import Problem, did_you_mean
 from swarm_consensus.core.settings.schema import (
@@ -49,7 +50,8 @@ def check_draft(draft: SwarmDraft) -> list[Problem]:
 
 def mistaken_settings(swarm: Swarm) -> list[str]:
     """Describe each setting that is wrong, but does not prevent a start."""
-    return [each for schema in schemas() for each in schema.mistakes(swarm)]
+    mistakes = (each for schema in schemas() for each in schema.mistakes(swarm))
+    return [*network_mistakes(swarm.network), *mistakes]
 
 
 def doubtful_settings(swarm: Swarm) -> list[str]:

@@ -233,8 +233,8 @@ def load_public(folder: Path, swarm: str, robots: Iterable[str]) -> PublicKeys:
         raise KeysError(
             path,
             f'has no key of {", ".join(missing)}; the robots of the swarm have changed since the '
-            f'keys were dealt, so deal them again with `swarm keys FILE --force`, and copy the new '
-            'files to all robots',
+            f'keys were dealt. Run `swarm keys FILE --own {missing[0]}` on that robot, and add the '
+            'line that it prints to `members` in every swarm.yaml; all other keys stay valid',
             fields.line('robots'),
         )
     coin = fields.fields('coin', _COIN_FIELDS)
@@ -448,7 +448,8 @@ def write_keys(folder: Path, dealt: Mapping[str, Keys], *, replace: bool = False
                 folder,
                 f'holds keys already ({shown}). Robots that have them do not understand robots '
                 'with new ones: to replace the keys of all, add --force; to keep these, specify '
-                'another directory with --out',
+                'another directory with --out. A new robot needs neither: run '
+                '`swarm keys FILE --own NAME` on it',
             )
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         for name, text in texts.items():

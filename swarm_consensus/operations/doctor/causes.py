@@ -14,7 +14,7 @@ from swarm_consensus.views.values import SwarmView
 
 SYMPTOMS_OF_ABSENCE = frozenset({'no-quorum', 'no-spare-voter'})
 # Codes that explain an absent robot if there is no network fault, in order of preference.
-_CAUSES_OF_ABSENCE = ('certificate-date', 'link-problem', 'too-many-nodes')
+_CAUSES_OF_ABSENCE = ('key-refused', 'certificate-date', 'link-problem', 'too-many-nodes')
 # The symptoms that a cause has anywhere in the swarm.
 _TWO_LOGS = ('several-leaders', 'logs-differ')
 _SYMPTOMS_IN_SWARM = {
@@ -147,7 +147,12 @@ def _unexplained(
     if stopped := tuple(sorted(once & set(absent))):
         fix = 'see its log; with use_sim_time, a robot stands still unless /clock runs'
         yield Finding('robot-absent', 'has stopped reporting', fix, severity, stopped)
-    robots = tuple(robot for robot in absent if robot not in explained | once)
+    alive = {row.robot for row in view.robots if row.state == 'alive'} - explained - once
+    if running := tuple(robot for robot in absent if robot in alive):
+        text = 'not heard here, although other robots hear it; the cause is unknown'
+        fix = 'check the network between it and this machine; on a busy machine, raise --timeout'
+        yield Finding('robot-absent', text, fix, severity, running)
+    robots = tuple(robot for robot in absent if robot not in explained | once | alive)
     if robots or not (anyone or explained or stopped):
         others = f'; these swarms are: {", ".join(view.other_swarms)}' if view.other_swarms else ''
         yield Finding(

@@ -28,8 +28,15 @@ from swarm_consensus.operations.doctor.nodes import (
     silent_nodes,
     waiting_robots,
 )
+from swarm_consensus.operations.doctor.station import (
+    examine_station,
+    unlisted_robots,
+    with_reasons,
+    without_station,
+)
 from swarm_consensus.operations.doctor.statuses import NodeStatus, StatusCollector
 from swarm_consensus.operations.file_findings import check_findings, start_findings
+from swarm_consensus.operations.network_findings import with_cyclone_setting
 from swarm_consensus.views.live.listener import Listener
 from swarm_consensus.views.values import SwarmView
 
@@ -38,6 +45,7 @@ _POLL_S = 0.2
 _STATION, _GATEWAY = 'station', 'stations'
 # Within this many reports of consensus_node, the slowest status of a robot has arrived too.
 _REPORTS_MIN = 4
+_NO_STATION = 'the link: no station has started; if it is late, raise --timeout'
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +99,10 @@ def diagnose(
             heard = (row.robot for row in view.robots if row.heard)
             statuses = collector.by_robot({x: listener.namespace_of(x) for x in heard})
             on_robot = collector.subjects() & {_STATION, _GATEWAY} == {_GATEWAY}
-            return _with_live_peers(view) if on_robot else view, statuses
+            # The status of a robot never reaches the graph of another one.
+            alive = [row.robot for row in view.robots if row.state == 'alive']
+            unlisted = unlisted_robots(collector.newest(_STATION), view)
+            return _as_heard(view, alive if on_robot else unlisted), statuses
 
         probing = pool.submit(examine_network, Scope(swarm, lambda: look()[0], deadline_s))
         time.sleep(LISTEN_MIN_S)
@@ -105,26 +116,31 @@ def diagnose(
         view, statuses = look()
         on_own_graph = local.look().findings if local else ()
     absent = absent_robots(swarm, view)
+    station = collector.newest(_STATION)
+    examined = {*statuses, *unlisted_robots(station, view)}
+    deaf = swarm is not None and swarm.network.link != 'shared' and not (statuses or station)
     results = (
-        Examination(view.findings, tuple(_unheard(absent, view, statuses))),
+        Examination(view.findings, tuple(_unheard(absent, view, examined))),
         Examination(tuple(_link_problems(on_own_graph, absent))),
-        _examine_station(swarm, bool(statuses) or _STATION in collector.subjects()),
+        Examination(unexamined=(_NO_STATION,)) if deaf else examine_station(station, view, absent),
         examine_machines(swarm, view, statuses),
         examine_nodes(swarm, view, statuses),
         _examine_file(swarm, view, shell),
     )
+    found = causes([x for each in results for x in each.findings], network, absent, view)
+    found = tuple(without_station(found) if deaf else with_reasons(found, station))
     return Diagnosis(
         view.swarm or name,
         view,
         statuses,
-        causes([x for each in results for x in each.findings], network, absent, view),
+        tuple(with_cyclone_setting(each, swarm.network) if swarm else each for each in found),
         tuple(x for each in (network, *results) for x in each.unexamined),
     )
 
 
-def _with_live_peers(view: SwarmView) -> SwarmView:
-    """Count live peers as heard: their status never reaches the graph of another robot."""
-    rows = (replace(row, heard=True) if row.state == 'alive' else row for row in view.robots)
+def _as_heard(view: SwarmView, robots: Collection[str]) -> SwarmView:
+    """Count live robots as heard although their status cannot arrive here."""
+    rows = (replace(row, heard=True) if row.robot in robots else row for row in view.robots)
     return replace(view, robots=tuple(rows))
 
 
@@ -159,14 +175,6 @@ def _link_problems(findings: Sequence[Finding], absent: Collection[str]) -> Iter
     for each in findings:
         if each.code == 'link-problem' and (robots := [x for x in each.robots if x in absent]):
             yield replace(each, robots=tuple(robots))
-
-
-def _examine_station(swarm: Swarm | None, answered: bool) -> Examination:
-    if swarm is None or swarm.network.link == 'shared' or answered:
-        return Examination()
-    return Examination(
-        unexamined=('the link: no station has started; if it is late, raise --timeout',)
-    )
 
 
 def _examine_file(swarm: Swarm | None, view: SwarmView, shell: Mapping[str, str]) -> Examination:

@@ -89,6 +89,12 @@ class StatusCollector:
         with self._lock:
             return {each.subject for each in self._statuses.values()}
 
+    def newest(self, subject: str) -> NodeStatus | None:
+        """Return the status with this subject that has arrived last."""
+        with self._lock:
+            found = [each for each in self._statuses.values() if each.subject == subject]
+        return max(found, key=lambda each: each.received_s, default=None)
+
     def by_robot(self, namespaces: Mapping[str, str]) -> dict[str, list[NodeStatus]]:
         """Return the fresh statuses of the nodes in each robot's namespace."""
         with self._lock:

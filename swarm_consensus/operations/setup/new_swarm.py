@@ -13,6 +13,7 @@ import yaml
 from swarm_consensus.core.processes.domains import domain_for
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.key_files import PUBLIC_FILE, key_file
+from swarm_consensus.operations.network_findings import cyclone_setting
 
 KEYS_FOLDER = 'keys'
 OPERATOR = 'operator'
@@ -207,6 +208,8 @@ def next_steps(new: NewSwarm, swarm: Swarm) -> list[str]:
         f'  swarm doctor {file}',
         'When the robots run, delete their keys here: a key lets its holder act as that robot.',
         f'Start your drivers and nodes with ROS_DOMAIN_ID={swarm.network.domain_id}.',
+        'If they use Cyclone DDS, they reach the robot only with this setting:',
+        f'  {cyclone_setting(swarm.network)}',
         *notes,
     ]
 

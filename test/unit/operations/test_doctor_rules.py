@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 import time
+from types import SimpleNamespace
 
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 import pytest
@@ -11,10 +13,12 @@ import pytest
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.machine import MACHINE, MachineReport, why_temporary
 from swarm_consensus.core.ros.silent_topics import nearest_topics
+from swarm_consensus.features.stations.status_values import REASON
 from swarm_consensus.operations.doctor.causes import causes
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.machines import clock_findings
-from swarm_consensus.operations.doctor.statuses import StatusCollector
+from swarm_consensus.operations.doctor.station import with_reasons
+from swarm_consensus.operations.doctor.statuses import NodeStatus, StatusCollector
 from swarm_consensus.views.picture import Picture
 
 EMPTY = Picture().look(0)
@@ -148,3 +152,19 @@ def test_only_a_finding_that_separates_robots_explains_a_lost_quorum() -> None:
     lost = Finding('log-lost', 'lost', robots=('a',))
     first, *rest = causes([quorum, lost, *others], network, (), EMPTY)[1:]
     assert (first.text, rest) == ('lost; as a result, no quorum', others)
+
+
+def test_a_robot_that_others_hear_need_not_be_started() -> None:
+    rows = [
+        SimpleNamespace(robot=name, state=state, heard=name == 'a', age_s=0 if name == 'a' else -1)
+        for name, state in (('a', 'alive'), ('b', 'alive'), ('c', 'dead'))
+    ]
+    running, off = causes([], Examination(), ('b', 'c'), replace(EMPTY, robots=rows))
+    assert running.robots == ('b',) and 'unknown' in running.text and 'swarm up' not in running.fix
+    assert off.robots == ('c',) and 'swarm up' in off.fix
+
+
+def test_an_absent_robot_gets_the_reason_of_the_station() -> None:
+    station = NodeStatus('/station_node: station', 1, '', {f'{REASON}b': 'too many sessions'})
+    (found,) = with_reasons([Finding('robot-absent', 'not heard', robots=('a', 'b'))], station)
+    assert found.text == 'not heard; the station reports for b: too many sessions'

@@ -13,12 +13,15 @@ from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.core.processes.domains import reserve_domain_id
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
+from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.operations.doctor.network.evidence import HostEvidence, Trial
+from swarm_consensus.operations.doctor.network.examine import findings_of_hosts
 from swarm_consensus.operations.doctor.network.host_causes import absence_finding
 from swarm_consensus.operations.doctor.network.packets import dds_announcement
 from swarm_consensus.operations.doctor.network.ports import LinkChannel, ports_to_open
 from swarm_consensus.operations.doctor.network.probes import Prober
 from swarm_consensus.operations.doctor.network.sockets import Sockets
+from swarm_consensus.operations.doctor.network.survey import NetworkSurvey
 
 NETWORK = NetworkSettings(domain_id=0, discovery='subnet', middleware='rmw_fastrtps_cpp')
 OURS = LinkChannel('DDS', 0)
@@ -121,3 +124,31 @@ def test_cyclone_dds_answers_a_large_probe(processes):
             udp.settimeout(WAIT_S)
             udp.sendto(dds_announcement(0, udp.getsockname(), 1500), (hosts.address(1), 7400))
             assert udp.recv(4) == b'RTPS'
+
+
+@pytest.mark.parametrize('link', ['private', 'zenoh'])
+def test_drivers_in_the_domain_of_the_graph_do_not_show_another_link(link):
+    host = HostEvidence(announced={OURS}, answered={7410})
+    finding = absence_finding(host, replace(NETWORK, link=link))
+    assert finding.code == 'nothing-listens' and 'cannot tell drivers' in finding.text
+
+
+def test_a_program_in_another_domain_need_not_be_the_robot():
+    finding = absence_finding(HostEvidence(announced={LinkChannel('DDS', 7)}), NETWORK)
+    assert 'cannot tell' in finding.text and finding.fix.startswith('start the robot')
+
+
+def test_a_name_that_does_not_resolve_may_be_that_of_a_host_that_is_off():
+    finding = absence_finding(HostEvidence(unresolved='scout.local'), NETWORK)
+    assert finding.code == 'host-unreachable' and finding.fix.startswith('check its power')
+    assert finding.text.startswith('is off') and 'scout.local does not resolve' in finding.text
+
+
+def test_a_peer_that_is_off_does_not_explain_the_robot_of_this_machine(tmp_path):
+    file = tmp_path / 'swarm.yaml'
+    file.write_text(
+        'swarm: s\nrobots: [{name: a, host: here}]\n'
+        'network: {discovery: subnet, static_peers: [here, laptop]}\n'
+    )
+    survey = NetworkSurvey(frozenset({'192.0.2.1'}), {'laptop': HostEvidence(unresolved='laptop')})
+    assert not [*findings_of_hosts(load_swarm(file), survey, ['a'])]

@@ -147,6 +147,12 @@ class RobotMirrors:
         """The robots that are on the graph without this station."""
         return sorted(x.name for x in self._robots.values() if x.namespace in self._demand.occupied)
 
+    @property
+    def only_robots(self) -> list[str]:
+        """The robots of swarm.yaml, if the station asks no others; else empty."""
+        robots = self._swarm.robots
+        return [] if robots[0].consensus.get('open_membership') else [x.name for x in robots]
+
     def refusals(self) -> dict[str, str]:
         """Return why robots refuse topics that have subscribers, by the name of the topic."""
         return {

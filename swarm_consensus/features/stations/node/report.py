@@ -9,9 +9,12 @@ from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 from rclpy.node import Node
 
 from swarm_consensus.core.client.refusals import REFUSALS_TOPIC
+from swarm_consensus.core.processes.host_names import HostNames
 from swarm_consensus.core.ros.qos import reliable_qos
 from swarm_consensus.features.access.messages import announcement_label
 from swarm_consensus.features.stations.node.mirrors import RobotMirrors
+from swarm_consensus.features.stations.protocol.caller import SILENT
+from swarm_consensus.features.stations.status_values import ONLY_ROBOTS, REASON
 
 PERIOD_S = 1.0
 # Time to hear the robots after the start, before their absence is a problem.
@@ -38,12 +41,19 @@ class StationReport:
     Publishes the state of a station, and logs its changes.
 
     :param link_problems: returns what impairs the link.
+    :param peers: the static peers of the link.
     :ivar key_heads: the digest of the last change of keys that each robot has announced.
     """
 
     def __init__(
-        self, node: Node, swarm: str, name: str, link_problems: Callable[[], Iterable[str]]
+        self,
+        node: Node,
+        swarm: str,
+        name: str,
+        link_problems: Callable[[], Iterable[str]],
+        peers: Iterable[str] = (),
     ) -> None:
+        self._peer_names = HostNames(peers)
         self._node, self._swarm, self._name, self._link_problems = node, swarm, name, link_problems
         self._diagnostics = node.create_publisher(DiagnosticArray, '/diagnostics', reliable_qos(10))
         self._refusals = node.create_publisher(DiagnosticStatus, REFUSALS_TOPIC, reliable_qos(10))
@@ -76,6 +86,8 @@ class StationReport:
         problems = list(self._link_problems())
         if started and not mirrors.heard:
             problems.append('no robot is heard')
+        if mirrors.lost or not mirrors.heard:
+            problems += self._peer_names.problems()
         problems += _by_reason(mirrors.lost, 'not heard')
         problems += _by_reason(self._refused, 'refused')
         problems += mirrors.problems()
@@ -97,6 +109,9 @@ class StationReport:
             'not heard': ' '.join(sorted(mirrors.lost)),
             'open calls': str(len(mirrors.calls)),
         }
+        values |= {REASON + robot: why for robot, why in mirrors.lost.items() if why != SILENT}
+        if mirrors.only_robots:
+            values[ONLY_ROBOTS] = ' '.join(mirrors.only_robots)
         for robot, head in sorted(self.key_heads.items()):
             label = announcement_label(head)
             values[label] = f'{values.get(label, "")} {robot}'.lstrip()

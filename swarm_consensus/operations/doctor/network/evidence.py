@@ -22,6 +22,7 @@ class HostEvidence:
     The reactions of a host. All ports are UDP ports.
 
     :param problem: why no probe can be sent, such as `has no route from this machine`.
+    :param unresolved: its name, if that does not resolve to an IPv4 address here.
     :param unreachable: the kernel or a router has reported that it cannot reach the host.
     :param tcp: whether a TCP connection was accepted; False if refused, None without a reply.
     :param probed: the ports that were probed, in the order of sending.
@@ -33,6 +34,7 @@ class HostEvidence:
     """
 
     problem: str = ''
+    unresolved: str = ''
     unreachable: bool = False
     tcp: bool | None = None
     probed: list[int] = field(default_factory=list)

@@ -96,13 +96,16 @@ def findings_of_hosts(
                 'a busy machine, raise --timeout',
             )
             yield _about('not heard; its host', finding, [robot])
-    if _reaches_out(network) and (unnamed := [x for x in absent if x not in hosts]):
+    # The survey leaves out this machine, whose robots no fault of the network explains.
+    named = {robot.name for robot in swarm.robots if robot.host}
+    if _reaches_out(network) and (unnamed := [x for x in absent if x not in named]):
         peers: dict[Finding, list[str]] = {}
         for name, host in survey.hosts.items():
             if host not in hosts.values() and (x := host_causes.absence_finding(host, network)):
                 peers.setdefault(x, []).append(name)
         for finding, names in peers.items():
-            yield _about(f'not heard; the static peer {listed(names)}', finding, unnamed)
+            subject = f'not heard, and its host is unknown; the static peer {listed(names)}'
+            yield _about(subject, finding, unnamed)
         if not peers:
             yield _without_host(survey, network, unnamed)
 

@@ -56,10 +56,11 @@ def quality_finding(host: HostEvidence) -> Finding | None:
 
 def absence_finding(host: HostEvidence, network: NetworkSettings) -> Finding | None:
     """Return why no robot on a host is heard; None if the network shows no fault."""
+    if host.unresolved:
+        return _unresolved(host)
     if host.problem:
-        return Finding(
-            'host-unreachable', host.problem, 'correct the name in swarm.yaml, or join its network'
-        )
+        fix = 'join its network, or correct its address in swarm.yaml'
+        return Finding('host-unreachable', host.problem, fix)
     channel = channel_of(network)
     if host.answered & host.refused & set(channel.probed_ports):
         # A member came or went. A robot on another link does that to search for its peers.
@@ -71,6 +72,16 @@ def absence_finding(host: HostEvidence, network: NetworkSettings) -> Finding | N
             or _graph_blocked(host, network)
         )
     return _blocked(host, network) or _elsewhere(host, network) or _silent(host, network)
+
+
+def _unresolved(host: HostEvidence) -> Finding:
+    # Names from mDNS or DHCP disappear with their host.
+    return Finding(
+        'host-unreachable',
+        f'is off or out of reach, or its name is wrong: {host.unresolved} does not resolve to an '
+        'IPv4 address here',
+        'check its power and its connection; if it is up, check the name in swarm.yaml',
+    )
 
 
 def _discovery_finding(host: HostEvidence, network: NetworkSettings) -> Finding | None:
@@ -130,15 +141,28 @@ def _elsewhere(host: HostEvidence, network: NetworkSettings) -> Finding | None:
     """Return the evidence that a host uses another link or domain."""
     channel, links = channel_of(network), other_channels(network)
     used = {*host.announced, *filter(host.answers_on, links)} - {channel}
-    if not used:
-        return None
+    # Drivers use the domain of the graph, which is also the channel of `link: shared`.
+    graph = {each for each in used if links.get(each) == 'shared'}
+    if not (used := used - graph):
+        return _only_graph(graph, channel) if graph else None
     text = f'uses {listed_channels(used)}, and not {channel}'
     if same := sorted(f'`link: {links[each]}`' for each in used if each in links):
         text += f', as with {" or ".join(same)}'
-    elif any(each.protocol == channel.protocol for each in used):
+        return Finding('other-link', text, f'{SAME_FILE}, which has `link: {network.link}`')
+    text += '; the probes cannot tell whether that is the robot or another program'
+    if any(each.protocol == channel.protocol for each in used):
         fix = f'{SAME_FILE}; without `domain_id` there, ROS_DOMAIN_ID decides'
         return Finding('other-domain', text, fix)
     return Finding('other-link', text, f'{SAME_FILE}, which has `link: {network.link}`')
+
+
+def _only_graph(graph: Iterable[LinkChannel], channel: LinkChannel) -> Finding:
+    return Finding(
+        'nothing-listens',
+        f'is up and runs ROS programs in {listed_channels(graph)}, but nothing answers in '
+        f'{channel}; the probes cannot tell drivers from a robot with `link: shared`',
+        'start the robot; if it runs, compare `link` in its swarm.yaml',
+    )
 
 
 def _silent(host: HostEvidence, network: NetworkSettings) -> Finding:
@@ -167,6 +191,8 @@ def _unreachable(host: HostEvidence, firewall_fix: str) -> Finding:
 def router_finding(host: HostEvidence, router: Router) -> Finding | None:
     """Return why a router cannot be reached; None if it answers."""
     by_tcp, fix = router.ports.protocol == 'tcp', f'open {router.ports} on it'
+    if host.unresolved:
+        return _unresolved(host)
     if host.problem:
         return Finding('host-unreachable', host.problem, 'correct `network.routers`')
     if host.tcp if by_tcp else host.answered:

@@ -123,12 +123,12 @@ def _host_probes(
 
 def _at_address(name: str, evidence: HostEvidence, start: Callable[[str], Probe]) -> Probe:
     """Resolve a name, and run the probe of its address."""
-    evidence.problem = 'has a name that does not resolve to an IPv4 address here'
+    evidence.unresolved = name
     address = resolved(name)
     while not address.done():
         yield _STEP_S
     if address.result():
-        evidence.problem = ''
+        evidence.unresolved = ''
         yield from start(address.result())
 
 
