@@ -24,6 +24,8 @@ class NodeSpec:
     :param files: variables that must point to a file, each with the file's content.
     :param essential: whether the whole run ends if this node exits and is not restarted.
     :param host: label of the node in whose process it runs; '' if it has its own.
+    :param udp_environment: replaces `environment` if the node loses its shared memory.
+    :param udp_files: replaces `files` then; empty if the node cannot switch to UDP.
     """
 
     robot: str
@@ -37,6 +39,8 @@ class NodeSpec:
     files: Mapping[str, str] = field(default_factory=dict)
     essential: bool = False
     host: str = ''
+    udp_environment: Mapping[str, str] = field(default_factory=dict)
+    udp_files: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def full_name(self) -> str:

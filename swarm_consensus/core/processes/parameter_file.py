@@ -12,6 +12,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.domains import lock_folder
 from swarm_consensus.core.processes.node_spec import NodeSpec
+from swarm_consensus.core.processes.shared_memory import UDP_VARIABLES
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.parameter import Value
 
@@ -100,6 +101,11 @@ def prepare(spec: NodeSpec, folder: Path) -> Prepared:
     parameter_file = folder / f'{stem}.yaml'
     parameter_file.write_text(parameter_yaml(spec.full_name, spec.parameters), encoding='utf-8')
     environment = {**spec.environment, **_written(spec.files, folder, stem)}
+    if spec.udp_files:
+        udp = {**spec.udp_environment, **_written(spec.udp_files, folder, f'{stem}.udp')}
+        udp_file = folder / f'{stem}.udp.json'
+        udp_file.write_text(json.dumps(udp), encoding='utf-8')
+        environment[UDP_VARIABLES] = str(udp_file)
     return Prepared(spec, parameter_file, environment)
 
 

@@ -28,6 +28,7 @@ from rclpy.signals import SignalHandlerOptions
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.processes.interface_imports import import_type_support_alone
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
+from swarm_consensus.core.processes.shared_memory import SegmentWatch, resume_udp
 from swarm_consensus.core.ros.context import SPIN_PERIOD, init_ros, make_executor
 from swarm_consensus.core.ros.exit_deadline import ExitDeadline
 from swarm_consensus.core.ros.host_addresses import loopback_too
@@ -196,6 +197,7 @@ def _run_node(
     node = None
     executor = None
     spinning = False
+    resume_udp()
     try:
         with loopback_too():
             begin(
@@ -214,7 +216,10 @@ def _run_node(
             node.start()
         with tamed_garbage_collector():
             spinning = True
-            with closing(StallWatch(partial(executor.create_task, node.stalled))):
+            with (
+                closing(StallWatch(partial(executor.create_task, node.stalled))),
+                closing(SegmentWatch(partial(executor.create_task, node.restart_or_ask))),
+            ):
                 spin(executor, stop.event)
             leave(executor, node)
     except (*NO_STARTS, rclpy_implementation.RCLError) as error:

@@ -109,6 +109,8 @@ def _node(
     else:
         hears_itself, robots, shared_memory = True, 0, executables()[executable][1].shared_memory
     network = swarm.network if shared_memory else middleware.without_shared_memory(swarm.network)
+    udp = middleware.without_shared_memory(replace(swarm.network, transport='default'))
+    may_switch = network.transport in ('default', 'shared_memory') and udp.transport != 'default'
     return NodeSpec(
         robot=robot.name,
         package=PACKAGE,
@@ -119,6 +121,8 @@ def _node(
         remappings=remappings(executable, swarm.topics),
         environment=middleware.environment(network, robots),
         files=middleware.files(network, hears_itself, robots),
+        udp_environment=middleware.environment(udp, robots) if may_switch else {},
+        udp_files=middleware.files(udp, hears_itself, robots) if may_switch else {},
     )
 
 

@@ -1,0 +1,83 @@
+"""
+Detects that the shared memory of Fast DDS was deleted, and moves the node to UDP.
+
+systemd-logind deletes a user's files in /dev/shm at their last logout, and Fast DDS does not
+notice. New segments would not help: a camera driver of the same user has lost its own, and cannot
+reach any new reader through them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+import json
+import os
+from pathlib import Path
+import re
+import threading
+
+LOOK_S = 2.0
+# Names a JSON file with the variables that configure the node without shared memory.
+UDP_VARIABLES = 'SWARM_UDP_VARIABLES'
+# A participant keeps the lock file of its own segment open. Its mappings would also show the
+# segments of peers, which are deleted whenever a peer exits.
+_OWN_SEGMENT = re.compile(r'/dev/shm/fast(dds|rtps)_[0-9a-f]+_el( \(deleted\))?')
+
+
+class SegmentWatch:
+    """
+    Polls the segments that this process has now, in its own thread.
+
+    :param lost: called once in that thread, with the reason, after the next start was set to UDP.
+    """
+
+    def __init__(self, lost: Callable[[str], object]) -> None:
+        self._lost = lost
+        self._closed = threading.Event()
+        self._thread = threading.Thread(target=self._watch, name='segments', daemon=True)
+        self._thread.start()
+
+    def close(self) -> None:
+        """Stop polling."""
+        self._closed.set()
+        self._thread.join()
+
+    def _watch(self) -> None:
+        links = [x for x in Path('/proc/self/fd').glob('*') if _segment(x)]
+        while links and not self._closed.wait(LOOK_S):
+            if any(_segment(link).endswith('(deleted)') for link in links):
+                self._lost(
+                    'the shared memory of DDS in /dev/shm was deleted, as systemd-logind does at '
+                    f'logout unless `loginctl enable-linger` is set; {_switch_to_udp()}'
+                )
+                return
+
+
+def resume_udp() -> None:
+    """Configure DDS without shared memory if an earlier process of this node has lost it."""
+    if (file := os.environ.get(UDP_VARIABLES)) and _mark(file).exists():
+        os.environ.update(json.loads(Path(file).read_bytes()))
+
+
+def _switch_to_udp() -> str:
+    """Make the later starts of this node use UDP; return what follows for the user."""
+    others = 'restart the other ROS programs of this user, such as camera drivers'
+    if not (file := os.environ.get(UDP_VARIABLES)):
+        return others
+    try:
+        _mark(file).touch()
+    except OSError as error:
+        return f'the switch to UDP failed ({error}), so {others}'
+    return f'UDP replaces it. Before the next start of the robot, {others}'
+
+
+def _mark(file: str) -> Path:
+    return Path(f'{file}.used')
+
+
+def _segment(link: Path) -> str:
+    """Return the target of a file descriptor if it is the lock of a segment, or else ''."""
+    with suppress(FileNotFoundError):  # closed meanwhile
+        if _OWN_SEGMENT.fullmatch(target := os.readlink(link)):
+            return target
+    return ''
