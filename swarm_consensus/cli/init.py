@@ -14,6 +14,7 @@ import sys
 
 from swarm_consensus.cli._support.models import try_models
 from swarm_consensus.cli._support.validation import require_valid
+from swarm_consensus.core.base.owners import hand_over
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.decisions.tolerance import faults_most
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
@@ -229,6 +230,7 @@ def _write(new: NewSwarm, file: Path) -> Swarm:
             if not directory.exists():
                 directory.mkdir()
                 undo.callback(directory.rmdir)
+                hand_over(directory)
         if new.labels_file:
             _create(file.parent / new.labels_file, '\n'.join(new.labels) + '\n', undo)
         key = _make_keys(parse_swarm(swarm_yaml(new), file), undo) if new.network else ''
@@ -243,6 +245,7 @@ def _create(path: Path, text: str, undo: ExitStack) -> None:
     with path.open('x', encoding='utf-8') as file:
         undo.callback(path.unlink)
         file.write(text)
+    hand_over(path)
 
 
 def _make_keys(swarm: Swarm, undo: ExitStack) -> str:
@@ -251,7 +254,8 @@ def _make_keys(swarm: Swarm, undo: ExitStack) -> str:
     _require_free(folder)
     folder.mkdir(mode=0o700)
     undo.callback(shutil.rmtree, folder)
-    (folder / '.gitignore').write_text(f'*{KEY_SUFFIX}\n')
+    hand_over(folder)
+    _create(folder / '.gitignore', f'*{KEY_SUFFIX}\n', undo)
     names = [robot.name for robot in swarm.robots]
     write_keys(folder, deal(swarm.name, names, faults_most(len(names), lies=True)))
     secret = secrets.token_bytes(SEED_BYTES)

@@ -25,6 +25,7 @@ from swarm_consensus.operations.recovery.machine import carry_out, place_of, rea
 from swarm_consensus.operations.recovery.plan import RecoveryError, plan_recovery
 from swarm_consensus.operations.recovery.rewriting import join
 from swarm_consensus.operations.recovery.survivors import HeardSurvivors, Survivor, stored_survivor
+from swarm_consensus.operations.setup.account import require_account
 
 if TYPE_CHECKING:
     from swarm_consensus.core.settings.swarm import Swarm
@@ -70,6 +71,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument('--dry-run', action='store_true', help='only show what would be done')
     parser.add_argument('--yes', action='store_true', help='do not ask for confirmation')
+    parser.add_argument(
+        '--as-root', action='store_true', help='under sudo, confirm that root runs the robots'
+    )
 
 
 def run(arguments: argparse.Namespace) -> int:
@@ -197,6 +201,7 @@ def _join(swarm: Swarm, arguments: argparse.Namespace) -> None:
         raise RecoveryError('--join needs --robot')
     if not 0 < number <= GENERATION_MAX:
         raise RecoveryError(f'--join {number}: no generation has this number')
+    require_account(swarm, [robot], trust_sudo=arguments.as_root)
     place = place_of(swarm, robot)
     kept = stored_generation(content.records if (content := read_storage(place)) else ())
     known = kept.generation.number == number

@@ -11,10 +11,12 @@ from swarm_consensus.cli._support.termination import termination_as_interrupt
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.core.storage.errors import StorageError
 from swarm_consensus.operations.backup.archive import Archive, BackupError
 from swarm_consensus.operations.backup.damage import damaged_files
 from swarm_consensus.operations.backup.description import INCOMPLETE, describe
 from swarm_consensus.operations.backup.restore import left_out, restore
+from swarm_consensus.operations.setup.account import require_account
 
 GROUP = 'operate'
 
@@ -54,6 +56,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         action='store_true',
         help='accept damaged files; each robot handles them like damage on its own disk',
     )
+    parser.add_argument(
+        '--as-root', action='store_true', help='under sudo, confirm that root runs the robots'
+    )
 
 
 @termination_as_interrupt()
@@ -78,7 +83,7 @@ def run(arguments: argparse.Namespace) -> int:
                 _restore(archive, arguments)
     except BackupError as error:
         print(f'{arguments.archive} is refused: {error}', file=sys.stderr)
-    except SwarmFileError as error:
+    except (SwarmFileError, StorageError) as error:
         print(error, file=sys.stderr)
     except OSError as error:
         print(f'{arguments.archive} cannot be read: {error.strerror or error}', file=sys.stderr)
@@ -97,6 +102,8 @@ def _restore(archive: Archive, arguments: argparse.Namespace) -> None:
     robots = [robot.name for robot in swarm.robots]
     if arguments.robots:
         robots = [name.strip() for name in arguments.robots.split(',')]
+    named = [robot.name for robot in swarm.robots if robot.name in robots]
+    require_account(swarm, named, trust_sudo=arguments.as_root)
     label = arguments.label or secrets.token_hex(4)
     result = restore(archive, swarm, robots, label)
     print()
@@ -117,5 +124,5 @@ def _restore(archive: Archive, arguments: argparse.Namespace) -> None:
         print('a stop was in force; the robots stay stopped until `swarm stop --release`')
     given = f'{shlex.quote(arguments.archive)} --swarm-file {shlex.quote(arguments.file)}'
     given += f' --label={shlex.quote(label)}' + ' --allow-missing' * bool(lost)
-    given += ' --allow-damaged' * arguments.allow_damaged
+    given += ' --allow-damaged' * arguments.allow_damaged + ' --as-root' * arguments.as_root
     print(f'for a robot on another host, run there: swarm restore {given} --robots NAME')

@@ -11,17 +11,22 @@ import sys
 
 from swarm_consensus.cli._support.console import LOG_FORMATS
 from swarm_consensus.cli._support.validation import require_valid
+from swarm_consensus.core.base.owners import account_name, sudo_user
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.core.storage.folder import robot_folder
 from swarm_consensus.core.transport.key_files import key_file
-from swarm_consensus.operations.setup.unit import ServiceUnit, service_environment, unit_text
+from swarm_consensus.operations.setup.unit import (
+    SYSTEM_FOLDER,
+    ServiceUnit,
+    service_environment,
+    unit_text,
+)
 
 GROUP = 'set up'
-
-SYSTEM_FOLDER = Path('/etc/systemd/system')
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -98,6 +103,7 @@ def _unit(arguments: argparse.Namespace) -> ServiceUnit:
     account = _account(arguments)
     names = list(dict.fromkeys(spec.robot for spec in specs))
     _require_own_keys(swarm, names, account)
+    _require_own_storage(swarm, names, account)
     options = [f'--robots={",".join(robots)}'] if robots else []
     options += [f'--guests={",".join(guests)}'] if guests else []
     folders = {str(spec.parameters.get('storage_folder', '')) for spec in specs}
@@ -128,8 +134,9 @@ def _require_one_machine(swarm: Swarm) -> None:
 
 
 def _account(arguments: argparse.Namespace) -> pwd.struct_passwd:
-    under_sudo = os.geteuid() == 0 and not arguments.user
-    name = arguments.run_as or (os.environ.get('SUDO_USER') if under_sudo else '')
+    if arguments.user and sudo_user():
+        raise ValueError(f'under sudo, the user unit would be for root, not for {sudo_user()}')
+    name = arguments.run_as or sudo_user()
     try:
         return pwd.getpwnam(name) if name else pwd.getpwuid(os.geteuid())
     except KeyError:
@@ -144,6 +151,18 @@ def _require_own_keys(swarm: Swarm, robots: list[str], account: pwd.struct_passw
             raise ValueError(
                 f'the service runs as {account.pw_name}, who cannot read {key}; run `chown -R '
                 f'{account.pw_name} {shlex.quote(swarm.keys_folder)}`, or see --run-as'
+            )
+
+
+def _require_own_storage(swarm: Swarm, robots: list[str], account: pwd.struct_passwd) -> None:
+    """Refuse an account other than the one under which a robot has run."""
+    for robot in robots if swarm.storage_folder else ():
+        folder = robot_folder(Path(swarm.storage_folder), swarm.name, robot)
+        if os.path.exists(folder) and (owner := folder.stat().st_uid) != account.pw_uid:
+            raise ValueError(
+                f'the service runs as {account.pw_name}, but {folder} belongs to '
+                f'{account_name(owner)}; run `chown -R {account.pw_name} '
+                f'{shlex.quote(str(folder.parent))}`, or see --run-as'
             )
 
 
@@ -171,6 +190,8 @@ def _next_steps(unit: ServiceUnit, path: Path, home: Path) -> list[str]:
         f'Wrote {path}',
         f'It runs as {unit.user or "you"}, with these variables of this shell: '
         + ', '.join(unit.environment),
+        'It turns on lingering for that account (`loginctl enable-linger`), so that a logout does '
+        'not delete the shared memory of DDS.',
         'Start it now and at each boot:',
         *([] if path.parent == home else [copy]),
         *([] if unit.user else ['  loginctl enable-linger']),

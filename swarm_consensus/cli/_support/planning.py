@@ -21,8 +21,10 @@ from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.settings.compose import members_command
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.storage.errors import StorageError
 from swarm_consensus.inference.manifest import INFERENCE_NODE
 from swarm_consensus.operations.file_findings import start_warnings
+from swarm_consensus.operations.setup.account import require_account
 
 
 def plan_run(
@@ -43,6 +45,11 @@ def plan_run(
     """
     if running := already_running(swarm, specs):
         return RefusedRun(f'{swarm.file}: {running}', 1)
+    robots = [spec.robot for spec in specs if spec.executable == CONSENSUS_NODE]
+    try:
+        require_account(swarm, robots, trust_sudo=True)
+    except StorageError as error:
+        return RefusedRun(str(error), 2)
     commands = node_commands(
         specs, folder, log_level=log_level, environment=log_variables(log_format), respawn=respawn
     )

@@ -30,3 +30,14 @@ def sudo_user() -> str:
     """Return the account that became root with sudo, or ''."""
     name = os.environ.get('SUDO_USER', '')
     return name if os.geteuid() == 0 and name != 'root' else ''
+
+
+def hand_over(path: Path, like: Path | None = None) -> None:
+    """
+    Give a file that root has just created to the owner of its directory.
+
+    :param like: a file, or future file, whose owner it gets instead.
+    """
+    like = nearest_existing(like or path.parent)
+    if other_owner(like) not in (None, path.lstat().st_uid):
+        os.chown(path, like.stat().st_uid, like.stat().st_gid, follow_symlinks=False)

@@ -15,6 +15,7 @@ import os
 from pathlib import Path
 import re
 
+from swarm_consensus.core.base.owners import account_name, nearest_existing, other_owner, sudo_user
 from swarm_consensus.core.storage.errors import StorageError, StorageFull, StorageLocked
 
 _NAME = re.compile(r'[A-Za-z0-9][A-Za-z0-9_.-]{0,99}')
@@ -77,6 +78,7 @@ def make_folder(folder: Path) -> None:
     :raises StorageFull: the disk is full.
     :raises StorageError: the directory cannot be created or is not writable.
     """
+    require_owner(folder)
     missing = []
     level = folder
     while not level.exists() and level != level.parent:
@@ -97,6 +99,38 @@ def make_folder(folder: Path) -> None:
                 'this file system is read-only; specify a directory on another one, or remount it',
             )
         raise StorageError(folder, 'this user may not write here')
+
+
+def require_owner(folder: Path) -> None:
+    """
+    Refuse root in the storage of another account, which could not open the new files.
+
+    :raises StorageError: the directory, or under sudo the place for it, belongs to another account.
+    """
+    owner, existing = other_owner(folder), nearest_existing(folder)
+    exists = existing == folder.absolute()
+    # Without sudo, root may be a container's user, in a volume that belongs to the host's user.
+    if owner is None or not (exists or sudo_user()) or not _creates_as_root(existing):
+        return
+    name = account_name(owner)
+    raise StorageError(
+        folder,
+        f'{existing} belongs to {name}, who could not use what root writes there; run this as '
+        f'{name} (`sudo -u {name} ...`). If root runs the robot, '
+        + ('`chown -R root` the directory' if exists else 'create the directory as root first'),
+    )
+
+
+def _creates_as_root(folder: Path) -> bool:
+    """Return whether new files belong to root; FAT and some NFS mounts have a fixed owner."""
+    # Imported late, since `tempfile` loads the compression libraries.
+    import tempfile
+
+    try:
+        with tempfile.TemporaryFile(dir=folder) as file:
+            return os.fstat(file.fileno()).st_uid == 0
+    except OSError:
+        return True  # unknown, so the owner of the directory decides
 
 
 def sync_folder(folder: Path) -> None:

@@ -21,6 +21,7 @@ from types import MappingProxyType
 
 import yaml
 
+from swarm_consensus.core.base.owners import hand_over
 from swarm_consensus.core.base.typed_text import decoded, plain
 from swarm_consensus.core.settings.member_parameters import MemberSettings
 from swarm_consensus.core.transport import curve
@@ -451,7 +452,7 @@ def write_keys(folder: Path, dealt: Mapping[str, Keys], *, replace: bool = False
                 'another directory with --out. A new robot needs neither: run '
                 '`swarm keys FILE --own NAME` on it',
             )
-        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        _make_folder(folder)
         for name, text in texts.items():
             mode = _PUBLIC_MODE if name == PUBLIC_FILE else _KEY_MODE
             _write(folder / name, text, mode)
@@ -477,11 +478,18 @@ def write_own_key(folder: Path, swarm: str, name: str, signing_key: bytes) -> Pa
         f"signing_key: '{signing_key.hex()}'",
     ]
     try:
-        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        _make_folder(folder)
         _write(path, '\n'.join(lines) + '\n', _KEY_MODE)
     except OSError as error:
         raise KeysError(error.filename or folder, f'cannot be written: {error.strerror}') from error
     return path
+
+
+def _make_folder(folder: Path) -> None:
+    missing = [each for each in (folder, *folder.parents) if not each.exists()]
+    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    for each in reversed(missing):
+        hand_over(each)
 
 
 def _write(path: Path, text: str, mode: int) -> None:
@@ -494,6 +502,7 @@ def _write(path: Path, text: str, mode: int) -> None:
         file.write(text)
         file.flush()
         os.fsync(descriptor)
+    hand_over(part, like=path)
     os.replace(part, path)
 
 

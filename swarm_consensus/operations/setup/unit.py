@@ -13,10 +13,13 @@ import math
 import os
 from pathlib import Path
 import re
+import shlex
 import sys
 
 from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
 from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION, Patience
+
+SYSTEM_FOLDER = Path('/etc/systemd/system')
 
 _SEARCH_PATHS = ('PATH', 'PYTHONPATH', 'LD_LIBRARY_PATH', 'AMENT_PREFIX_PATH')
 _OWN_FOLDERS = ('XDG_STATE_HOME', 'ROS_HOME', 'ROS_LOG_DIR')
@@ -97,6 +100,8 @@ def unit_text(unit: ServiceUnit) -> str:
         )
     system = bool(unit.user)
     patience = Patience()
+    # `+` runs it as root, and `-` lets the robot start on a system without logind.
+    linger = f'-+loginctl enable-linger {unit.user}' if system else '-loginctl enable-linger'
     lines = [
         '# Written by `swarm service install`. Put your changes into `systemctl edit`.',
         '[Unit]',
@@ -116,6 +121,8 @@ def unit_text(unit: ServiceUnit) -> str:
         *(f'Environment={_quoted(f"{name}={text}")}' for name, text in unit.environment.items()),
         '# Optional, for secrets such as API keys.',
         f'EnvironmentFile=-%E/swarm_consensus/{unit.name}.env',
+        '# Without lingering, logind deletes the shared memory of DDS when the user logs out.',
+        f'ExecStartPre={linger}',
         # The colon turns off the expansion of `$`.
         f'ExecStart={" ".join(map(_quoted, [f":{program}", *arguments]))}',
         f'SyslogIdentifier={unit.name}',
@@ -132,6 +139,25 @@ def unit_text(unit: ServiceUnit) -> str:
         f'WantedBy={"multi-user" if system else "default"}.target',
     ]
     return '\n'.join(lines) + '\n'
+
+
+def installed_units(swarm: str, robot: str) -> dict[Path, str]:
+    """Return the text of the readable system units that run a robot, with their drop-ins."""
+    found = {}
+    for path in sorted(SYSTEM_FOLDER.glob('swarm-*.service')):
+        files = [path, *sorted(Path(f'{path}.d').glob('*.conf'))]
+        text = '\n'.join(x.read_text('utf-8', 'replace') for x in files if os.access(x, os.R_OK))
+        named = re.search(f'^Description=Swarm {re.escape(swarm)}: (.*)', text, re.MULTILINE)
+        if named and (named[1] == 'all robots' or robot in named[1].split(', ')):
+            found[path] = text
+    return found
+
+
+def variables_of(text: str) -> dict[str, str]:
+    """Return the variables of a unit that locate the storage."""
+    lines = re.findall('^Environment=("?(?:XDG_STATE_)?HOME=.*)', text, re.MULTILINE)
+    words = [word.replace('%%', '%') for line in lines for word in shlex.split(line)]
+    return {name: given for name, _, given in (word.partition('=') for word in words)}
 
 
 def _quoted(text: str) -> str:

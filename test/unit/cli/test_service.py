@@ -55,7 +55,7 @@ def test_systemd_reads_odd_paths_as_they_are(name, tmp_path, monkeypatch) -> Non
     assert f'RequiresMountsFor: {folder}/state ' in read
     assert f'Environment: CYCLONEDDS_URI={name}\n<b/>\n' in read
     # The dump quotes for a shell, where shlex keeps the backslash before a dollar sign.
-    words = shlex.split(re.findall('Command Line: (.*)', read)[0].replace('\\$', '$'))
+    words = shlex.split(re.findall('Command Line: (.*)', read)[-1].replace('\\$', '$'))
     assert (words[0], words[4]) == (str(python), str(folder / 'swarm.yaml'))
 
 
@@ -112,3 +112,11 @@ def test_the_environment_has_the_workspace_and_no_secret(tmp_path: Path) -> None
     workspace = {'AMENT_PREFIX_PATH': f'{tmp_path}/install:/opt/ros/jazzy'}
     assert service_environment(shell, same_user=False) == workspace
     assert service_environment(shell, same_user=True) == workspace | {'XDG_STATE_HOME': '/state'}
+
+
+@needs_systemd
+def test_the_unit_keeps_the_shared_memory_after_a_logout() -> None:
+    assert main([*INSTALL, '--run-as', 'nobody', '--output', '.']) == 0
+    unit = Path('swarm-team.service').absolute()
+    assert '\nExecStartPre=-+loginctl ' in unit.read_text()
+    assert 'loginctl enable-linger nobody\n' in verify(unit, level='debug')
