@@ -20,6 +20,17 @@ def silence_hint(swarm: Swarm | None = None) -> str:
 
     :param swarm: the swarm.yaml that the verb was given; None if it uses the environment.
     """
+    from swarm_consensus.core.processes.host_names import HostNames
+    from swarm_consensus.core.processes.named_peers import static_peers
+
+    names = HostNames(static_peers() if swarm is None else swarm.network.static_peers)
+    names.wait()
+    if unresolved := names.unresolved():
+        return f'the name of {", ".join(unresolved)} has not resolved; {_settings_hint(swarm)}'
+    return _settings_hint(swarm)
+
+
+def _settings_hint(swarm: Swarm | None) -> str:
     if swarm is not None:
         # Imported late, so that `swarm --help` does not wait for it.
         from swarm_consensus.core.link.search import described, described_reach

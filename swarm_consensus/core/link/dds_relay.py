@@ -44,6 +44,7 @@ from swarm_consensus.core.ros.host_addresses import (
     loopback_too,
     reaches_out,
 )
+from swarm_consensus.core.ros.machine_id import distinguish_host
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 # Interval at which a listener looks for new topics.
@@ -82,6 +83,7 @@ def _join(settings: LinkSettings, context: Context) -> DdsTopics:
         robots = max(len(settings.robots), 1)
         network = _dds_network(settings.network)
         os.environ |= tool_environment(network, Path(folder), hears_itself=False, robots=robots)
+        distinguish_host()
         with loopback_too(), resolved_peers():
             context.init(args=[], initialize_logging=False)
             topics = DdsTopics(context, settings)

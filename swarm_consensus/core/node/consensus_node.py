@@ -39,6 +39,8 @@ from swarm_consensus.core.node.simulation_link import SimulationLink
 from swarm_consensus.core.node.status_topics import StatusTopics
 from swarm_consensus.core.node.subject_services import SubjectServices
 from swarm_consensus.core.node.topic_taps import TopicTaps
+from swarm_consensus.core.processes.host_names import HostNames
+from swarm_consensus.core.processes.named_peers import static_peers
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import SUCCESS, ManagedNode, Polled, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
@@ -51,6 +53,7 @@ from swarm_consensus.core.settings.consensus_parameters import (
     CONSENSUS_PARAMETERS,
     named_parameters,
 )
+from swarm_consensus.core.settings.network_parameters import network_from
 from swarm_consensus.core.storage.errors import (
     StorageDamaged,
     StorageError,
@@ -105,6 +108,8 @@ class ConsensusNode(ManagedNode):
         self._disk_writes = DiskWrites()
         self._frames: FrameLink | None = None
         self._search: LinkSearch | None = None
+        self._peer_names = HostNames(())
+        self._others: frozenset[str] = frozenset()
         self._parts: list[NodePart] = []
         self._channel: LocalChannel | None = None
         # Cache of the part that handles each type of runtime output.
@@ -164,6 +169,8 @@ class ConsensusNode(ManagedNode):
 
     def _open_link(self, config: RuntimeConfig, reaches: Callable[[str], bool] | None) -> FrameLink:
         values = self._settings.values
+        self._peer_names = HostNames(network_from(values).static_peers or static_peers())
+        self._others = frozenset(config.robots) - {config.robot}
         if values['network.link'] != 'shared':
             from swarm_consensus.core.link.port import link_settings, open_link
             from swarm_consensus.core.link.search import LinkSearch
@@ -189,6 +196,9 @@ class ConsensusNode(ManagedNode):
     def _link_problems(self, heard: Sequence[str]) -> tuple[str, ...]:
         assert self._frames is not None
         problems = self._frames.problems()
+        # A name may be that of a laptop, whose absence is no problem.
+        if self._others.difference(heard):
+            problems += self._peer_names.problems()
         return problems if self._search is None else problems + self._search.problems(heard)
 
     # -- entities, muted while a robot of another swarm uses the same names ------------------------

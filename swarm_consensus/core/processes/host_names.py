@@ -76,6 +76,11 @@ class HostNames:
             self._refresh()
             self._changed.wait_for(lambda: not self._pending, timeout_s)
 
+    def unresolved(self) -> tuple[str, ...]:
+        """Return the names that have had no address so far."""
+        with self._changed:
+            return tuple(name for name in self.names if name not in self._addresses)
+
     def problems(self) -> tuple[str, ...]:
         """Return a message that lists the names whose latest lookup failed, if there are any."""
         with self._changed:

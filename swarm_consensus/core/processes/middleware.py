@@ -33,6 +33,9 @@ _ASK_THIS_HOST = (
     f'          <locator><udpv4><address>{_LOOPBACK}</address></udpv4></locator>\n'
     '        </initialPeersList>\n'
 )
+# Follows a named interface, so that the nodes of a robot reach each other before that is up.
+# The XML comment marks the profile for `names_interface`.
+_AND_LOOPBACK = f'<!-- and loopback --><address>{_LOOPBACK}</address>'
 # By default, Fast DDS allocates up to 100 samples for each endpoint in advance, and a send buffer
 # for each thread: 6 MB in consensus_node. These settings allocate on demand, with the same limits.
 _HISTORIES = ''.join(
@@ -150,10 +153,20 @@ def _is_confined(network: NetworkSettings) -> bool:
 
 def asks_this_host_alone() -> bool:
     """Return whether this process uses our profile that emulates the LOCALHOST range."""
+    return any(_ASK_THIS_HOST.encode() in profile for profile in _profiles_in_use())
+
+
+def names_interface() -> bool:
+    """Return whether this process uses Fast DDS with our profile for `network.interface`."""
+    uses_fastdds = 'fastrtps' in in_use(NetworkSettings())
+    return uses_fastdds and any(_AND_LOOPBACK.encode() in each for each in _profiles_in_use())
+
+
+def _profiles_in_use() -> list[bytes]:
     named = (os.environ.get(name, '') for name in FASTDDS_PROFILES)
     # Fast DDS itself reports an unreadable profile.
     readable = (Path(path) for path in named if os.path.isfile(path) and os.access(path, os.R_OK))
-    return any(_ASK_THIS_HOST.encode() in path.read_bytes() for path in readable)
+    return [path.read_bytes() for path in readable]
 
 
 def environment(network: NetworkSettings, robots: int = 0) -> dict[str, str]:
@@ -303,13 +316,16 @@ def _cyclone(network: NetworkSettings, robots: int) -> dict[str, str]:
     # Cyclone uses the later of two values, so the user's settings take precedence.
     buffer = f'<Internal><SocketSendBufferSize max="{SEND_BUFFER_BYTES} B"/></Internal>'
     general = ''
+    and_loopback = bool(network.interface) and not _is_loopback(network.interface)
     if network.interface:
         key = 'address' if _is_address(network.interface) else 'name'
-        interface = f'<NetworkInterface {key}="{_escape(network.interface)}"/>'
-        if network.graph_interface:
+        # A robot must also start before its Wi-Fi is up.
+        optional = ' presence_required="false"' if and_loopback else ''
+        interface = f'<NetworkInterface {key}="{_escape(network.interface)}"{optional}/>'
+        if and_loopback:
             interface += cyclone.LOOPBACK_INTERFACE
         general = f'<General><Interfaces>{interface}</Interfaces></General>'
-    discovery = cyclone.lasting_peers() + (cyclone.LOOPBACK_PEER if network.graph_interface else '')
+    discovery = cyclone.lasting_peers() + (cyclone.LOOPBACK_PEER if and_loopback else '')
     if robots:
         discovery += f'<SPDPInterval>{_announcement_s(network, robots)} s</SPDPInterval>'
     if discovery:
@@ -327,6 +343,10 @@ def _escape(text: str) -> str:
     from html import escape
 
     return escape(text)
+
+
+def _is_loopback(interface: str) -> bool:
+    return interface in ('lo', _LOOPBACK)
 
 
 def _is_address(interface: str) -> bool:
@@ -400,6 +420,8 @@ def _transports(network: NetworkSettings) -> tuple[str, str]:
         allowed = f'<{key}>{_escape(interface)}</{key}>'
         if network.graph_interface:
             allowed += f'<address>{_LOOPBACK}</address>'
+        elif not _is_loopback(interface):
+            allowed += _AND_LOOPBACK
         details = f'      <interfaceWhiteList>{allowed}</interfaceWhiteList>\n'
     if interface != _LOOPBACK and network.transport != _LOCALHOST_UDP:
         # A robot must not block in `sendmsg`, even if the kernel grants a smaller buffer.

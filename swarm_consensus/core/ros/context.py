@@ -12,6 +12,7 @@ from rclpy.signals import SignalHandlerOptions
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.named_peers import resolved_peers
 from swarm_consensus.core.processes.ros_home import NoLogFolderError, use_home
+from swarm_consensus.core.ros.machine_id import distinguish_host
 from swarm_consensus.core.ros.parking import parking_events_executor, parking_single_executor
 from swarm_consensus.core.settings.version import KILTED_RCLPY, rclpy_major
 
@@ -31,6 +32,7 @@ def init_ros(**options: Any) -> None:
     """
     middleware.use_profile()
     use_home()
+    distinguish_host()
     try:
         with resolved_peers(options.get('domain_id')):
             rclpy.init(**options)

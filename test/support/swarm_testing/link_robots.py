@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 import json
 import os
@@ -22,12 +22,19 @@ _SO_RCVBUFFORCE = 33
 
 
 def start_robot(
-    processes: ProcessGroup, hosts: Hosts, host: int, folder: Path, robots: int, **network: Any
+    processes: ProcessGroup,
+    hosts: Hosts,
+    host: int,
+    folder: Path,
+    robots: int,
+    prefix: Sequence[str] = (),
+    **network: Any,
 ) -> Process:
     """
     Start the consensus_node of robot_<host + 1> on a host.
 
     :param folder: directory for the files of all robots.
+    :param prefix: words before the command.
     :param network: keys of the section `network`, besides `discovery: subnet`.
     """
     content = {
@@ -40,7 +47,8 @@ def start_robot(
     swarm = parse_swarm(json.dumps(content), folder / 'swarm.yaml')
     (command,) = node_commands(compose(swarm, f'robot_{host + 1}'), folder)
     with hosts.entered(host):
-        return processes.start(command.arguments, command.robot, os.environ | command.environment)
+        words = [*prefix, *command.arguments]
+        return processes.start(words, command.robot, os.environ | command.environment)
 
 
 @contextmanager

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 import re
 import time
 
@@ -19,7 +19,10 @@ PEERS_PROBED_MAX = 2
 
 
 def connection_problems(
-    settings: LinkSettings, addresses: Mapping[str, str], is_own: Callable[[zenoh.ZenohId], bool]
+    settings: LinkSettings,
+    addresses: Mapping[str, str],
+    named: Sequence[str],
+    is_own: Callable[[zenoh.ZenohId], bool],
 ) -> Iterator[str]:
     """Yield why a member has no connection to its routers, or to peers that it can see or names."""
     network = settings.network
@@ -36,7 +39,7 @@ def connection_problems(
             yield f'Zenoh cannot look for peers: {config.cause_of(error)}'
             return
         kind = 'peer'
-        endpoints = (seen or config.static_endpoints(network, addresses))[:PEERS_PROBED_MAX]
+        endpoints = (seen or config.static_endpoints(network, addresses, named))[:PEERS_PROBED_MAX]
     for endpoint in endpoints:
         if kind == 'peer' and config.uses_tls(endpoint) != bool(network.certificates):
             user = 'this member' if network.certificates else 'that peer'

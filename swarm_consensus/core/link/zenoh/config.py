@@ -8,7 +8,7 @@ docs/zenoh.md compares this with TCP and plain UDP.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 import json
 import re
 from typing import Any
@@ -26,6 +26,7 @@ from swarm_consensus.core.link.zenoh.addresses import (
 )
 from swarm_consensus.core.link.zenoh.certificates import certificate_files
 from swarm_consensus.core.processes.domains import link_domain
+from swarm_consensus.core.processes.host_names import is_host_name
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 # Values by their path in Zenoh's configuration.
@@ -75,9 +76,13 @@ def scouting_options(network: NetworkSettings, addresses: Mapping[str, str]) -> 
 
 
 def peer_options(
-    settings: LinkSettings, addresses: Mapping[str, str], *, fixed_port: bool
+    settings: LinkSettings, addresses: Mapping[str, str], named: Sequence[str], *, fixed_port: bool
 ) -> Options:
-    """Return the options of a session that connects to each other member."""
+    """
+    Return the options of a session that connects to each other member.
+
+    :param named: the addresses of the names in `static_peers`.
+    """
     network = settings.network
     host = '0.0.0.0'
     if network.interface:
@@ -88,7 +93,7 @@ def peer_options(
     return {
         'mode': 'peer',
         'listen/endpoints': [_peer_endpoint(network, host, port)],
-        'connect/endpoints': static_endpoints(network, addresses),
+        'connect/endpoints': static_endpoints(network, addresses, named),
         'connect/retry': {'period_init_ms': 500, 'period_max_ms': 2000},
         **scouting_options(network, addresses),
         # Peers introduce the members that they know; only one side of each pair then connects.
@@ -99,10 +104,14 @@ def peer_options(
     }
 
 
-def static_endpoints(network: NetworkSettings, addresses: Mapping[str, str]) -> list[str]:
+def static_endpoints(
+    network: NetworkSettings, addresses: Mapping[str, str], named: Sequence[str]
+) -> list[str]:
     """Return the endpoints of `static_peers`, except that of this host."""
     port = LISTENING_PORT + link_domain(network)
-    hosts = (host for host in network.static_peers if host not in addresses.values())
+    # Zenoh would use only the first address of a name, often the IPv6 one, where no member listens.
+    peers = dict.fromkeys((*(x for x in network.static_peers if not is_host_name(x)), *named))
+    hosts = (host for host in peers if host not in addresses.values())
     return [_peer_endpoint(network, host, port) for host in hosts]
 
 
@@ -179,7 +188,7 @@ def check_config(settings: LinkSettings) -> None:
     try:
         for router in router_endpoints(network):
             session_config(settings, client_options(router))
-        session_config(settings, peer_options(settings, {}, fixed_port=True))
+        session_config(settings, peer_options(settings, {}, (), fixed_port=True))
     except zenoh.ZError as error:
         raise ValueError(f'network.{source or "static_peers"}: {cause_of(error)}') from None
 

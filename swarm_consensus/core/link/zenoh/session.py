@@ -8,7 +8,7 @@ thread looks for the cause while there is no connection, so that this delays no 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 import threading
 
@@ -18,6 +18,7 @@ from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.link.zenoh import config
 from swarm_consensus.core.link.zenoh.addresses import router_endpoints
 from swarm_consensus.core.link.zenoh.causes import connection_problems
+from swarm_consensus.core.processes.host_names import HostNames
 from swarm_consensus.core.ros.host_addresses import interface_addresses
 
 CHECK_PERIOD_S = 0.5
@@ -25,6 +26,9 @@ CHECK_PERIOD_S = 0.5
 UNANSWERED_MAX = 4
 # A session without any connection is replaced after this many periods.
 UNCONNECTED_MAX = 10
+# Periods for which a peer with a new address may stay unconnected; usually it connects by itself.
+# Each robot waits longer than the one before it, so that they replace their sessions in turn.
+NEW_PEER_PERIODS, NEW_PEER_PERIODS_EACH = 10, 6
 # Periods between two searches for the cause of a missing connection.
 DIAGNOSIS_PERIODS = 4
 # Closing a TCP connection that is cut off takes 10 s, and a node has less time to end.
@@ -42,6 +46,7 @@ class SessionKeeper:
     def __init__(self, settings: LinkSettings, opened: Callable[[zenoh.Session], None]) -> None:
         self._settings = settings
         self._opened = opened
+        self._names = HostNames(settings.network.static_peers)
         # Hold the lock while using `session`. It is never held for long.
         self.lock = threading.Lock()
         self.session: zenoh.Session | None = None
@@ -79,18 +84,18 @@ class SessionKeeper:
             raise
 
     def _keep_open(self) -> None:
+        self._names.wait()
+        routers = self._settings.network.routers
         while not self._closing.is_set():
-            addresses = self._addresses()
-            session = (
-                self._open_client() if self._settings.network.routers else self._open(addresses)
-            )
+            addresses, named = self._addresses(), self._names.addresses()
+            session = self._open_client() if routers else self._open(addresses, named)
             if session is None:
                 self._closing.wait(CHECK_PERIOD_S)
                 continue
             try:
                 self._opened(session)
                 self.session = session
-                self._watch(session, addresses)
+                self._watch(session, addresses, named)
             finally:
                 with self.lock:
                     self.session = None
@@ -107,14 +112,14 @@ class SessionKeeper:
         found = interface_addresses().items()
         return dict(each for each in found if network.interface in ('', *each))
 
-    def _open(self, addresses: Mapping[str, str]) -> zenoh.Session | None:
+    def _open(self, addresses: Mapping[str, str], named: Sequence[str]) -> zenoh.Session | None:
         """Return a new session of a peer, or None after setting the problem."""
         settings = self._settings
         # Only one member on a host can have the fixed port; stations leave it to the robot.
         # The previous session holds it for a moment after it was closed.
         tries = PORT_TRIES if self._had_fixed_port else int(settings.role == 'robot')
         for left in reversed(range(tries + 1)):
-            options = config.peer_options(settings, addresses, fixed_port=bool(left))
+            options = config.peer_options(settings, addresses, named, fixed_port=bool(left))
             try:
                 session = zenoh.open(config.session_config(settings, options))
             except zenoh.ZError as error:
@@ -142,12 +147,17 @@ class SessionKeeper:
                 return session
         return None
 
-    def _watch(self, session: zenoh.Session, addresses: Mapping[str, str]) -> None:
+    def _watch(
+        self, session: zenoh.Session, addresses: Mapping[str, str], named: Sequence[str]
+    ) -> None:
         """Wait until the session must be closed."""
         unconnected_max = 1 if self._settings.network.routers else UNCONNECTED_MAX
         # Restart a silent session only if it has received frames; peers may not have started yet.
         heard = False
-        unanswered = unconnected = 0
+        unanswered = unconnected = missed = 0
+        members = (*self._settings.robots, self._settings.name)
+        missed_max = NEW_PEER_PERIODS + NEW_PEER_PERIODS_EACH * members.index(self._settings.name)
+        known = {*named, *addresses.values()}
         while not self._closing.wait(CHECK_PERIOD_S):
             sent, received = self.has_sent, self.has_received
             self.has_sent = self.has_received = False
@@ -158,12 +168,18 @@ class SessionKeeper:
             gained = set(self._addresses().values()) - set(addresses.values())
             if gained or unanswered >= UNANSWERED_MAX or unconnected >= unconnected_max:
                 return
+            # The endpoints of an open session cannot be changed.
+            new = set(self._names.addresses()) - known
+            missed = missed + 1 if new and new - _linked_addresses(session) else 0
+            if missed >= missed_max:
+                return
 
     def _diagnose(self) -> None:
         while not self._closing.wait(DIAGNOSIS_PERIODS * CHECK_PERIOD_S):
             causes = []
             if not self._connected:
-                for cause in connection_problems(self._settings, self._addresses(), self._is_own):
+                own, named = self._addresses(), self._names.addresses()
+                for cause in connection_problems(self._settings, own, named, self._is_own):
                     if self._closing.is_set():
                         return
                     causes.append(cause)
@@ -172,6 +188,11 @@ class SessionKeeper:
     def _is_own(self, zid: zenoh.ZenohId) -> bool:
         with self.lock:
             return self.session is not None and str(self.session.zid()) == str(zid)
+
+
+def _linked_addresses(session: zenoh.Session) -> set[str]:
+    """Return the addresses of the hosts to which a session is connected."""
+    return {link.dst.partition('/')[2].partition(':')[0] for link in session.info.links()}
 
 
 def _close(session: zenoh.Session) -> None:

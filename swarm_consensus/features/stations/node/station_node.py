@@ -88,7 +88,9 @@ class StationNode(ManagedNode):
                 self._register(stack, swarm, name)
             link = _open_link(swarm, name)
             stack.callback(link.destroy)
-            report = self._report = StationReport(self, swarm.name, name, link.problems)
+            report = self._report = StationReport(
+                self, swarm.name, name, link.problems, swarm.network.static_peers
+            )
             stack.callback(report.destroy)
             driver = Driver(
                 lambda: _runtime(swarm, name, keys, link),

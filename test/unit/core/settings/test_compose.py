@@ -319,11 +319,12 @@ def test_interface_reaches_both_middlewares(
     fake_rclpy(monkeypatch, '9.1.2')
     spec = compose(read(SMALL + f'network: {{discovery: subnet, interface: {interface}}}\n'))[0]
     uri = ElementTree.fromstring(spec.environment['CYCLONEDDS_URI'])
-    (entry,) = uri.findall('Domain/General/Interfaces/NetworkInterface')
-    assert entry.attrib == {key: interface}
+    entry, loopback = uri.findall('Domain/General/Interfaces/NetworkInterface')
+    assert entry.attrib == {key: interface, 'presence_required': 'false'}
+    assert loopback.attrib['address'] == '127.0.0.1'
     profile = ElementTree.fromstring(spec.files['FASTDDS_DEFAULT_PROFILES_FILE'].encode())
     allowed = [node for node in profile.iter() if node.tag.endswith('interfaceWhiteList')]
-    assert [child.text for node in allowed for child in node] == [interface]
+    assert [child.text for node in allowed for child in node] == [interface, '127.0.0.1']
 
 
 def test_udp_on_this_machine_is_kept_on_loopback_by_a_profile(
