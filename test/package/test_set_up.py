@@ -108,9 +108,9 @@ def test_a_changed_launch_file_is_copied_and_nothing_is_compiled(
 
 
 def test_an_unknown_distribution_is_refused_with_the_ones_there_are() -> None:
-    result = run(sys.executable, SUPPORT / 'requirements.py', 'build', SWARM_CONSENSUS_ROS='foxy')
+    result = run(sys.executable, SUPPORT / 'requirements.py', 'build', SWARM_CONSENSUS_ROS='noetic')
     assert result.returncode == 1
-    assert "'foxy'" in result.stderr and 'kilted, jazzy' in result.stderr
+    assert "'noetic'" in result.stderr and 'kilted, jazzy' in result.stderr
 
 
 def test_pip_under_a_sourced_ros_says_colcon() -> None:

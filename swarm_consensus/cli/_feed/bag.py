@@ -28,7 +28,7 @@ Topic = tuple[str, str]
 Record = tuple[Topic, int, bytes]
 
 
-class Bag:
+class BagReader:
     """
     The storage files of a recording, in order.
 
@@ -56,7 +56,7 @@ class Bag:
 
 
 @contextmanager
-def open_bag(path: Path) -> Iterator[Bag]:
+def open_bag(path: Path) -> Iterator[BagReader]:
     """Open a recording; a damaged one raises the errors of SQLite, mcap, YAML or zstandard."""
     with ExitStack() as stack:
         files: list[_Mcap | _Sqlite] = []
@@ -68,7 +68,7 @@ def open_bag(path: Path) -> Iterator[Bag]:
                     zstandard.ZstdDecompressor().copy_stream(source, target)
                 file = unpacked
             files.append(_Mcap(file) if _begins_with(file, MCAP_MAGIC) else _Sqlite(file))
-        yield Bag(files)
+        yield BagReader(files)
 
 
 def _storage_files(path: Path) -> list[Path]:

@@ -9,7 +9,7 @@ from typing import Any
 
 from rclpy.serialization import deserialize_message
 
-from swarm_consensus.cli._feed.bag import Bag, Topic, open_bag
+from swarm_consensus.cli._feed.bag import BagReader, Topic, open_bag
 from swarm_consensus.cli._feed.messages import headers, message_class
 from swarm_consensus.cli._feed.source import (
     COMPRESSED_IMAGE,
@@ -81,7 +81,7 @@ class Recording:
                 yield SourceMessage(topic, logged_ns + skew_ns - origin_ns, message, origin_ns)
 
     @contextmanager
-    def _opened(self) -> Iterator[Bag]:
+    def _opened(self) -> Iterator[BagReader]:
         try:
             with open_bag(self._path) as bag:
                 yield bag
@@ -91,7 +91,7 @@ class Recording:
             raise FeedError(f'{self._path} is damaged or no ROS 2 recording: {reason}') from error
 
 
-def _messages(bag: Bag, topics: Sequence[Topic]) -> Iterator[tuple[str, int, Any]]:
+def _messages(bag: BagReader, topics: Sequence[Topic]) -> Iterator[tuple[str, int, Any]]:
     """Yield the topic, the recorder's time and the message."""
     for (name, kind), logged_ns, data in bag.records(topics):
         try:
@@ -108,7 +108,7 @@ def _skew_ns(logged_ns: int, message: Any) -> int | None:
     return stamp_ns - logged_ns if stamp_ns > 0 else None
 
 
-def _role(bag: Bag, name: str, kind: str) -> SensorRole:
+def _role(bag: BagReader, name: str, kind: str) -> SensorRole:
     role = ROLES[kind]
     if role is SensorRole.TF and name.endswith('tf_static'):
         return SensorRole.TF_STATIC

@@ -204,6 +204,11 @@ def test_check_says_what_a_detector_is_and_sees(
         '    finds ball, cone',
         '    sees 0.90 cone, pixels 16, 16 to 48, 32',
     ]
+    exif = Image.Exif()
+    exif[0x0112] = 6  # Orientation: rotated by 90 degrees.
+    Image.new('RGB', (32, 64)).save(picture, exif=exif)
+    assert main(['check', str(good), '--picture', str(picture)]) == 0
+    assert 'pixels 16, 16 to 48, 32' in capsys.readouterr().out
     picture.write_text('no picture')
     assert main(['check', str(good), '--picture', str(picture)]) == 0
     assert 'sees nothing: no JPEG, PNG' in capsys.readouterr().out
