@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
+import os
 from pathlib import Path
 from typing import cast
 from xml.etree.ElementTree import Element, SubElement
@@ -18,7 +19,14 @@ from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_paths import package_share
 from swarm_consensus.simulation.embedded.arena import Arena
-from swarm_consensus.simulation.gazebo import arena_sdf, bridge_config, floor_plan, robot_model, sdf
+from swarm_consensus.simulation.gazebo import (
+    arena_sdf,
+    bridge_config,
+    floor_plan,
+    fuel,
+    robot_model,
+    sdf,
+)
 from swarm_consensus.simulation.gazebo.bodies import AGE_MAX_S
 from swarm_consensus.simulation.gazebo.installation import Gazebo, has_display, network_environment
 from swarm_consensus.simulation.manifest import GAZEBO_BRIDGE, GAZEBO_NODE
@@ -37,7 +45,8 @@ class GazeboOptions:
     """
     Options of a Gazebo run.
 
-    :param world: the user's SDF world; if empty, the arena from the `simulation` section.
+    :param world: the user's SDF world, as a file or Fuel URL; if empty, the arena from the
+        `simulation` section.
     :param model: the user's SDF robot; if empty, the arena's robot, or models/swarm_robot in a
         custom world.
     :param bridge: the user's bridge configuration; if empty, launch/gazebo_bridge.yaml.
@@ -74,6 +83,10 @@ def prepare(swarm: Swarm, gazebo: Gazebo, options: GazeboOptions, directory: Pat
 
     :raises ValueError: a file or setting is invalid, or Gazebo cannot render here.
     """
+    world_name, model_name, bridge_name = map(
+        os.path.expanduser, (options.world, options.model, options.bridge)
+    )
+    options = replace(options, world=world_name, model=model_name, bridge=bridge_name)
     # The radio's defaults suit the arena; in a world of unknown size they would split the swarm.
     open_radio = options.world and not _OPEN_RADIO.keys() & swarm.simulation.keys()
     node, *robots = simulated(swarm, _OPEN_RADIO if open_radio else {}, twist=not options.bridge)
@@ -119,7 +132,10 @@ def _world(
     if not options.world:
         arena = settings.arena_from(values)
         return arena_sdf.world(arena, cast(float, values['clock_rate'])), arena
-    root = sdf.read(gazebo.find_world(options.world))
+    if fuel.is_url(options.world):
+        root = sdf.read(fuel.world_file(options.world, gazebo))
+    else:
+        root = sdf.read(gazebo.find_world(options.world))
     robots = cast('list[str]', values['robots'])
     return root, floor_plan.arena_of(sdf.only(root, 'world'), robots, settings.starts_from(values))
 
