@@ -57,7 +57,7 @@ def _state_base() -> Path:
     state = os.environ.get('XDG_STATE_HOME', '')
     if not os.path.isabs(state):
         state = os.path.expanduser('~/.local/state')
-    base = Path(state, 'swarm_consensus.run')
+    base = Path(state, 'swarm_consensus_run')
     if not base.is_absolute() or other_owner(base) is not None:
         raise PermissionError('this account has no state directory of its own')
     base.mkdir(mode=0o700, parents=True, exist_ok=True)
