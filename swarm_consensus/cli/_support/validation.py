@@ -14,6 +14,7 @@ from swarm_consensus.core.graph.topic_names import resolve_topic
 from swarm_consensus.core.manifest import executables
 from swarm_consensus.core.node.consensus_validation import enabled_parts, validate_consensus
 from swarm_consensus.core.processes.node_spec import NodeSpec
+from swarm_consensus.core.settings.compose import PACKAGE
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.draft import Settings, SwarmDraft, text
 from swarm_consensus.core.settings.problems import MachineError, Problem, SwarmFileError
@@ -82,6 +83,9 @@ def named_nodes(labels: Sequence[str]) -> str:
 
 def _problems(spec: NodeSpec) -> Iterator[tuple[bool, str]]:
     """Yield (whether it depends on this machine, message) for each problem of a node."""
+    if spec.package != PACKAGE:
+        # Such as ros_gz_bridge, which has no manifest.
+        return
     given = dict(spec.parameters)
     if spec.executable == CONSENSUS_NODE:
         values = with_defaults(given)

@@ -9,6 +9,7 @@ import zipfile
 import pytest
 from swarm_testing import gazebo
 
+from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.simulation.gazebo import fuel, sdf
 from swarm_consensus.simulation.gazebo.installation import Gazebo
@@ -31,7 +32,8 @@ def planned_world(tmp_path, monkeypatch):
 
     def plan(**options):
         swarm = parse_swarm('swarm: s\nrobots: [a]\n', 'swarm.yaml')
-        prepare(swarm, Gazebo(tmp_path, 9), GazeboOptions(**options), tmp_path)
+        planned = prepare(swarm, Gazebo(tmp_path, 9), GazeboOptions(**options), tmp_path)
+        require_valid(swarm, planned.nodes)
         return sdf.read(tmp_path / WORLD_FILE)[0].get('name')
 
     return plan
@@ -48,6 +50,10 @@ def test_cached_world_needs_no_download(planned_world, tmp_path, suffix, name):
         (directory / 'hall.sdf').write_text(WORLD.format(f'v{version}'))
         (directory / 'night.sdf').write_text(WORLD.format('night'))
     assert planned_world(world=URL + suffix) == name
+
+
+def test_bridge_of_ros_gz_passes_validation(planned_world):
+    assert planned_world(ros_gz=True)
 
 
 def test_url_of_a_model_is_refused(planned_world):
