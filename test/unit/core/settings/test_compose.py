@@ -668,7 +668,9 @@ def test_a_machine_with_too_little_room_for_what_it_sends_is_noticed(
 def test_a_shell_whose_requests_robots_do_not_take_is_noticed(
     network: str, shell: dict[str, str], wanted: str
 ) -> None:
-    said = ''.join(map(str, check_findings(read(SMALL + f'network: {network}\n'), (), shell)))
+    findings = check_findings(read(SMALL + f'network: {network}\n'), (), shell)
+    # Cyclone DDS also gets the finding on loopback, which has its own tests.
+    said = ''.join(str(each) for each in findings if 'CYCLONEDDS_URI' not in str(each))
     assert said.rpartition('export RMW_IMPLEMENTATION=')[2] == (f'{wanted}`' if wanted else '')
 
 
