@@ -19,8 +19,8 @@ from bench.load import KEYS, VALUE, Load, serve
 from swarm_consensus.core.node.consensus_node import ConsensusNode
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.ros.executor import run
-from swarm_consensus.core.runtime.config import SECOND
-from swarm_consensus.core.runtime.events import Output, RobotStatus, StatusReport
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import Output, RobotStatus, StatusReport
 from swarm_consensus.core.storage.memory import MemoryDisk
 from swarm_consensus.core.storage.recovery import StorageLocation
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse

@@ -7,11 +7,11 @@ import json
 from typing import Any
 
 from bench.load import VALUE
-from swarm_consensus.core.decisions.messages import DecisionMade
 from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.runtime.config import SECOND
-from swarm_consensus.core.runtime.events import Output, StatusReport
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import Output, StatusReport
 from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.simulation.robot_settings import settings_of

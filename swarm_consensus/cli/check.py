@@ -9,10 +9,10 @@ import sys
 
 from swarm_consensus.cli._support.models import try_models
 from swarm_consensus.cli._support.validation import validate_nodes
+from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.cli.input import PICTURE_FILE, read_file
 from swarm_consensus.core.processes.domains import domain_for, link_domain
-from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.processes.parameter_file import parameter_yaml
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.problems import Problem, SwarmFileError

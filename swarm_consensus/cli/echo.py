@@ -17,8 +17,8 @@ from swarm_consensus.core.decisions.types import Command
 from swarm_consensus.core.raft.changes import decode_membership
 from swarm_consensus.core.raft.entry import Entry, EntryKind
 from swarm_consensus.core.raft.messages import AppendEntries
-from swarm_consensus.core.runtime.events import FrameArrived
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.state.commands import COMMANDS, TimeCommand
 from swarm_consensus.core.state.replicated_type import OperationCommand
 from swarm_consensus.core.transport.codec import Buffer, Codec

@@ -18,7 +18,7 @@ from swarm_consensus.views.text import plain, sight
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient
-    from swarm_consensus.core.runtime.events import Peer, RobotStatus
+    from swarm_consensus.core.runtime_types.events import Peer, RobotStatus
     from swarm_consensus.views.live.listener import Listener
     from swarm_consensus.views.values import RobotRow
 

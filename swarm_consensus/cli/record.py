@@ -15,7 +15,7 @@ from swarm_consensus.cli.asking import add_file_arguments
 from swarm_consensus.core.cli.arguments import seconds
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.runtime.events import FrameArrived
+    from swarm_consensus.core.runtime_types.events import FrameArrived
 
 GROUP = 'watch'
 

@@ -23,7 +23,7 @@ from swarm_consensus.core.processes.in_child import in_child
 from swarm_consensus.core.processes.run_directory import run_directory
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.processes.node_spec import NodeSpec
+    from swarm_consensus.core.base.node_spec import NodeSpec
     from swarm_consensus.core.settings.swarm import Swarm
 
 GROUP = 'set up'

@@ -29,7 +29,7 @@ from swarm_consensus.core.client.values import Decision, Leadership, Members, Pr
 from swarm_consensus.core.decisions.types import ANY_REVISION, Level, Status
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.ros.participant import destroy_last_node
-from swarm_consensus.core.runtime.events import RobotStatus
+from swarm_consensus.core.runtime_types.events import RobotStatus
 from swarm_consensus.features.event_log.client.values import (
     AppendedRecords,
     LogPage,

@@ -79,7 +79,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser(description='adapt a model together with the other robots')
     parser.add_argument('robot', help='name of the robot that this one is')
     parser.add_argument('model', help='name of the model in the exchange')
-    parser.add_argument('data', type=os.path.expanduser, help='.npz of inputs and labels')
+    parser.add_argument('data', help='.npz of inputs and labels')
     parser.add_argument('--rounds', type=int, default=20, help='versions to take part in')
     parser.add_argument('--steps', type=int, default=5, help='of training in each round')
     parser.add_argument('--rate', type=float, default=0.5, help='of learning')
@@ -90,7 +90,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
             adapt(
                 given.robot,
                 given.model,
-                given.data,
+                os.path.expanduser(given.data),
                 rounds=given.rounds,
                 steps=given.steps,
                 rate=given.rate,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from swarm_consensus.core.settings.parameter import Value
+from swarm_consensus.core.base.parameter import Value
 
 # Default image topic for each `input` of inference_node.
 PICTURES = {'image': 'image', 'compressed_image': 'image/compressed'}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
-from swarm_consensus.core.settings.parameter import Option, SettingsGroup
+from swarm_consensus.core.base.parameter import Option, SettingsGroup
 
 
 class InferenceSettings(SettingsGroup):

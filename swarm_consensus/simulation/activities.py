@@ -10,8 +10,8 @@ from __future__ import annotations
 
 import threading
 
-from swarm_consensus.core.runtime.config import SECOND
-from swarm_consensus.core.runtime.events import Input
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.missions.messages import (
     ActivityEnded,

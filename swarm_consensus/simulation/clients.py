@@ -15,15 +15,15 @@ from random import Random
 
 from swarm_consensus.core.base.reasons import EXPIRED, OTHER_REVISION
 from swarm_consensus.core.client.attempts import Resend
-from swarm_consensus.core.decisions.messages import (
+from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level, Status, no_answer
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.subjects.messages import (
     DecisionReadRequest,
     DecisionReadResponse,
     ProposeRequest,
     ProposeResponse,
 )
-from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level, Status, no_answer
-from swarm_consensus.core.runtime.config import SECOND
-from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
     KeyValueResponse,

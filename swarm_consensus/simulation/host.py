@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Protocol
 
+from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.runtime.config import RuntimeConfig
-from swarm_consensus.core.runtime.events import Input
-from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.core.storage.memory import DurabilityPoint, MemoryDisk, SimulatedCrash
 from swarm_consensus.core.transport.frame import Frame
 from swarm_consensus.core.transport.keys import Keys

@@ -14,11 +14,11 @@ from functools import lru_cache
 from random import Random
 from typing import Any, Protocol
 
-from swarm_consensus.core.decisions.messages import DecisionMade
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.core.runtime.events import Input, Output, StatusReport
 from swarm_consensus.core.runtime.wire import MESSAGE_KINDS
+from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Input, Output, StatusReport
 from swarm_consensus.core.state.commands import COMMAND_TABLE, AnyCommand
+from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.core.transport.codec import BatchItem, Buffer, Codec
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.missions.engine.registry import Registry

@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterable
 from random import Random
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 
 # The MTU of Ethernet and Wi-Fi; `transport.budget.wire_bytes` assumes it too.
 MTU = 1_500

@@ -8,7 +8,7 @@ from random import Random
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.agreed.settings import AgreedSettings

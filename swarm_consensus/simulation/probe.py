@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
+from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.raft.errors import InvariantError
 from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.runtime.robot import RobotRuntime
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
 from swarm_consensus.features.agreed.runtime.feature import AgreedFeature

@@ -14,7 +14,7 @@ from typing import Any
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.node.consensus_settings import robot_from
-from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.swarm import Swarm

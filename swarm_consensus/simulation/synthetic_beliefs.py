@@ -13,9 +13,9 @@ from random import Random
 import time
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.messages import BeliefSeen
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.subjects.messages import BeliefSeen
 from swarm_consensus.simulation.in_process import Decisions, InProcessSwarm
 
 # Logit offset of the true label, and the noise on all logits: about as weak as the classifiers that

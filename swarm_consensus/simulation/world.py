@@ -15,10 +15,10 @@ import heapq
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.runtime.config import RuntimeConfig
-from swarm_consensus.core.runtime.events import BeginAgain, FrameArrived, Input, Output
-from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.events import BeginAgain, FrameArrived, Input, Output
 from swarm_consensus.core.state.commands import COMMANDS, AnyCommand
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.storage.memory import DiskCopy, MemoryDisk, SimulatedCrash

@@ -6,12 +6,12 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
-from swarm_consensus.core.decisions.belief_health import listed
 from swarm_consensus.core.health.finding import Finding, Severity, merged
 from swarm_consensus.core.health.nodes import failed_detector
-from swarm_consensus.core.health.robot import no_progress, robot_findings
 from swarm_consensus.core.health.symptoms import without_symptoms
-from swarm_consensus.core.runtime.events import RobotStatus
+from swarm_consensus.core.runtime_types.events import RobotStatus
+from swarm_consensus.core.runtime_types.robot_findings import no_progress, robot_findings
+from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.views.links import progress_problems
 from swarm_consensus.views.values import DetectorRow, DetectorState, SwarmView
 

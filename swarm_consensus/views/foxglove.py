@@ -11,8 +11,8 @@ from collections.abc import Sequence
 from typing import Any
 
 from swarm_consensus.core.base.json_text import json_text
+from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.graph.renaming import resolved
-from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.views.settings import ViewSettings
 

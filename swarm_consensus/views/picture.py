@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from swarm_consensus.core.decisions.belief_health import is_blind
 from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.runtime.events import Peer, RadioStatus, RobotStatus
+from swarm_consensus.core.runtime_types.events import Peer, RadioStatus, RobotStatus
+from swarm_consensus.core.subjects.belief_health import is_blind
 from swarm_consensus.views.decision_log import DecisionLog
 from swarm_consensus.views.findings import alarm_lines, swarm_findings
 from swarm_consensus.views.links import (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from swarm_consensus.core.runtime.events import RadioStatus, RobotStatus
+from swarm_consensus.core.runtime_types.events import RadioStatus, RobotStatus
 from swarm_consensus.core.transport.budget import wire_bytes
 from swarm_consensus.core.transport.frame import ClassTraffic
 from swarm_consensus.views.values import ClassUse, SendRate

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.processes.node_spec import NodeSpec
+from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.settings.compose import swarm_node
 from swarm_consensus.core.settings.schema import ParameterTable, YamlSchema
 from swarm_consensus.core.settings.swarm import Swarm

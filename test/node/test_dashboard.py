@@ -30,7 +30,7 @@ from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus import msg
 from swarm_consensus.core.ros.convert import radio_to_message, status_to_message
-from swarm_consensus.core.runtime.events import PeerLink, RadioStatus
+from swarm_consensus.core.runtime_types.events import PeerLink, RadioStatus
 
 ALL_ALIVE = '#members .chip:text-is("alive") >> nth=2'
 

@@ -12,13 +12,12 @@ import time
 import pytest
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.core.link import dds_link
+from swarm_consensus.core.link import dds_link, inbox_topics
 from swarm_consensus.core.link.dds_topics import DdsTopics
 from swarm_consensus.core.link.port import FrameLink, link_settings, open_link
-from swarm_consensus.core.node import inbox_topics
 from swarm_consensus.core.ros.context import make_context
 from swarm_consensus.core.ros.serialized import frame_to_serialized
-from swarm_consensus.core.runtime.events import FramesOutOfReach
+from swarm_consensus.core.runtime_types.events import FramesOutOfReach
 from swarm_consensus.core.transport.frame import Frame, FrameHeader, TrafficClass
 
 VALUES = {'swarm': 'field', 'robots': ['a', 'b'], 'network.link': 'private'}

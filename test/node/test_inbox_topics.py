@@ -11,8 +11,8 @@ from rclpy.qos import QoSProfile, ReliabilityPolicy
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 
+from swarm_consensus.core.link import inbox_topics
 from swarm_consensus.core.membership.ring import ring_neighbours
-from swarm_consensus.core.node import inbox_topics
 from swarm_consensus.core.node.frame_topics import FrameTopics
 from swarm_consensus.core.transport.frame import (
     DIRECT_MARK,

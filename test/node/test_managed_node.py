@@ -27,7 +27,7 @@ ACTIVE = 'now active'
 SAMPLE = """
 import sys, time
 from std_msgs.msg import String
-from swarm_consensus.core.settings.parameter import Parameter
+from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.ros.executor import run
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters

@@ -72,6 +72,11 @@ def test_inference_node_with_a_camera(processes: ProcessGroup, tmp_path) -> None
 
 def test_the_relay_of_the_private_link(processes: ProcessGroup) -> None:
     modules = loaded(processes, RELAY)
-    robot = ('core.runtime.config', 'core.runtime.events', 'core.manifest', 'msg._decision')
+    robot = (
+        'core.runtime_types.config',
+        'core.runtime_types.events',
+        'core.manifest',
+        'msg._decision',
+    )
     assert 'swarm_consensus.msg._frame' in modules
     assert not modules & {*UNUSED, *(f'swarm_consensus.{name}' for name in robot)}

@@ -8,13 +8,13 @@ from random import Random
 import pytest
 from rclpy.serialization import serialize_message
 
-from swarm_consensus.core.decisions.messages import BeliefSeen, BeliefUnreadable
 from swarm_consensus.core.ros.serialized import (
     belief_from_serialized,
     frame_from_serialized,
     frame_to_serialized,
 )
-from swarm_consensus.core.runtime.events import FrameArrived, FrameUnreadable
+from swarm_consensus.core.runtime_types.events import FrameArrived, FrameUnreadable
+from swarm_consensus.core.subjects.messages import BeliefSeen, BeliefUnreadable
 from swarm_consensus.core.transport.frame import Frame, FrameHeader
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.msg import Belief

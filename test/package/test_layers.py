@@ -47,8 +47,27 @@ PACKAGES = {
     'operations': 'features inference views client',
     'cli': 'features inference simulation views client examples operations',
 }
-# These packages only keep released import paths working.
-STUBS = frozenset('agents composition event_log live nodes protocols runtime sim workers'.split())
+STUBS = '_released'
+# A directory of the core imports only those before it. `manifest.py` belongs to `graph`.
+CORE_ORDER = """
+    base raft decisions graph storage health transport settings runtime_types state subjects
+    geometry channel processes membership runtime fusion comparison recovery loop recording
+    ros link node client cli
+""".split()
+UPWARD_IMPORTS = {
+    # These define, sign or carry the messages of the protocols.
+    ('manifest', 'transport.frame'),
+    ('transport.signing', 'fusion.protocol.messages'),
+    ('runtime.carried_items', 'fusion.protocol.messages'),
+    ('runtime.wire', 'fusion.protocol.messages'),
+    ('runtime_types.events', 'membership.protocol.messages'),
+    # These turn swarm.yaml into the environment and the parameter files of processes.
+    ('settings.compose', 'processes.middleware'),
+    ('settings.default_yaml', 'processes.parameter_file'),
+    ('settings.parameter_tables', 'processes.parameter_file'),
+    # A robot that loses its files keeps its generation.
+    ('storage.recovery', 'recovery.following'),
+}
 # The released snapshot and command formats have fixed places for three features.
 CORE_WITH_FEATURES = frozenset({'core.state.commands', 'core.state.image', 'core.state.replicated'})
 CORE_LIBRARIES = frozenset('cryptography mcap msgspec nacl numpy yaml zenoh zstandard'.split())
@@ -56,7 +75,8 @@ CORE_LIBRARIES = frozenset('cryptography mcap msgspec nacl numpy yaml zenoh zsta
 PROTOCOL = re.compile(r'core\.raft\b|.*\.protocol\b')
 # Values and pure functions that a protocol may import besides other protocols.
 PURE = re.compile(
-    r'core\.(base|decisions|state\.replicated_type|runtime\.feature_values)\b|features\.\w+\.settings'
+    r'core\.(base|decisions|state\.replicated_type|runtime_types\.feature_values)\b'
+    r'|core\.settings\.size_limits\b|features\.\w+\.settings'
     r'|core\.transport\.(budget|chunks|errors|frame|pieces)\b|features\.stations\.messages'
 )
 # Modules that may import ROS or each other.
@@ -122,7 +142,7 @@ def inner(path: Path) -> str:
 def sources() -> dict[Path, str]:
     """Return the text of every module except the stubs."""
     paths = sorted(SOURCE.glob('*/**/*.py'))
-    return {path: path.read_text() for path in paths if inner(path).split('.')[0] not in STUBS}
+    return {path: path.read_text() for path in paths if inner(path).split('.')[0] != STUBS}
 
 
 def is_allowed(importer: str, imported: Import) -> bool:
@@ -139,7 +159,9 @@ def is_allowed(importer: str, imported: Import) -> bool:
         return package != 'core' or imported.top in CORE_LIBRARIES
     if protocol and not (PROTOCOL.match(imported.inner) or PURE.match(imported.inner)):
         return False
-    if re.match(r'core\.runtime\b|features\.\w+\.runtime\b', importer):
+    if re.match(
+        r'core\.(runtime|runtime_types|subjects|loop)\b|features\.\w+\.runtime\b', importer
+    ):
         if WITH_ROS.match(imported.inner):
             return False
     if package == 'core' and target[0] == 'features':
@@ -189,6 +211,28 @@ def test_the_check_sees_an_import_that_is_not_allowed(directory: str, line: str)
     assert violations(line, SOURCE / directory / 'module.py')
 
 
+def test_directories_of_the_core_import_only_lower_ones() -> None:
+    modules = {inner(path).removeprefix('core.'): path for path in SOURCE.glob('core/**/*.py')}
+    del modules['core']
+
+    def level(module: str) -> int:
+        return CORE_ORDER.index(module.partition('.')[0].replace('manifest', 'graph'))
+
+    upward = set()
+    for module, path in modules.items():
+        for each in imports_of(sources()[path], path):
+            name = each.module.removeprefix(f'{PACKAGE}.core.')
+            imported = name if name in modules else name.rpartition('.')[0]
+            if name != each.module and level(imported) > level(module):
+                upward.add((module, imported))
+    assert upward == UPWARD_IMPORTS
+
+
+def test_architecture_lists_the_directories_of_the_core_in_their_order() -> None:
+    table = (ROOT / 'ARCHITECTURE.md').read_text().partition('| directory of `core/` |')[2]
+    assert re.findall(r'^\| `(\w+)/`', table.partition('\n\n')[0], re.MULTILINE) == CORE_ORDER
+
+
 def test_features_import_exactly_the_features_that_they_require_and_no_cycle() -> None:
     imported: dict[str, set[str]] = {name: set() for name in FEATURES}
     for path, text in sources().items():
@@ -211,7 +255,7 @@ def test_no_directory_has_more_than_30_modules() -> None:
 
 
 def test_stubs_define_no_class() -> None:
-    for path in (path for name in STUBS for path in (SOURCE / name).rglob('*.py')):
+    for path in (SOURCE / STUBS).rglob('*.py'):
         assert not re.search(r'^class ', path.read_text(), re.MULTILINE), path
 
 

@@ -12,6 +12,7 @@ from dataclasses import replace
 import pytest
 
 from swarm_consensus.core.client.attempts import Attempts, UnknownIds
+from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.raft.changes import begin, finish
 from swarm_consensus.core.raft.effects import Effects
 from swarm_consensus.core.raft.election import Elector
@@ -24,8 +25,7 @@ from swarm_consensus.core.raft.reads import ReadTracker
 from swarm_consensus.core.raft.reconfiguration import Reconfigurer
 from swarm_consensus.core.raft.replication import LogReplicator
 from swarm_consensus.core.raft.state import RaftState
-from swarm_consensus.core.runtime.config import RuntimeConfig
-from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.state.deduplication import Deduplication
 from swarm_consensus.core.state.image import StateImage, StateImageWithClientIds
 from swarm_consensus.core.state.replicated import ReplicatedState

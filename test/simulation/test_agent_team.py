@@ -8,7 +8,7 @@ from typing import Any
 from swarm_testing import agent_script
 from swarm_testing.mission_swarm import MissionSwarm
 
-from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.examples.agent_team import team
 from swarm_consensus.features.missions.engine.payload import unpack
 from swarm_consensus.features.missions.protocol.events import MissionCompleted, MissionStatus

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from swarm_testing.mission_swarm import MissionSwarm
 
-from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.examples.patterns.gather import gather
 from swarm_consensus.examples.patterns.patrol import LOW, patrol
 from swarm_consensus.examples.patterns.search_area import lanes, search

@@ -11,7 +11,7 @@ import pytest
 from swarm_testing.mission_swarm import MissionSwarm
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.examples import warehouse
 from swarm_consensus.examples.warehouse import SHELVES, deliver
 from swarm_consensus.features.missions.messages import ActivityKey

@@ -18,7 +18,7 @@ from bench.features.objects.objects_data import ROBOTS, Floats, Recording
 from swarm_consensus.core.fusion.protocol.messages import RelayItem
 from swarm_consensus.core.fusion.protocol.relay import FOR_EVER, KNOWN, Relay
 from swarm_consensus.core.fusion.protocol.relay_records import RelayConfig
-from swarm_consensus.core.runtime.events import Input
+from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.features.objects.map.absences import Visibility
 from swarm_consensus.features.objects.map.object_map import MapSettings
 from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from swarm_consensus.core.runtime.config import SECOND
-from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.recall.messages import RecallRequest, RecallResponse, SketchUpdate
 from swarm_consensus.features.recall.node.services import MemoryJob, carry_out

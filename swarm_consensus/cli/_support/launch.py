@@ -28,9 +28,9 @@ from launch_ros.actions import Node
 
 from swarm_consensus.cli._support import launch_arguments
 from swarm_consensus.cli._support.validation import require_valid
+from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.node_commands import by_process, host_arguments, hosted_nodes
-from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.processes.parameter_file import (
     Prepared,
     logger_name,

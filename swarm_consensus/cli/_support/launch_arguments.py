@@ -11,9 +11,9 @@ from collections.abc import Iterable, Iterator, Mapping, MutableMapping, Sequenc
 import difflib
 import os
 
+from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.graph.renaming import resolved
-from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.stop.manifest import VELOCITY_GATE

@@ -15,7 +15,7 @@ from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.cli.silence import SILENCE_S, silence_hint
 from swarm_consensus.core.link.port import link_settings, open_carrier
 from swarm_consensus.core.link.search import described
-from swarm_consensus.core.runtime.events import FrameArrived
+from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.settings.swarm import Swarm
 
 _FRAMES_PER_TAKE = 1000

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
+from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.errors import StorageError
 from swarm_consensus.core.storage.folder import default_folder, holder_of, robot_folder

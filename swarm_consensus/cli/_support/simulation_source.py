@@ -11,13 +11,9 @@ from dataclasses import replace
 import threading
 import time
 
-from swarm_consensus.core.decisions.messages import (
-    DecisionMade,
-    DecisionRepeated,
-    DecisionsRestored,
-)
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.events import Output, StatusReport
+from swarm_consensus.core.runtime_types.events import Output, StatusReport
+from swarm_consensus.core.subjects.messages import DecisionMade, DecisionRepeated, DecisionsRestored
 from swarm_consensus.features.missions.messages import (
     MissionNotification,
     MissionView,

@@ -8,12 +8,12 @@ import os
 import re
 import sys
 
+from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.graph.topic_names import resolve_topic
 from swarm_consensus.core.manifest import executables
 from swarm_consensus.core.node.consensus_validation import enabled_parts, validate_consensus
-from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.settings.compose import PACKAGE
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.draft import Settings, SwarmDraft, text

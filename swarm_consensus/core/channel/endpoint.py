@@ -7,11 +7,11 @@ from pkgutil import resolve_name
 from typing import Any, get_args
 
 from swarm_consensus.core.base.calls import ITEM_BYTES_MAX, endpoint_number
-from swarm_consensus.core.base.size_limits import VALUE
 from swarm_consensus.core.channel.wire import LARGE_REQUEST_BYTES_MAX, REQUEST_BYTES_MAX
 from swarm_consensus.core.graph.core_services import CORE_SERVICES
 from swarm_consensus.core.graph.name import ChannelValues, Name
 from swarm_consensus.core.manifest import manifests
+from swarm_consensus.core.settings.size_limits import VALUE
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import EncodeError, MalformedError
 from swarm_consensus.core.transport.schema import Limits

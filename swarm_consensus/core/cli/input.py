@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 from typing import IO
 
-from swarm_consensus.core.base.size_limits import SizeLimit
+from swarm_consensus.core.settings.size_limits import SizeLimit
 
 # Enough for an uncompressed PNG of 50 million pixels with four 16-bit channels.
 PICTURE_FILE = SizeLimit(500_000_000)

@@ -10,7 +10,6 @@ from rclpy.task import Future
 
 from swarm_consensus.action import Decide
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
-from swarm_consensus.core.base.size_limits import VALUE
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.connection import RobotConnection
@@ -35,11 +34,12 @@ from swarm_consensus.core.client.watches import (
     WatchIterator,
     as_subscription,
 )
-from swarm_consensus.core.decisions.messages import DecisionReadRequest, ProposeRequest
 from swarm_consensus.core.decisions.types import ANY_REVISION, Level, Status, no_answer
 from swarm_consensus.core.ros.convert import status_from_message
 from swarm_consensus.core.ros.same_fields import from_message
-from swarm_consensus.core.runtime.events import RobotStatus
+from swarm_consensus.core.runtime_types.events import RobotStatus
+from swarm_consensus.core.settings.size_limits import VALUE
+from swarm_consensus.core.subjects.messages import DecisionReadRequest, ProposeRequest
 from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.msg import SwarmStatus
 from swarm_consensus.srv import Propose, Read

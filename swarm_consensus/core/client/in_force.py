@@ -26,7 +26,7 @@ from swarm_consensus.core.client.robot_topics import guarded
 from swarm_consensus.core.client.values import Decision, Reading
 from swarm_consensus.core.client.watches import Watch
 from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.runtime.events import RobotStatus
+from swarm_consensus.core.runtime_types.events import RobotStatus
 from swarm_consensus.msg import Decision as DecisionMessage
 
 # A linearizable read needs a quorum; after this timeout, the robot's local state is used.

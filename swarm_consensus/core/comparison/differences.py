@@ -9,9 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
-from swarm_consensus.core.comparison.profile import Profile
-from swarm_consensus.core.decisions.belief_health import listed
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.runtime_types.profile import Profile
+from swarm_consensus.core.subjects.belief_health import listed
 
 # Every robot reports itself, so the views lose nothing by this limit.
 PEERS_SHOWN = 4

@@ -13,7 +13,18 @@ from collections.abc import Collection
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from swarm_consensus.core.comparison.profile import (
+from swarm_consensus.core.decisions.electorate import Electorate
+from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.raft.quorum import majority
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.features import Feature, ticks_until
+from swarm_consensus.core.runtime.formats import Formats
+from swarm_consensus.core.runtime.membership_service import MembershipService
+from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.runtime_types.profile import (
     PART_BYTES,
     PROFILE_FORMAT,
     Profile,
@@ -24,18 +35,7 @@ from swarm_consensus.core.comparison.profile import (
     encoded,
     profile_digest,
 )
-from swarm_consensus.core.decisions.belief_health import listed
-from swarm_consensus.core.decisions.electorate import Electorate
-from swarm_consensus.core.decisions.policy import Policies
-from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.membership.service import MembershipService
-from swarm_consensus.core.raft.quorum import majority
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
-from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import Output
-from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.runtime.formats import Formats
+from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.core.transport.guard import Receipt
 
 # A question is repeated after a quarter of the time that it has been open, within these limits.

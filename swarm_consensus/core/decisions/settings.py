@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Container
 from typing import Annotated, Literal
 
-from swarm_consensus.core.settings.parameter import (
+from swarm_consensus.core.base.parameter import (
     MILLISECOND,
     SECOND,
     Option,

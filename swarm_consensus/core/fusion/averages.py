@@ -13,7 +13,6 @@ import itertools
 from random import Random
 
 from swarm_consensus.core.decisions.averages import components, pooled, width
-from swarm_consensus.core.decisions.coordinator import DecisionCoordinator
 from swarm_consensus.core.decisions.fusion import fading
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.subjects import Fused
@@ -22,7 +21,8 @@ from swarm_consensus.core.fusion.fused_subjects import FusedSubjects
 from swarm_consensus.core.fusion.protocol.averaging import Averaging, AveragingConfig
 from swarm_consensus.core.fusion.protocol.messages import Shares
 from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
-from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
 
 # The count is stable if, over this many rounds, it varies by less than the absolute or relative
 # limit.

@@ -33,11 +33,11 @@ from swarm_consensus.core.fusion.protocol.messages import (
 )
 from swarm_consensus.core.fusion.protocol.relay import FOR_EVER, KNOWN, REFUSED, Relay
 from swarm_consensus.core.fusion.protocol.relay_records import RelayConfig
-from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.features import NEVER, Feature
 from swarm_consensus.core.runtime.sender import Sender
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import EncodeError, MalformedError
 from swarm_consensus.core.transport.frame import TrafficClass

@@ -9,10 +9,10 @@ from collections import Counter
 from random import Random
 from typing import Generic, Protocol, TypeVar
 
-from swarm_consensus.core.decisions.coordinator import DecisionCoordinator
 from swarm_consensus.core.fusion.protocol.effects import FusionEffects
 from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
-from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
 
 # Topic on which robots announce their neighbours; no subject has an empty name.
 HEARS_TOPIC = ''

@@ -20,7 +20,6 @@ import numpy as np
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.averages import bounded
-from swarm_consensus.core.decisions.coordinator import DecisionCoordinator
 from swarm_consensus.core.decisions.fusion import Floats, fading, normalise
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.subjects import Fused
@@ -30,7 +29,8 @@ from swarm_consensus.core.fusion.protocol.messages import ROBOTS_MAX, Estimate, 
 from swarm_consensus.core.fusion.protocol.neighbours import Neighbours
 from swarm_consensus.core.fusion.protocol.robust import Robust, RobustConfig
 from swarm_consensus.core.fusion.protocol.robustness import is_robust
-from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
 

@@ -16,7 +16,7 @@ CORE_SERVICES: tuple[Name, ...] = (
         rank=1,
         stations=offer(_PROPOSE),
         channel=ChannelValues(
-            'ProposeRequest', 'StampedProposal', 'decisions.messages', idempotent=True
+            'ProposeRequest', 'StampedProposal', 'subjects.messages', idempotent=True
         ),
     ),
     service(
@@ -26,7 +26,7 @@ CORE_SERVICES: tuple[Name, ...] = (
         rank=2,
         stations=offer(READ_DECISIONS),
         channel=ChannelValues(
-            'DecisionReadRequest', 'StampedReading', 'decisions.messages', idempotent=True
+            'DecisionReadRequest', 'StampedReading', 'subjects.messages', idempotent=True
         ),
     ),
     service(

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Annotated, Literal
 
+from swarm_consensus.core.base.parameter import Option, SettingsGroup, Value
 from swarm_consensus.core.graph.name import CONSENSUS_NODE, IN, OUT, SERVICE, InterfaceKind, Name
 from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.manifest import executables
-from swarm_consensus.core.settings.parameter import Option, SettingsGroup, Value
 
 
 class TopicOverride(SettingsGroup):

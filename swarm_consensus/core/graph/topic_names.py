@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 import re
 
-from swarm_consensus.core.processes.node_spec import NodeSpec
+from swarm_consensus.core.base.node_spec import NodeSpec
 
 # rcl also accepts `~` with a single character after it.
 _PRIVATE = re.compile(r'^~(?=/|.?$)')

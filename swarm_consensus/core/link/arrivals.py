@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 
 from swarm_consensus.core.ros.serialized import frame_from_serialized
-from swarm_consensus.core.runtime.events import Arrival, FrameArrived, FramesOutOfReach
+from swarm_consensus.core.runtime_types.events import Arrival, FrameArrived, FramesOutOfReach
 
 Reaches = Callable[[str], bool]
 

@@ -30,7 +30,7 @@ from swarm_consensus.core.link.relay_protocol import (
 )
 from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.ros.serialized import frame_to_serialized
-from swarm_consensus.core.runtime.events import Arrival
+from swarm_consensus.core.runtime_types.events import Arrival
 from swarm_consensus.core.transport.frame import Frame, direct_receiver
 
 _RELAY = 'swarm_consensus.core.link.dds_relay'

@@ -21,13 +21,13 @@ from rclpy.node import Node
 from rclpy.parameter import Parameter
 from rclpy.qos import QoSProfile, ReliabilityPolicy
 
-from swarm_consensus.core.link.settings import LinkSettings
-from swarm_consensus.core.node.inbox_topics import (
+from swarm_consensus.core.link.inbox_topics import (
     InboxPublishers,
     expected_receivers,
     group_topic,
     inbox_topic,
 )
+from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.msg import Frame as FrameMessage
 

@@ -17,7 +17,7 @@ import time
 from swarm_consensus.core.link.port import FrameLink, open_carrier
 from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.processes.domains import link_domain
-from swarm_consensus.core.runtime.events import FrameArrived
+from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.transport.hashes import same_swarm, swarm_hash
 

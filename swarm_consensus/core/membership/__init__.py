@@ -1,1 +1,1 @@
-"""Which robots are alive, which vote, and which one leads."""
+"""Which robots are alive, and which hold the log."""

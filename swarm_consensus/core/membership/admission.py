@@ -19,8 +19,8 @@ from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.raft.raft import Raft
 from swarm_consensus.core.raft.status import RaftStatus, Role
-from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
-from swarm_consensus.core.runtime.events import Notice, Output
+from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Notice, Output
 
 # Maximum number of unknown robots to track, since a sender can claim any name.
 STRANGERS_MAX = 16

@@ -27,7 +27,7 @@ from swarm_consensus.core.membership.peer_tracker import NameInUse
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.raft.messages import AppendReply, Message, VoteReply, VoteRequest
 from swarm_consensus.core.raft.promises import Promise, is_kept
-from swarm_consensus.core.runtime.events import BeginAgain, Notice, Output
+from swarm_consensus.core.runtime_types.events import BeginAgain, Notice, Output
 
 # Maximum boot number, which leaves room for later boots.
 INCARNATION_MAX = 2**62

@@ -28,7 +28,7 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import UNSIGNED_64
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.membership.protocol.messages import Ack, Ping
-from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.transport.frame import DIRECT_BIT, FrameHeader
 
 # Heartbeats per peer_timeout when the byte budget is tight; otherwise the configured rate applies.

@@ -30,8 +30,8 @@ from swarm_consensus.core.membership.protocol.messages import (
 from swarm_consensus.core.raft.quorum import has_quorum
 from swarm_consensus.core.raft.raft import Raft
 from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.runtime.config import RuntimeConfig
-from swarm_consensus.core.runtime.events import Notice, Output
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Notice, Output
 
 # Election timeouts without a reply after which a follower counts as unreachable. Each spans several
 # heartbeats, so ordinary packet loss does not trigger it.

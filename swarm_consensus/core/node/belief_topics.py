@@ -12,14 +12,14 @@ from typing import ClassVar
 from diagnostic_msgs.msg import DiagnosticStatus
 from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
 
-from swarm_consensus.core.decisions.messages import BeliefsRefused
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros import convert
 from swarm_consensus.core.ros.inference_status import update_from_message
 from swarm_consensus.core.ros.managed import Polled
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.serialized import belief_from_serialized
-from swarm_consensus.core.runtime.events import FlowNotification
+from swarm_consensus.core.runtime_types.events import FlowNotification
+from swarm_consensus.core.subjects.messages import BeliefsRefused
 from swarm_consensus.msg import Belief, FlowControl
 
 # Beliefs are dropped when this many inputs are queued for the runtime.

@@ -6,10 +6,10 @@ from diagnostic_msgs.msg import DiagnosticStatus, KeyValue
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding, findings_from_text, findings_to_text
-from swarm_consensus.core.health.robot import quorum_finding, robot_findings
 from swarm_consensus.core.manifest import Diagnostic, manifests
 from swarm_consensus.core.membership.protocol.messages import MemberState
-from swarm_consensus.core.runtime.events import PeerLink, RadioStatus, RobotStatus
+from swarm_consensus.core.runtime_types.events import PeerLink, RadioStatus, RobotStatus
+from swarm_consensus.core.runtime_types.robot_findings import quorum_finding, robot_findings
 
 # Keys for a summary of whether the robot's beliefs are used, and for the details, one per line.
 SEES = 'sees'

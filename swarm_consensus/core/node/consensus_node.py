@@ -23,12 +23,14 @@ from rclpy.subscription import Subscription
 from swarm_consensus.core.base.garbage import unmap_large_buffers
 from swarm_consensus.core.comparison.installed import INSTALLED, installed
 from swarm_consensus.core.health.disk_writes import DiskWrites
+from swarm_consensus.core.link.inbox_topics import expected_receivers
+from swarm_consensus.core.loop.driver import Driver, Steppable
+from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.node.belief_topics import BeliefTopics
 from swarm_consensus.core.node.consensus_settings import folder_from, on_damage_from, tuned_from
 from swarm_consensus.core.node.consensus_validation import enabled_parts, validate_consensus
 from swarm_consensus.core.node.frame_topics import FrameTopics
-from swarm_consensus.core.node.inbox_topics import expected_receivers
 from swarm_consensus.core.node.local_channel import LocalChannel
 from swarm_consensus.core.node.membership_services import MembershipServices
 from swarm_consensus.core.node.name_conflicts import NameConflicts, is_own
@@ -44,11 +46,15 @@ from swarm_consensus.core.processes.named_peers import static_peers
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import SUCCESS, ManagedNode, Polled, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
-from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
-from swarm_consensus.core.runtime.driver import Driver, Steppable
-from swarm_consensus.core.runtime.events import BeginAgain, NameTaken, Notice, Outdated, Output
 from swarm_consensus.core.runtime.ports import Clock, Transport
-from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.events import (
+    BeginAgain,
+    NameTaken,
+    Notice,
+    Outdated,
+    Output,
+)
 from swarm_consensus.core.settings.consensus_parameters import (
     CONSENSUS_PARAMETERS,
     named_parameters,

@@ -10,20 +10,20 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from swarm_consensus.core.comparison.installed import INSTALLED
-from swarm_consensus.core.comparison.profile import Profile
 from swarm_consensus.core.decisions.gossip import gossip_problem, liars_problem
 from swarm_consensus.core.decisions.policy import Policy, quorum_of
 from swarm_consensus.core.decisions.rule_names import is_entry_point, rule_problem
 from swarm_consensus.core.decisions.settings import SUBJECT_PREFIX, SubjectSettings
 from swarm_consensus.core.decisions.types import Gossip, Level
-from swarm_consensus.core.runtime.config import RuntimeConfig
-from swarm_consensus.core.runtime.events import Tuned
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Tuned
+from swarm_consensus.core.runtime_types.profile import Profile
 from swarm_consensus.core.settings.consensus import ConsensusSettings, feature_groups
-from swarm_consensus.core.settings.member_parameters import MemberSettings, RoleSettings
 from swarm_consensus.core.settings.swarm_paths import expanded
 from swarm_consensus.core.storage.folder import default_folder, robot_folder
 from swarm_consensus.core.storage.recovery import OnDamage
 from swarm_consensus.core.transport.hashes import labels_hash
+from swarm_consensus.core.transport.member_parameters import MemberSettings, RoleSettings
 
 if TYPE_CHECKING:
     from swarm_consensus.core.transport.keys import Keys

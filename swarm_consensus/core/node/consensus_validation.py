@@ -14,8 +14,8 @@ from swarm_consensus.core.graph.topic_names import validate_topic
 from swarm_consensus.core.manifest import Manifest, Part, manifests
 from swarm_consensus.core.node.consensus_settings import robot_from
 from swarm_consensus.core.node.recording import record_folder_from
-from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.raft_settings import raft_config
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.transport.errors import KeysError
 
 if TYPE_CHECKING:

@@ -21,10 +21,10 @@ from rclpy.qos import QoSProfile
 from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.subscription import Subscription
 
-from swarm_consensus.core.node.inbox_topics import InboxPublishers, group_topic, inbox_topic
+from swarm_consensus.core.link.inbox_topics import InboxPublishers, group_topic, inbox_topic
 from swarm_consensus.core.ros.convert import FRAME_TOPICS
 from swarm_consensus.core.ros.serialized import frame_from_serialized, frame_to_serialized
-from swarm_consensus.core.runtime.events import Arrival, FrameArrived, FramesOutOfReach
+from swarm_consensus.core.runtime_types.events import Arrival, FrameArrived, FramesOutOfReach
 from swarm_consensus.core.transport.frame import Frame, FrameHeader, TrafficClass, direct_receiver
 from swarm_consensus.msg import Frame as FrameMessage
 

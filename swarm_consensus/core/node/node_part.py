@@ -19,14 +19,14 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 
 from swarm_consensus.core.health.disk_writes import DiskWrites
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.node.name_conflicts import NameConflicts
 from swarm_consensus.core.node.runtime_requests import RuntimeRequests
 from swarm_consensus.core.node.topic_taps import TopicTaps
 from swarm_consensus.core.ros.managed import ManagedNode
-from swarm_consensus.core.runtime.config import RuntimeConfig
-from swarm_consensus.core.runtime.driver import Driver
-from swarm_consensus.core.runtime.events import RobotStatus
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.events import RobotStatus
 
 if TYPE_CHECKING:
     from swarm_consensus.core.transport.keyring import Keyring

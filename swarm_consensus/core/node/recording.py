@@ -8,25 +8,25 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Any
 
+from swarm_consensus.core.base.parameter import Value
+from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.node.consensus_settings import robot_from
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.core.runtime.ports import Clock, Transport
-from swarm_consensus.core.runtime.robot import RobotRuntime
 from swarm_consensus.core.settings.consensus_parameters import (
     CONSENSUS_PARAMETERS,
     named_parameters,
 )
-from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.core.settings.swarm_paths import expanded
 from swarm_consensus.core.settings.value_check import check_value
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.storage.recovery import Opened
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.loop.driver import Steppable
     from swarm_consensus.core.recording.recorder import Make
     from swarm_consensus.core.recording.replay import Begun
-    from swarm_consensus.core.runtime.driver import Steppable
 
 # The newest format that the recorded robot supported. A replay must announce the same one.
 KNOWN_FORMAT = 'known_format'

@@ -10,7 +10,7 @@ from rclpy.clock import ClockType
 from rclpy.lifecycle import LifecycleNode
 from rclpy.timer import Timer
 
-from swarm_consensus.core.runtime.driver import MonotonicClock
+from swarm_consensus.core.loop.driver import MonotonicClock
 from swarm_consensus.core.runtime.ports import Clock, Inbox
 
 if TYPE_CHECKING:

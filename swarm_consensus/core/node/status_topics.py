@@ -15,7 +15,7 @@ from diagnostic_msgs.msg import DiagnosticArray, KeyValue
 
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.machine import MACHINE, MachineWatch
-from swarm_consensus.core.health.robot import robot_findings
+from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.consensus_diagnostics import diagnosis
 from swarm_consensus.core.node.consensus_settings import folder_from
 from swarm_consensus.core.node.node_part import NodePart, PartContext
@@ -23,8 +23,8 @@ from swarm_consensus.core.ros import convert
 from swarm_consensus.core.ros.host_addresses import AddressWatch
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.same_fields import to_message
-from swarm_consensus.core.runtime.driver import Driver
-from swarm_consensus.core.runtime.events import Misbehaved, RobotStatus, StatusReport
+from swarm_consensus.core.runtime_types.events import Misbehaved, RobotStatus, StatusReport
+from swarm_consensus.core.runtime_types.robot_findings import robot_findings
 from swarm_consensus.msg import Misbehaviour, RadioStatus, SwarmStatus
 
 DIAGNOSTICS_DEPTH = 10

@@ -16,7 +16,12 @@ from rclpy.action.server import ServerGoalHandle
 from swarm_consensus.action import Decide
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.decisions.messages import (
+from swarm_consensus.core.decisions.types import Level, Status, no_answer
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros import convert
+from swarm_consensus.core.ros.qos import REQUESTS, latched_qos
+from swarm_consensus.core.ros.same_fields import from_message, to_message
+from swarm_consensus.core.subjects.messages import (
     DecideCancelled,
     DecideProgress,
     DecideRequest,
@@ -30,11 +35,6 @@ from swarm_consensus.core.decisions.messages import (
     StampedProposal,
     StampedReading,
 )
-from swarm_consensus.core.decisions.types import Level, Status, no_answer
-from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.ros import convert
-from swarm_consensus.core.ros.qos import REQUESTS, latched_qos
-from swarm_consensus.core.ros.same_fields import from_message, to_message
 from swarm_consensus.msg import Decision
 from swarm_consensus.srv import Propose, Read
 

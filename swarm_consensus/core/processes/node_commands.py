@@ -8,11 +8,11 @@ import sys
 
 import msgspec
 
+from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.manifest import executables
 from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.hosted import HOST_MODULE, HostedNode
-from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.processes.parameter_file import logger_name, prepare
 
 

@@ -8,13 +8,13 @@ import json
 import os
 from pathlib import Path
 
+from swarm_consensus.core.base.node_spec import NodeSpec
+from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.domains import lock_folder
-from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.processes.shared_memory import UDP_VARIABLES
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
-from swarm_consensus.core.settings.parameter import Value
 
 
 def parameter_yaml(full_name: str, parameters: Mapping[str, Value]) -> str:

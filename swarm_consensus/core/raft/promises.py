@@ -86,7 +86,7 @@ class PromiseTracker:
             return self._at('', 0 if p.lost else p.match)
         if robot == self._state.leader and robot != self._state.robot:
             # A leader reports a commit only once it is durable on its disk
-            # (core/runtime/raft_driver.py).
+            # (core/loop/raft_driver.py).
             return self._at(robot, self._follower.confirmed)
         return Promise()
 

@@ -10,15 +10,15 @@ import time
 from typing import Any
 
 from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.loop.disk_wait import AttendedStorage
+from swarm_consensus.core.loop.robot import RobotRuntime, input_types
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.recording.former_names import FORMER_NAMES, FORMER_QUALIFIED_NAMES
 from swarm_consensus.core.recording.journal import JournalWriter
 from swarm_consensus.core.recording.tape import Tape, TapedClock, TapedStorage, TapedTransport
 from swarm_consensus.core.recording.values import ValueFormError, Values
-from swarm_consensus.core.runtime.disk_wait import AttendedStorage
-from swarm_consensus.core.runtime.events import Input, Notice, Output
 from swarm_consensus.core.runtime.ports import Clock, Transport
-from swarm_consensus.core.runtime.robot import RobotRuntime, input_types
+from swarm_consensus.core.runtime_types.events import Input, Notice, Output
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.storage.recovery import Opened
 from swarm_consensus.core.transport.frame import TrafficClass

@@ -16,7 +16,6 @@ import msgspec
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.messages import DecisionMade, DecisionRepeated
 from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Restored
@@ -24,9 +23,10 @@ from swarm_consensus.core.recording.former_names import FORMER_NAMES, FORMER_TEX
 from swarm_consensus.core.recording.journal import JournalDamaged, JournalError, read_journal
 from swarm_consensus.core.recording.recorder import FORMAT, VALUES, Make, RecordedCall
 from swarm_consensus.core.recording.tape import Sent, sent
-from swarm_consensus.core.runtime.events import Input, Output
+from swarm_consensus.core.runtime_types.events import Input, Output
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.storage.port import RecordsCopy, Recovered
+from swarm_consensus.core.subjects.messages import DecisionMade, DecisionRepeated
 from swarm_consensus.core.transport.frame import Frame
 
 # Matches a string literal, which is left unchanged, or an Enum member with its number.

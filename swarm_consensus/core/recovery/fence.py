@@ -21,11 +21,11 @@ from swarm_consensus.core.recovery.generation import (
     stored_generation,
 )
 from swarm_consensus.core.recovery.messages import GenerationNews
-from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import BeginAgain, FrameArrived, Notice, Output
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime.wire import GENERATION_NEWS
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import BeginAgain, FrameArrived, Notice, Output
 from swarm_consensus.core.storage.folder import is_valid_name
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError

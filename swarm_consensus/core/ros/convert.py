@@ -16,7 +16,7 @@ from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.membership.protocol.messages import MemberState
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.ros.same_fields import from_message, to_message
-from swarm_consensus.core.runtime.events import (
+from swarm_consensus.core.runtime_types.events import (
     FlowNotification,
     FrameArrived,
     Peer,

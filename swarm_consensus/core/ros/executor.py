@@ -26,6 +26,7 @@ from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.signals import SignalHandlerOptions
 
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
+from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.processes.interface_imports import import_type_support_alone
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
 from swarm_consensus.core.processes.shared_memory import SegmentWatch, resume_udp
@@ -36,7 +37,6 @@ from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION, ManagedNode, St
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.ros.stall_watch import StallWatch
 from swarm_consensus.core.settings.given_parameters import why_unreadable
-from swarm_consensus.core.settings.parameter import Parameter
 
 if TYPE_CHECKING:
     from rclpy.executors import Executor

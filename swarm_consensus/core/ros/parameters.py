@@ -1,5 +1,5 @@
 """
-Turns declared parameters (core.settings.parameter.Parameter) into ROS parameters of a node.
+Turns declared parameters (core.base.parameter.Parameter) into ROS parameters of a node.
 
 composition.value_check validates user values, so files and services produce the same errors. A
 change by service is fully validated before any of it is applied. A parameter that is not tunable
@@ -22,9 +22,9 @@ from rcl_interfaces.msg import (
 from rclpy.node import Node
 from rclpy.parameter import Parameter as RosParameter
 
+from swarm_consensus.core.base.parameter import Parameter, Value
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.settings.given_parameters import GivenParameters
-from swarm_consensus.core.settings.parameter import Parameter, Value
 from swarm_consensus.core.settings.value_check import check_value, describe_range, element_type
 
 LISTS = {

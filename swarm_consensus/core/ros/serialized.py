@@ -14,7 +14,6 @@ from __future__ import annotations
 from functools import lru_cache
 import struct
 
-from swarm_consensus.core.decisions.messages import BeliefSeen, BeliefUnreadable
 from swarm_consensus.core.ros.cdr import (
     ENCAPSULATION,
     ORDERS,
@@ -23,7 +22,8 @@ from swarm_consensus.core.ros.cdr import (
     CdrReader,
     read_text,
 )
-from swarm_consensus.core.runtime.events import FrameArrived, FrameUnreadable
+from swarm_consensus.core.runtime_types.events import FrameArrived, FrameUnreadable
+from swarm_consensus.core.subjects.messages import BeliefSeen, BeliefUnreadable
 from swarm_consensus.core.transport.frame import FrameHeader
 from swarm_consensus.core.transport.hashes import labels_hash
 

@@ -1,6 +1,1 @@
-"""
-Main loop of one robot: receive, step the protocols, persist, send, apply, publish.
-
-All I/O uses the ports in `ports.py`, so the same code runs on a robot and in simulation. Only
-`driver.py` has a thread and a real clock.
-"""
+"""What the loop offers its features: the core of a robot, proposals, requests and the sender."""

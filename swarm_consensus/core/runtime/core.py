@@ -8,21 +8,21 @@ from random import Random
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.core.decisions.coordinator import DecisionCoordinator
-from swarm_consensus.core.fusion.carried_items import CarriedItems
 from swarm_consensus.core.membership.log_members import LogMembers
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.raft import Raft
-from swarm_consensus.core.runtime.config import RuntimeConfig
-from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime.carried_items import CarriedItems
 from swarm_consensus.core.runtime.lease_clock import LeaseClock
 from swarm_consensus.core.runtime.proposals import Proposals
-from swarm_consensus.core.runtime.request_ids import RequestIds
 from swarm_consensus.core.runtime.requests import Requests
 from swarm_consensus.core.runtime.sender import Sender
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.runtime_types.request_ids import RequestIds
 from swarm_consensus.core.state.commands import AnyCommand
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.storage.port import Storage
+from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import TrafficClass
 

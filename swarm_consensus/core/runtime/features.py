@@ -7,7 +7,7 @@ from typing import Any, ClassVar
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import FrameArrived, Output
+from swarm_consensus.core.runtime_types.events import FrameArrived, Output
 from swarm_consensus.core.state.replicated import Applied, Event
 from swarm_consensus.core.transport.frame import FrameHeader
 from swarm_consensus.core.transport.guard import Receipt

@@ -20,7 +20,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.entry import Membership
-from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.transport.frame import MAC_FORMAT
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Protocol
 
-from swarm_consensus.core.runtime.events import Arrival
+from swarm_consensus.core.runtime_types.events import Arrival
 from swarm_consensus.core.transport.frame import Frame
 
 

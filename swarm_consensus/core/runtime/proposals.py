@@ -17,10 +17,10 @@ from typing import Any, Protocol
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.raft import Raft
-from swarm_consensus.core.runtime.config import RuntimeConfig
-from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
-from swarm_consensus.core.runtime.request_ids import RequestIds
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.runtime_types.request_ids import RequestIds
 from swarm_consensus.core.state.commands import AnyCommand, format_of
 from swarm_consensus.core.state.replicated import Outcome, ReplicatedState
 from swarm_consensus.core.transport.codec import Codec

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from swarm_consensus.core.base.bounds import COMMAND_OVERHEAD_BYTES
 from swarm_consensus.core.raft.config import RaftConfig
-from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 
 # Bytes of a frame reserved in addition to the entries of an append.
 FRAME_OVERHEAD_BYTES = 1_000

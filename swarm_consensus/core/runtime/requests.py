@@ -11,16 +11,16 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.belief_health import evidence_of
-from swarm_consensus.core.decisions.messages import (
+from swarm_consensus.core.decisions.types import Decision, Level, RoundView, Status, no_answer
+from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.subjects.belief_health import evidence_of
+from swarm_consensus.core.subjects.messages import (
     DecideProgress,
     DecideRequest,
     DecideResponse,
     DecisionReadRequest,
     DecisionReadResponse,
 )
-from swarm_consensus.core.decisions.types import Decision, Level, RoundView, Status, no_answer
-from swarm_consensus.core.runtime.events import Output
 
 REQUESTS_MAX = 4096
 

@@ -13,10 +13,10 @@ from swarm_consensus.core.membership.peer_tracker import PeerTracker, Presence
 from swarm_consensus.core.membership.ring import ring_neighbours
 from swarm_consensus.core.raft.effects import Send
 from swarm_consensus.core.raft.messages import AppendEntries, Heartbeat
-from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.formats import Formats
 from swarm_consensus.core.runtime.ports import Transport
 from swarm_consensus.core.runtime.wire import KINDS, MESSAGES, coalescing_key
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.transport.budget import Budget, TokenBucket
 from swarm_consensus.core.transport.compression import Compressor
 from swarm_consensus.core.transport.errors import EncodeError

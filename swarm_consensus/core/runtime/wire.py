@@ -17,13 +17,6 @@ from operator import attrgetter
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.comparison.profile import (
-    PROFILE_FORMAT,
-    ProfileDigest,
-    ProfilePart,
-    ProfileRequest,
-)
-from swarm_consensus.core.decisions.belief_health import NoEvidence
 from swarm_consensus.core.decisions.types import RobotEvidence
 from swarm_consensus.core.fusion.protocol import messages as fusion
 from swarm_consensus.core.manifest import Manifest, MessageKind, check_unique, manifests
@@ -34,6 +27,13 @@ from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
 from swarm_consensus.core.membership.protocol import messages as swim
 from swarm_consensus.core.raft import messages as raft
 from swarm_consensus.core.runtime.formats import KnownFormat
+from swarm_consensus.core.runtime_types.profile import (
+    PROFILE_FORMAT,
+    ProfileDigest,
+    ProfilePart,
+    ProfileRequest,
+)
+from swarm_consensus.core.subjects.belief_health import NoEvidence
 from swarm_consensus.core.transport.codec import Codec, reference_to
 from swarm_consensus.core.transport.frame import DIRECT_FORMAT, TrafficClass
 from swarm_consensus.core.transport.links import LINK_MESSAGES

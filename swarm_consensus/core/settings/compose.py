@@ -7,13 +7,13 @@ from dataclasses import replace
 import shlex
 from typing import cast
 
+from swarm_consensus.core.base.node_spec import NodeSpec
+from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.graph.renaming import qos_parameters, remappings, remappings_of_all
 from swarm_consensus.core.manifest import executables
 from swarm_consensus.core.processes import middleware
-from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.settings.network_parameters import link_parameters
-from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.core.settings.schema import (
     NamedSection,
     NodeList,

@@ -6,17 +6,11 @@ from collections.abc import Mapping
 from functools import cache
 from typing import TYPE_CHECKING, Annotated, Any, Literal, Self
 
+from swarm_consensus.core.base.parameter import DERIVED, MILLISECOND, SECOND, Option, SettingsGroup
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.settings import SubjectSettings
 from swarm_consensus.core.manifest import manifests
-from swarm_consensus.core.settings.member_parameters import MemberSettings, RoleSettings
-from swarm_consensus.core.settings.parameter import (
-    DERIVED,
-    MILLISECOND,
-    SECOND,
-    Option,
-    SettingsGroup,
-)
+from swarm_consensus.core.transport.member_parameters import MemberSettings, RoleSettings
 
 if TYPE_CHECKING:
     from swarm_consensus.core.transport.keys import Keys

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.settings.consensus import ConsensusSettings, feature_groups
 from swarm_consensus.core.settings.network_parameters import LINK_PARAMETERS
-from swarm_consensus.core.settings.parameter import Parameter
 
 
 def _parameters() -> tuple[Parameter, ...]:

@@ -11,9 +11,9 @@ from collections.abc import Iterable, Iterator
 import re
 import textwrap
 
+from swarm_consensus.core.base.parameter import Parameter, Value
 from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.processes.parameter_file import yaml_value
-from swarm_consensus.core.settings.parameter import Parameter, Value
 from swarm_consensus.core.settings.schema import (
     ROBOTS,
     SUBJECT,

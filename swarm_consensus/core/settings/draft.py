@@ -11,8 +11,8 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from swarm_consensus.core.base.parameter import Parameter, Value
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.settings.parameter import Parameter, Value
 from swarm_consensus.core.settings.problems import Problem
 
 

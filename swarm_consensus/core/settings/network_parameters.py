@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Annotated, Any, Literal
 
-from swarm_consensus.core.settings.parameter import Option, SettingsGroup, Value
+from swarm_consensus.core.base.parameter import Option, SettingsGroup, Value
 
 
 class NetworkSettings(SettingsGroup):

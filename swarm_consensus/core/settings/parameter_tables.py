@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.processes.parameter_file import yaml_value
-from swarm_consensus.core.settings.parameter import Parameter
 from swarm_consensus.core.settings.schema import (
     KEYS,
     NETWORK,

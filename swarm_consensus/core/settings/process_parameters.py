@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.settings.parameter import SettingsGroup
+from swarm_consensus.core.base.parameter import SettingsGroup
 
 
 class ProcessSettings(SettingsGroup):

@@ -11,8 +11,8 @@ from dataclasses import replace
 from decimal import Decimal
 import re
 
+from swarm_consensus.core.base.parameter import Parameter, Value
 from swarm_consensus.core.base.quantities import read_quantity
-from swarm_consensus.core.settings.parameter import Parameter, Value
 from swarm_consensus.core.settings.value_check import check_value, describe_type, element_type
 from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlList
 

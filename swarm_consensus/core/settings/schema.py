@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from functools import cache
 from typing import Any, TypeVar
 
+from swarm_consensus.core.base.parameter import Parameter, Value
 from swarm_consensus.core.decisions.settings import (
     LABELS_FILE,
     SUBJECT_PARAMETERS,
@@ -29,7 +30,6 @@ from swarm_consensus.core.settings.network_parameters import (
     NETWORK_PARAMETERS,
     STORAGE_PARAMETERS,
 )
-from swarm_consensus.core.settings.parameter import Parameter, Value
 from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.process_parameters import PROCESS_PARAMETERS
 from swarm_consensus.core.settings.swarm import Robot, Swarm, Values

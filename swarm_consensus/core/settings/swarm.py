@@ -7,10 +7,10 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Self
 
+from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.draft import SwarmDraft
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
-from swarm_consensus.core.settings.parameter import Value
 
 Values = Mapping[str, Value]
 

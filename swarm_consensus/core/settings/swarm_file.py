@@ -12,10 +12,10 @@ import os
 from pathlib import Path
 from typing import Any
 
+from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.settings.draft import RobotDraft, Settings, SwarmDraft, text
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
-from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.core.settings.problems import Problem, SwarmFileError, did_you_mean, listed
 from swarm_consensus.core.settings.schema import (
     NodeList,

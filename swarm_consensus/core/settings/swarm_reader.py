@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 import re
 
+from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.decisions.policy import labels_max
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.graph.topics import NAMES
@@ -19,7 +20,6 @@ from swarm_consensus.core.settings.draft import (
     text,
     value_of,
 )
-from swarm_consensus.core.settings.parameter import Parameter
 from swarm_consensus.core.settings.problems import did_you_mean, listed
 from swarm_consensus.core.settings.scalars import read_value
 from swarm_consensus.core.settings.schema import (

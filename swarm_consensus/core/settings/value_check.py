@@ -11,7 +11,7 @@ from collections.abc import Sequence
 import math
 from typing import cast
 
-from swarm_consensus.core.settings.parameter import Parameter, Value
+from swarm_consensus.core.base.parameter import Parameter, Value
 from swarm_consensus.core.settings.problems import did_you_mean
 
 TYPE_NAMES = {bool: 'true or false', int: 'a whole number', float: 'a number', str: 'text'}

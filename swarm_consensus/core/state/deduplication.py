@@ -28,7 +28,7 @@ CLIENT_IDS_FORMAT = 18
 CACHED_MAX = 10_000
 CACHED_BYTES_MAX = 4 << 20
 
-# The name of a robot's own session (core/runtime/request_ids.py).
+# The name of a robot's own session (core/runtime_types/request_ids.py).
 _ROBOT_SESSION = re.compile('.+:[0-9]+').fullmatch
 _NEW = (SessionAdmission.NEW, None)
 _EXPIRED = (SessionAdmission.EXPIRED, None)

@@ -23,11 +23,11 @@ import yaml
 
 from swarm_consensus.core.base.owners import hand_over
 from swarm_consensus.core.base.typed_text import decoded, plain
-from swarm_consensus.core.settings.member_parameters import MemberSettings
 from swarm_consensus.core.transport import curve
 from swarm_consensus.core.transport.errors import KeysError
 from swarm_consensus.core.transport.keyring import KeyHolder
 from swarm_consensus.core.transport.keys import Keys, PublicKeys
+from swarm_consensus.core.transport.member_parameters import MemberSettings
 from swarm_consensus.core.transport.signing import SEED_BYTES
 
 PUBLIC_FILE = 'public.yaml'

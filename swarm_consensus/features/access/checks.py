@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from swarm_consensus.core.settings.draft import ReadingState, SwarmDraft, text, texts
-from swarm_consensus.core.settings.member_parameters import MemberSettings, RoleSettings
 from swarm_consensus.core.settings.problems import Problem, did_you_mean, listed
 from swarm_consensus.core.settings.schema import NamedSection, ParameterTable, YamlSchema
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.yaml_tree import Fields, YamlField, YamlList
 from swarm_consensus.core.transport.keyring import Keyring
+from swarm_consensus.core.transport.member_parameters import MemberSettings, RoleSettings
 from swarm_consensus.core.transport.rights import (
     BUILT_IN_ROLES,
     MANAGE_KEYS,

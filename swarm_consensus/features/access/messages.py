@@ -7,7 +7,7 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.keyring import KeyHolder
 from swarm_consensus.features.access.history.messages import CHANGES_MAX, KeyringChange, KeyStanding

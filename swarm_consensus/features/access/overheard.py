@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from swarm_consensus.core.runtime.events import FrameArrived
+from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.compression import MARK, Expander
 from swarm_consensus.core.transport.errors import MalformedError

@@ -18,9 +18,9 @@ from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import FrameArrived, Notice, Output
 from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime.formats import known_format
+from swarm_consensus.core.runtime_types.events import FrameArrived, Notice, Output
 from swarm_consensus.core.state.commands import keyvalue_command
 from swarm_consensus.core.state.replicated import Event, Outcome
 from swarm_consensus.core.storage.errors import StorageFull

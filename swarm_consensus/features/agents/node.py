@@ -27,7 +27,6 @@ from sensor_msgs.msg import CompressedImage, Image
 
 from swarm_consensus.client import MemoryList, RecalledMemory, Status, SwarmClient
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.belief_health import seconds
 from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.inference_status import inference_status
@@ -35,6 +34,7 @@ from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
 from swarm_consensus.core.ros.silent_topics import SilentTopics, findings_value
+from swarm_consensus.core.subjects.belief_health import seconds
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.features.agents.judge.endpoint import ChatEndpoint
 from swarm_consensus.features.agents.judge.judge import EndpointError, Judge

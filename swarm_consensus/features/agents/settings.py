@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Annotated
 
-from swarm_consensus.core.settings.parameter import Option, SettingsGroup
+from swarm_consensus.core.base.parameter import Option, SettingsGroup
 
 # The tools that make changes, each with the argument that a grant restricts after its colon.
 CHANGES: Mapping[str, str] = {

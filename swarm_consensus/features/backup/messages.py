@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.core.storage.port import RecordsCopy
 
 

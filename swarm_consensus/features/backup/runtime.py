@@ -6,8 +6,8 @@ from dataclasses import dataclass
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.features import NEVER, Feature
+from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.state.snapshots import encode_state
 from swarm_consensus.features.backup.messages import BackupRequest, BackupResponse
 

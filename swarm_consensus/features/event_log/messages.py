@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Decision, Vote
-from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.event_log.protocol.holders import ReplicationView
 from swarm_consensus.features.event_log.protocol.messages import Letter, StreamMessage
 from swarm_consensus.features.missions.protocol.events import Recorded

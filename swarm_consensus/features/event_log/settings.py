@@ -7,9 +7,9 @@ from dataclasses import replace
 import math
 from typing import Annotated, Any, Self
 
+from swarm_consensus.core.base.parameter import DERIVED, Option, SettingsGroup
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.settings.consensus import FeatureSettings
-from swarm_consensus.core.settings.parameter import DERIVED, Option, SettingsGroup
 
 
 class StreamSettings(SettingsGroup):

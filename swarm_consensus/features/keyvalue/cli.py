@@ -9,9 +9,9 @@ import sys
 from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.cli.asking import ask, robot_actions
-from swarm_consensus.core.base.size_limits import VALUE
 from swarm_consensus.core.cli.input import read_file, read_stream
 from swarm_consensus.core.cli.printing import escaped, print_bytes
+from swarm_consensus.core.settings.size_limits import VALUE
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient, Item, KeyChange, KeyEvent

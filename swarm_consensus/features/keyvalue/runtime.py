@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.features import NEVER, Feature
 from swarm_consensus.core.runtime.formats import PROPOSAL_TIMEOUT_NS
 from swarm_consensus.core.runtime.proposals import (
@@ -17,6 +16,7 @@ from swarm_consensus.core.runtime.proposals import (
     WAITING_MAX,
     OperationKind,
 )
+from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.state.commands import TransactionCommand, keyvalue_command
 from swarm_consensus.core.state.replicated import FORMAT_KEY
 from swarm_consensus.features.keyvalue.messages import (

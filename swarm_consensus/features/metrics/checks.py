@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from swarm_consensus.core.base.parameter import Parameter, Value
 from swarm_consensus.core.settings.draft import SwarmDraft, text, value_of
 from swarm_consensus.core.settings.network_parameters import NETWORK_PARAMETERS
-from swarm_consensus.core.settings.parameter import Parameter, Value
 from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.schema import ParameterTable, Section, YamlSchema
 from swarm_consensus.core.settings.swarm import Robot, Swarm, Values

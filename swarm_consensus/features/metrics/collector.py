@@ -24,8 +24,8 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metri
 from swarm_consensus.core.base.commit import commit
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.membership.protocol.messages import MemberState
-from swarm_consensus.core.runtime.events import RadioStatus, RobotStatus
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
+from swarm_consensus.core.runtime_types.events import RadioStatus, RobotStatus
 from swarm_consensus.core.settings.version import package_version
 from swarm_consensus.features.metrics.vitals import StatusSample, Vitals
 

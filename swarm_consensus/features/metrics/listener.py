@@ -13,7 +13,7 @@ import socket
 from typing import Any
 from urllib.parse import quote
 
-from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.features.metrics.settings import MetricsSettings
 
 # The response header that names the robot, so that a check recognizes the robot's own endpoint.

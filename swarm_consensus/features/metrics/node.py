@@ -15,9 +15,9 @@ from rclpy.clock import Clock, ClockType
 
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.runtime.driver import Driver
-from swarm_consensus.core.runtime.events import RobotStatus
+from swarm_consensus.core.runtime_types.events import RobotStatus
 from swarm_consensus.features.metrics.listener import (
     NO_PACKAGE,
     ListenError,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
+from swarm_consensus.core.base.parameter import Option
 from swarm_consensus.core.settings.consensus import FeatureSettings
-from swarm_consensus.core.settings.parameter import Option
 
 
 class ModelSettings(FeatureSettings):

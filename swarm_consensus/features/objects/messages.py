@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 
 # Page body kinds: 32-bit coordinates and wider coordinates.
 PAGE_KIND, WIDE_PAGE_KIND = 1, 2

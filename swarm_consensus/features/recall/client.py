@@ -8,7 +8,6 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 import uuid
 
-from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.client.attempts import Resend
@@ -21,6 +20,7 @@ from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.convert import seconds_to_ns, stamp_from_ns, stamp_to_ns
 from swarm_consensus.core.ros.same_fields import from_message
+from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.features.recall.protocol import messages as recall
 from swarm_consensus.msg import MemoryRelation
 from swarm_consensus.srv import Recall, Remember

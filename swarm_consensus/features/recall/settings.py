@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Set
 from typing import Annotated
 
+from swarm_consensus.core.base.parameter import Option, SettingsGroup
 from swarm_consensus.core.settings.consensus import FeatureSettings
-from swarm_consensus.core.settings.parameter import Option, SettingsGroup
 
 YEARS_100 = 3_153_600_000.0
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from swarm_consensus.core.settings.parameter import Option, SettingsGroup
+from swarm_consensus.core.base.parameter import Option, SettingsGroup
 
 
 class StationSettings(SettingsGroup):

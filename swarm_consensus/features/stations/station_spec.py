@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.domains import link_domain
-from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.settings.compose import PACKAGE
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm import Swarm

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Annotated, Any, Literal
 
+from swarm_consensus.core.base.parameter import Option, Parameter, SettingsGroup
 from swarm_consensus.core.settings.consensus import FeatureSettings
-from swarm_consensus.core.settings.parameter import Option, Parameter, SettingsGroup
 
 # A shorter timeout would mistake a busy computer for a dead node.
 SILENCE_S_MIN = 0.3

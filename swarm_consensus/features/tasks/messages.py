@@ -7,7 +7,7 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Kinds, Uint32
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.features.tasks.protocol.operations import (
     AddTask,

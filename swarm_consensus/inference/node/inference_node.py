@@ -20,6 +20,7 @@ from rclpy.clock import Clock, ClockType
 from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.task import Future
 
+from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.health.nodes import failed_detector
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.host_addresses import AddressWatch
@@ -29,7 +30,6 @@ from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
 from swarm_consensus.core.ros.silent_topics import SilentTopics, findings_value
-from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.inference.adoption import AdoptionAttempt
 from swarm_consensus.inference.errors import (
     FrameError,

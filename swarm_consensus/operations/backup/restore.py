@@ -15,7 +15,7 @@ import tempfile
 import time
 
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.membership.voter_changes import first_membership
+from swarm_consensus.core.loop.voter_changes import first_membership
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.recovery.founding import found_generation
 from swarm_consensus.core.recovery.generation import (
@@ -23,7 +23,7 @@ from swarm_consensus.core.recovery.generation import (
     Generation,
     restored_generation,
 )
-from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.errors import StorageError
 from swarm_consensus.core.storage.folder import make_folder, sync_folder

@@ -9,10 +9,10 @@ from dataclasses import dataclass, replace
 import time
 from typing import Any
 
-from swarm_consensus.core.decisions.belief_health import listed
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.operations.doctor.causes import causes
 from swarm_consensus.operations.doctor.examination import (
     LISTEN_MIN_S,

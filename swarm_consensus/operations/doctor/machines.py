@@ -6,7 +6,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 import os
 
-from swarm_consensus.core.decisions.belief_health import listed, seconds
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.machine import (
     MachineReport,
@@ -18,6 +17,7 @@ from swarm_consensus.core.health.machine import (
 from swarm_consensus.core.node.consensus_settings import folder_from
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.storage.errors import StorageError
+from swarm_consensus.core.subjects.belief_health import listed, seconds
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.statuses import NodeStatus
 from swarm_consensus.operations.file_findings import buffer_findings, needs_buffers

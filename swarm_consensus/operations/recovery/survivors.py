@@ -10,8 +10,8 @@ from swarm_consensus.core.raft.entry import EntryKind, Membership
 from swarm_consensus.core.raft.log import RaftLog
 from swarm_consensus.core.raft.messages import AppendEntries, Heartbeat, VoteRequest
 from swarm_consensus.core.recovery.generation import stored_generation
-from swarm_consensus.core.runtime.events import FrameArrived
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.storage.folder import is_valid_name
 from swarm_consensus.core.storage.port import Recovered
 from swarm_consensus.core.transport.compression import Expander

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from bisect import insort
 
-from swarm_consensus.core.runtime.config import MILLISECOND
+from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.core.transport.budget import wire_bytes
 from swarm_consensus.simulation.adversary.styles import Flight, Style
 from swarm_consensus.simulation.adversary.words import CODEC

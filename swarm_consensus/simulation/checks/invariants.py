@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NoReturn
 
-from swarm_consensus.core.decisions.requests import READ_VALUE_BYTES_MAX
 from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.loop.subject_requests import READ_VALUE_BYTES_MAX
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Entry, Membership
 from swarm_consensus.core.raft.messages import Message, VoteReply

@@ -16,10 +16,10 @@ from typing import Any
 from rclpy.qos import QoSProfile, ReliabilityPolicy, qos_profile_sensor_data
 import yaml
 
+from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
-from swarm_consensus.core.settings.parameter import Parameter
 from swarm_consensus.simulation.gazebo.bindings import Bindings
 from swarm_consensus.simulation.gazebo.bridge_config import GZ_TO_ROS, Entry
 from swarm_consensus.simulation.gazebo.conversions import CONVERSIONS

@@ -23,13 +23,13 @@ from sensor_msgs.msg import LaserScan
 from std_msgs.msg import String
 from tf2_msgs.msg import TFMessage
 
+from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.geometry.rigid import Transform, quaternion
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.transform_topics import MOVING, steps_from_serialized
-from swarm_consensus.core.settings.parameter import Parameter
 from swarm_consensus.inference.node.range_messages import (
     header_from_serialized,
     scan_from_serialized,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.runtime.config import MILLISECOND
+from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.simulation.nemesis.trouble import Trouble
 from swarm_consensus.simulation.network import MTU, Faults
 

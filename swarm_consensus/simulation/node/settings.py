@@ -7,8 +7,8 @@ from pathlib import Path
 
 import msgspec
 
+from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
-from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.simulation.embedded.arena import START_APART_M, Arena, Place, Pose, draw, rooms
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 from swarm_consensus.simulation.node.parameters import SimulationSettings

@@ -23,11 +23,11 @@ from nav_msgs.msg import Odometry
 from sensor_msgs.msg import CameraInfo, Image, LaserScan
 from tf2_msgs.msg import TFMessage
 
+from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
-from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.simulation.embedded.odometry import WheelOdometry
 from swarm_consensus.simulation.embedded.physics import Physics, missing
 from swarm_consensus.simulation.node import messages

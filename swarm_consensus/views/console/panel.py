@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Protocol, TypeVar
 from aiohttp import web
 
 from swarm_consensus.client import AsyncioSwarmClient, ClientClosedError, SwarmClientError
-from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.console.web_requests import refusal
 from swarm_consensus.views.fleet_map.state import FleetMapOptions

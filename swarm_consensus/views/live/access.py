@@ -8,7 +8,7 @@ from pathlib import Path
 import secrets
 import stat
 
-from swarm_consensus.core.base.size_limits import SizeLimit
+from swarm_consensus.core.settings.size_limits import SizeLimit
 
 # For scale: 100 guesses per second for a year cover only 2**32 tokens.
 TOKEN_CHARACTERS_MIN = 16

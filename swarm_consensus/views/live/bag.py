@@ -28,7 +28,7 @@ from swarm_consensus.core.ros.definitions import definition
 from swarm_consensus.core.ros.offered_qos import qos_text
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.ros.serialized import frame_from_serialized, frame_to_serialized
-from swarm_consensus.core.runtime.events import FrameArrived
+from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.features.event_log.protocol.records import QOS_KEY
 from swarm_consensus.views.live.graph import BELIEF, MARKERS, MESSAGES, WORKER, pictures, topics_of
 

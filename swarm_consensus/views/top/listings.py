@@ -10,8 +10,8 @@ from typing import NamedTuple
 
 from rich.text import Text
 
-from swarm_consensus.core.decisions.belief_health import listed
 from swarm_consensus.core.health.finding import Severity
+from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.views.activities import ActivityKind, RobotActivity, activities
 from swarm_consensus.views.findings import alarm_lines, missing_diagnostics
 from swarm_consensus.views.robot_reports import RobotDetails

@@ -9,7 +9,7 @@ from random import Random
 
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Level
-from swarm_consensus.core.runtime.robot import RobotRuntime
+from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.frame import Frame, TrafficClass
 from swarm_consensus.core.transport.keys import Keys

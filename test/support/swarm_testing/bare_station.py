@@ -12,8 +12,8 @@ from typing import Any
 from rclpy.serialization import deserialize_message, serialize_message
 
 from swarm_consensus.core.link.port import open_link
-from swarm_consensus.core.runtime.driver import Driver, MonotonicClock
-from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.loop.driver import Driver, MonotonicClock
+from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.settings.network_parameters import link_parameters
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.keys import Keys

@@ -16,7 +16,7 @@ from pathlib import Path
 import re
 import sys
 
-from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.simulation import storm
 from swarm_consensus.simulation.trace import Trace
 from swarm_testing import mission_storm

@@ -22,9 +22,9 @@ from rclpy.serialization import deserialize_message, serialize_message
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.link.port import FrameLink, open_link
-from swarm_consensus.core.runtime.driver import STEP_INPUTS_MAX, MonotonicClock
-from swarm_consensus.core.runtime.events import FrameArrived, Input
+from swarm_consensus.core.loop.driver import STEP_INPUTS_MAX, MonotonicClock
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.events import FrameArrived, Input
 from swarm_consensus.core.settings.network_parameters import link_parameters
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.transport.frame import Frame

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarm_consensus.core.runtime.events import FrameArrived
 from swarm_consensus.core.runtime.wire import KINDS, MESSAGES
+from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.transport.frame import VERSION, Frame, FrameHeader, TrafficClass
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.signing import SignedFrame, Signer

@@ -9,7 +9,18 @@ import math
 from types import MappingProxyType
 from typing import TypeVar
 
-from swarm_consensus.core.decisions.messages import (
+from swarm_consensus.core.decisions.policy import Policy, quorum_of
+from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level
+from swarm_consensus.core.membership.messages import (
+    TransferRequest,
+    TransferResponse,
+    VoterChangeRequest,
+    VoterChangeResponse,
+)
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Output, StatusReport
+from swarm_consensus.core.subjects.messages import (
     BeliefSeen,
     DecideRequest,
     DecideResponse,
@@ -19,17 +30,6 @@ from swarm_consensus.core.decisions.messages import (
     ProposeRequest,
     ProposeResponse,
 )
-from swarm_consensus.core.decisions.policy import Policy, quorum_of
-from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level
-from swarm_consensus.core.membership.messages import (
-    TransferRequest,
-    TransferResponse,
-    VoterChangeRequest,
-    VoterChangeResponse,
-)
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.core.runtime.events import Output, StatusReport
-from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.keyvalue.messages import (

@@ -8,10 +8,10 @@ import math
 import pytest
 from swarm_testing.virtual_swarm import LABELS, Swarm, policy
 
-from swarm_consensus.core.decisions.messages import DecisionMade
 from swarm_consensus.core.decisions.types import Decision, Level, Status
-from swarm_consensus.core.runtime.config import SECOND
-from swarm_consensus.core.runtime.events import RobotStatus, StatusReport
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import RobotStatus, StatusReport
+from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.views.decision_log import LINES_MAX

@@ -21,8 +21,8 @@ from fuzz.trees import mutate as mutate
 from swarm_consensus.cli.echo import Lanes, describe
 from swarm_consensus.core.membership.peer_tracker import Presence
 from swarm_consensus.core.ros.serialized import frame_from_serialized, frame_to_serialized
-from swarm_consensus.core.runtime.events import FrameArrived, StatusReport
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.events import FrameArrived, StatusReport
 from swarm_consensus.core.transport.frame import FrameHeader
 from swarm_consensus.core.transport.pieces import BatchPiece
 from swarm_consensus.features.stations.protocol.messages import SessionRequest

@@ -24,8 +24,8 @@ from swarm_consensus.core.recording.journal import JournalWriter, read_journal
 from swarm_consensus.core.recording.mending import mend
 from swarm_consensus.core.recording.recorder import RecordedRuntime
 from swarm_consensus.core.recording.replay import Begun, replay
-from swarm_consensus.core.runtime.config import SECOND
-from swarm_consensus.core.runtime.events import FrameArrived
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.storage.memory import MemoryDisk
 from swarm_consensus.core.storage.recovery import open_recovering
 from swarm_consensus.core.transport.errors import KeysError

@@ -22,7 +22,7 @@ from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.link.zenoh.config import KEY_ROOT
 from swarm_consensus.core.link.zenoh.session import SessionKeeper
 from swarm_consensus.core.ros.serialized import frame_to_serialized
-from swarm_consensus.core.runtime.events import Arrival
+from swarm_consensus.core.runtime_types.events import Arrival
 from swarm_consensus.core.transport.frame import (
     TRAFFIC_CLASS_AT,
     Frame,

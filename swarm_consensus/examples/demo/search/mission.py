@@ -16,11 +16,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.messages import DecisionMade
 from swarm_consensus.core.decisions.policy import Policies
-from swarm_consensus.core.runtime.config import SECOND
-from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.examples.demo.search.eyes import Eyes, load_detector
 from swarm_consensus.examples.demo.search.movers import Movers
 from swarm_consensus.examples.demo.search.robot import DETECTED, SearchRobot

@@ -15,10 +15,10 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.core.decisions.messages import DecisionMade
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.runtime.config import SECOND
-from swarm_consensus.core.runtime.events import Input, Output
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import Input, Output
+from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.examples.demo.search.eyes import Eyes
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.object_map import MapSettings

@@ -15,9 +15,9 @@ from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.raft.raft import Raft
 from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.runtime.config import RuntimeConfig
-from swarm_consensus.core.runtime.events import Misbehaved, Notice, Output
-from swarm_consensus.core.runtime.request_ids import RequestIds
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Misbehaved, Notice, Output
+from swarm_consensus.core.runtime_types.request_ids import RequestIds
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.core.transport.frame import Frame

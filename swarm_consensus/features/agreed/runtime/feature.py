@@ -13,15 +13,15 @@ from dataclasses import dataclass
 from typing import Any
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
-from swarm_consensus.core.decisions.agreed_level import AgreedLevel
-from swarm_consensus.core.decisions.messages import DecisionMade, DecisionRepeated
 from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import Notice, Output
 from swarm_consensus.core.runtime.features import NEVER
 from swarm_consensus.core.runtime.wire import MESSAGES, record_codec
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.storage.errors import StorageFull
+from swarm_consensus.core.subjects.messages import DecisionMade, DecisionRepeated
 from swarm_consensus.core.transport.frame import Frame, TrafficClass, batch_bytes_max
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.core.transport.threshold_coin import ThresholdCoin

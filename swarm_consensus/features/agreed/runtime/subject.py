@@ -10,9 +10,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.messages import DecisionReadRequest, ProposeRequest
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.subjects.messages import DecisionReadRequest, ProposeRequest
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
 from swarm_consensus.features.agreed.runtime.beliefs import OwnBelief, OwnEvidence
 

@@ -20,19 +20,19 @@ from collections.abc import Collection
 from dataclasses import replace
 from functools import partial
 
-from swarm_consensus.core.decisions.coordinator import DecisionCoordinator
-from swarm_consensus.core.decisions.messages import (
+from swarm_consensus.core.decisions.policy import Policies, Policy
+from swarm_consensus.core.decisions.rule_names import MIDDLES, is_entry_point
+from swarm_consensus.core.decisions.subjects import EvidenceResult
+from swarm_consensus.core.decisions.types import Decision, Level, RoundView, Status, no_answer
+from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
+from swarm_consensus.core.subjects.messages import (
     BeliefSeen,
     DecisionMade,
     DecisionReadRequest,
     ProposeRequest,
 )
-from swarm_consensus.core.decisions.policy import Policies, Policy
-from swarm_consensus.core.decisions.rule_names import MIDDLES, is_entry_point
-from swarm_consensus.core.decisions.subjects import EvidenceResult
-from swarm_consensus.core.decisions.types import Decision, Level, RoundView, Status, no_answer
-from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
-from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, in_force

@@ -8,7 +8,6 @@ from typing import Any, TypeVar
 
 from rclpy.serialization import serialize_message
 
-from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.connection import RobotConnection
@@ -23,6 +22,7 @@ from swarm_consensus.core.ros.convert import seconds_to_ns
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.ros.message_fields import utf8
 from swarm_consensus.core.ros.same_fields import to_message
+from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.features.event_log.channel import (
     APPEND,
     RECORD,

@@ -17,7 +17,7 @@ from rclpy.serialization import deserialize_message, serialize_message
 
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.ros.definitions import type_name
-from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.storage.journal import JOURNAL_FORMAT
 from swarm_consensus.features.event_log.channel import (
     AppendRecordsResponse,

@@ -10,7 +10,7 @@ import msgspec
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.decisions.types import Decision, Vote
-from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.features.event_log.messages import EvidenceNotification, StepsNotification
 from swarm_consensus.features.event_log.protocol.evidence import (
     EvidenceRecord,

@@ -7,11 +7,11 @@ are queued here until the lowest traffic class has capacity.
 
 from __future__ import annotations
 
-from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.features import NEVER, Feature
 from swarm_consensus.core.runtime.wire import KINDS
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.budget import Budget
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.guard import Receipt

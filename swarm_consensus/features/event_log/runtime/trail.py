@@ -7,8 +7,8 @@ from collections.abc import Iterable
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Decision, Vote
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.features import NEVER, Feature
+from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.event_log.messages import (
     EvidenceNotification,
     StepsNotification,

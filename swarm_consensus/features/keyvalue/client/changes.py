@@ -11,10 +11,10 @@ from collections.abc import Iterator, Sequence
 from typing import Any, ClassVar
 
 from swarm_consensus.core.base.reasons import TOO_LARGE
-from swarm_consensus.core.base.size_limits import VALUE
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.client.given import octets
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
+from swarm_consensus.core.settings.size_limits import VALUE
 from swarm_consensus.features.keyvalue.client.values import (
     KeyChange,
     key_change_from,

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 import math
 
 from swarm_consensus.core.base.bounds import COMMAND_OVERHEAD_BYTES
-from swarm_consensus.core.base.size_limits import VALUE, SizeLimit
+from swarm_consensus.core.settings.size_limits import VALUE, SizeLimit
 from swarm_consensus.features.keyvalue.protocol.operations import (
     ANY,
     KEY_CHARACTERS_MAX,

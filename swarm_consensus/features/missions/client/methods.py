@@ -12,7 +12,6 @@ from typing import Any
 import uuid
 
 from swarm_consensus.action import RunMission
-from swarm_consensus.core.base.size_limits import SizeLimit
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import LastingGoalCall
 from swarm_consensus.core.client.errors import SwarmClientError
@@ -25,6 +24,7 @@ from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited, iterated, played
 from swarm_consensus.core.client.watches import WatchIterator
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.features.missions.client.pages import MissionPages
 from swarm_consensus.features.missions.client.values import (
     MissionAnswer,

@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import Notice, Output
+from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.missions.engine.texts import short

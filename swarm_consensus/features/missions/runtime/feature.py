@@ -12,10 +12,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 import hashlib
 
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import Notice, Output
 from swarm_consensus.core.runtime.features import Feature, ticks_until
+from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.state.replicated import Applied, Outcome
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.features.missions.engine.errors import NonDeterminismError

@@ -7,9 +7,9 @@ from dataclasses import replace
 
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.membership.log_members import LogMembers
-from swarm_consensus.core.runtime.config import RuntimeConfig
-from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.proposals import OperationKind, Proposals
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.state.commands import MissionCommand
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.features.missions.engine.errors import MissionError

@@ -18,14 +18,14 @@ from rclpy.task import Future
 
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.decisions.messages import ProposeRequest, ProposeResponse
 from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
+from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros import convert
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
-from swarm_consensus.core.runtime.driver import Driver
+from swarm_consensus.core.subjects.messages import ProposeRequest, ProposeResponse
 from swarm_consensus.features.models.messages import (
     ModelApplied,
     ModelChunksUsed,

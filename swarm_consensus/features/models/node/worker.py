@@ -14,7 +14,7 @@ from queue import SimpleQueue
 import threading
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime.events import Input
+from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.core.storage.folder import sync_folder
 from swarm_consensus.core.storage.turns import started
 from swarm_consensus.features.models.chunks import FolderChunks

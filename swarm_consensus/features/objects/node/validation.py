@@ -7,7 +7,7 @@ from typing import Any
 
 from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.graph.topic_names import validate_topic
-from swarm_consensus.core.runtime.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.settings.problems import did_you_mean, listed
 
 

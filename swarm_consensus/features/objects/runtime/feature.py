@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from swarm_consensus.core.fusion.protocol.messages import RelayItem
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.features import Feature
+from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.objects.messages import (
     WIDE_PAGE_FORMAT,
     WIDE_PAGE_KIND,

@@ -11,10 +11,10 @@ from collections.abc import Callable, Mapping
 
 import numpy as np
 
-from swarm_consensus.core.decisions.belief_health import age_limit
-from swarm_consensus.core.decisions.messages import BeliefSeen
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Level, Status
+from swarm_consensus.core.subjects.belief_health import age_limit
+from swarm_consensus.core.subjects.messages import BeliefSeen
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.perception.labels import SCORE_MAX

@@ -14,10 +14,10 @@ from dataclasses import dataclass, field
 import math
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
-from swarm_consensus.core.decisions.messages import DecisionReadRequest
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.geometry.transforms import BASE_FRAMES, is_named
-from swarm_consensus.core.runtime.events import Input
+from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.subjects.messages import DecisionReadRequest
 from swarm_consensus.features.objects.landmarks.localization import LocalizationResult, OdometryLook
 from swarm_consensus.features.objects.landmarks.slam import SlamSettings
 from swarm_consensus.features.objects.map.alignment import Alignment

@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterator
 
 from rclpy.callback_groups import CallbackGroup
 
-from swarm_consensus.core.base.size_limits import VALUE, SizeLimit
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import as_bytes, carried, octets
 from swarm_consensus.core.client.limits import (
@@ -21,6 +20,7 @@ from swarm_consensus.core.client.twins import Twin, asked, awaited, iterated
 from swarm_consensus.core.client.watches import Watch, WatchIterator
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.same_fields import to_message
+from swarm_consensus.core.settings.size_limits import VALUE, SizeLimit
 from swarm_consensus.features.shared_state.client.values import (
     SharedEvent,
     SharedEventFilter,

@@ -18,13 +18,13 @@ import sys
 from rclpy.clock import Clock, ClockType
 
 from swarm_consensus.core.link.port import FrameLink, open_link
+from swarm_consensus.core.loop.driver import Driver, MonotonicClock
 from swarm_consensus.core.processes.domains import link_domain
 from swarm_consensus.core.processes.parameter_file import lasting_tool_environment
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
-from swarm_consensus.core.runtime.driver import Driver, MonotonicClock
-from swarm_consensus.core.runtime.events import Notice, Output
+from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.settings.consensus import ConsensusSettings
 from swarm_consensus.core.settings.network_parameters import NetworkSettings, link_parameters
 from swarm_consensus.core.settings.problems import SwarmFileError

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import Notice, Output
 from swarm_consensus.core.runtime.features import Feature, ticks_until
+from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.transport.budget import TokenBucket
 from swarm_consensus.core.transport.frame import DIRECT_BIT, FrameHeader
 from swarm_consensus.core.transport.guard import NAME_CHARACTERS_MAX, FrameVerdict, Receipt

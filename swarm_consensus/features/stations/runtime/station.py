@@ -6,9 +6,9 @@ from collections.abc import Iterable, Sequence
 from random import Random
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime.events import FrameArrived, FrameUnreadable, Input, Output
 from swarm_consensus.core.runtime.ports import Clock, Transport
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.events import FrameArrived, FrameUnreadable, Input, Output
 from swarm_consensus.core.transport.frame import (
     DIRECT_MARK,
     STATION_INCARNATION,

@@ -15,10 +15,10 @@ from std_msgs.msg import Bool, String
 
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
-from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.stop.messages import (
     ButtonUpdate,
     GateUpdate,

@@ -14,13 +14,13 @@ from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.protocol.messages import Ping
 from swarm_consensus.core.membership.reach import NUMBER_BASE
-from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import Notice, Output
 from swarm_consensus.core.runtime.features import NEVER, Feature
 from swarm_consensus.core.runtime.formats import known_format
 from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime.wire import KINDS
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.transport.frame import DIRECT_FORMAT
 from swarm_consensus.core.transport.guard import Receipt

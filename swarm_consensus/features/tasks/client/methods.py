@@ -8,7 +8,6 @@ from typing import Any
 
 from rcl_interfaces.srv import GetParameters
 
-from swarm_consensus.core.base.size_limits import VALUE
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.client.attempts import Resend
@@ -28,6 +27,7 @@ from swarm_consensus.core.client.watches import WatchIterator
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.message_fields import fit
 from swarm_consensus.core.ros.same_fields import from_message, to_message
+from swarm_consensus.core.settings.size_limits import VALUE
 from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
 from swarm_consensus.features.keyvalue.client.values import KeyRange
 from swarm_consensus.features.tasks.client.worker import (

@@ -15,8 +15,8 @@ from typing import Any, ClassVar, get_args
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.tasks.messages import (
     DrainRequest,
     DrainResponse,

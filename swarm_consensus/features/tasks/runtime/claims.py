@@ -7,8 +7,8 @@ the mission's history records the chosen robot.
 
 from __future__ import annotations
 
-from swarm_consensus.core.runtime.config import SECOND
 from swarm_consensus.core.runtime.proposals import Proposals
+from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.state.replicated import Outcome, ReplicatedState
 from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker

@@ -18,10 +18,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import Notice, Output
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
+from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.state.replicated import Applied
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.tasks.messages import (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Literal
 
-from swarm_consensus.core.settings.parameter import Option, Parameter, SettingsGroup
+from swarm_consensus.core.base.parameter import Option, Parameter, SettingsGroup
 
 # In swarm.yaml, this parameter also selects the worker program.
 WORKER_TYPE = Parameter(

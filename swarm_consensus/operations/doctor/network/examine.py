@@ -6,11 +6,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 import os
 
-from swarm_consensus.core.decisions.belief_health import listed
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.processes import cyclone
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.operations.doctor.examination import Examination, Scope, absent_robots
 from swarm_consensus.operations.doctor.network import host_causes
 from swarm_consensus.operations.doctor.network.between_robots import link_findings

@@ -15,7 +15,7 @@ from swarm_testing.seeds import seeds
 from swarm_testing.simulations.allocation.crew import Crew
 from swarm_testing.simulations.allocation.storm import Storm
 
-from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
 from swarm_consensus.features.tasks.messages import TaskRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.book import TaskBook

@@ -12,8 +12,8 @@ from random import Random
 import pytest
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.tasks.messages import (
     TaskChanged,
     TaskEnded,

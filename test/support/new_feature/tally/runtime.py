@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.events import Notice, Output
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime.proposals import OperationKind
+from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.tally.messages import TallyRequest, TallyResponse
 from swarm_consensus.features.tally.protocol import (

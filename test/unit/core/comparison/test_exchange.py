@@ -13,7 +13,11 @@ from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import Swarm, policy
 
 from swarm_consensus.core.comparison.installed import INSTALLED, installed
-from swarm_consensus.core.comparison.profile import (
+from swarm_consensus.core.health.finding import Finding, merged
+from swarm_consensus.core.node.consensus_settings import robot_from
+from swarm_consensus.core.runtime.sender import Sender
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.profile import (
     Profile,
     ProfileDigest,
     ProfilePart,
@@ -21,10 +25,6 @@ from swarm_consensus.core.comparison.profile import (
     decoded,
     encoded,
 )
-from swarm_consensus.core.health.finding import Finding, merged
-from swarm_consensus.core.node.consensus_settings import robot_from
-from swarm_consensus.core.runtime.config import RuntimeConfig
-from swarm_consensus.core.runtime.sender import Sender
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.consensus import ConsensusSettings
 from swarm_consensus.core.settings.consensus_parameters import with_defaults

@@ -17,7 +17,7 @@ from swarm_consensus.core.health.finding import (
     findings_to_text,
     merged,
 )
-from swarm_consensus.core.health.robot import robot_findings
+from swarm_consensus.core.runtime_types.robot_findings import robot_findings
 from swarm_consensus.views.findings import ALARMS_PER_CODE, alarm_lines
 
 ROOT = Path(__file__).resolve().parents[4]

@@ -10,7 +10,7 @@ import pytest
 from swarm_consensus.core.link import search
 from swarm_consensus.core.link.port import link_settings
 from swarm_consensus.core.link.search import LinkSearch, other_links
-from swarm_consensus.core.runtime.events import FrameArrived
+from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.transport.frame import FrameHeader
 from swarm_consensus.core.transport.hashes import swarm_hash
 

@@ -16,7 +16,7 @@ from swarm_testing.zenoh_network import expire, frame, make_certificates, router
 import zenoh
 
 from swarm_consensus.core.link.zenoh import session
-from swarm_consensus.core.runtime.events import FrameUnreadable
+from swarm_consensus.core.runtime_types.events import FrameUnreadable
 from swarm_consensus.core.transport.frame import TrafficClass
 
 

@@ -8,7 +8,7 @@ from diagnostic_msgs.msg import DiagnosticStatus
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.core.node.consensus_diagnostics import ADMISSION, diagnosis, sighted
-from swarm_consensus.core.runtime.events import PeerLink, RadioStatus
+from swarm_consensus.core.runtime_types.events import PeerLink, RadioStatus
 from swarm_consensus.views.picture import Picture
 
 

@@ -9,10 +9,10 @@ import sys
 import pytest
 import rclpy
 
+from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.ros.executor import begin
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
-from swarm_consensus.core.settings.parameter import Parameter
 
 PARAMETERS = (
     Parameter('swarm', '', 'Whose.', required=True),

@@ -8,7 +8,7 @@ from typing import Any, cast
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.core.node.simulated_radio import SimulatedRadio
-from swarm_consensus.core.runtime.events import FramesOutOfReach
+from swarm_consensus.core.runtime_types.events import FramesOutOfReach
 from swarm_consensus.msg import RadioLinks, RadioReach
 
 

@@ -22,8 +22,8 @@ from swarm_testing.virtual_stations import StationSwarm
 from swarm_testing.virtual_swarm import Swarm, names, policy
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.decisions.messages import DecisionMade
 from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.node.recording import KNOWN_FORMAT, runtime_maker
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Restored
@@ -43,8 +43,9 @@ from swarm_consensus.core.recording.recorder import (
 )
 from swarm_consensus.core.recording.replay import Begun, Replayed, _compare_outputs, replay
 from swarm_consensus.core.recording.values import ValueFormError, Values
-from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
-from swarm_consensus.core.runtime.events import (
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.events import (
     FrameArrived,
     Input,
     NameTaken,
@@ -52,11 +53,10 @@ from swarm_consensus.core.runtime.events import (
     Output,
     StatusReport,
 )
-from swarm_consensus.core.runtime.robot import RobotRuntime
-from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.core.storage.memory import DurabilityPoint, MemoryStorage
 from swarm_consensus.core.storage.recovery import Opened
+from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.frame import FORMAT_MARK, VERSION, FrameHeader
 from swarm_consensus.core.transport.hashes import swarm_hash

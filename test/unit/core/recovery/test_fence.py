@@ -13,7 +13,6 @@ from swarm_testing.virtual_stations import StationSwarm
 from swarm_testing.virtual_swarm import Swarm, names
 
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.health.robot import robot_findings
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.recovery.founding import INDEX_GAP, found_generation
 from swarm_consensus.core.recovery.generation import (
@@ -22,9 +21,10 @@ from swarm_consensus.core.recovery.generation import (
     stored_generation,
 )
 from swarm_consensus.core.recovery.messages import GenerationNews
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
-from swarm_consensus.core.runtime.events import FrameArrived, Notice
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime_types.events import FrameArrived, Notice
+from swarm_consensus.core.runtime_types.robot_findings import robot_findings
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.storage.memory import DurabilityPoint, SimulatedCrash
 from swarm_consensus.core.transport.frame import DIRECT_BIT, FrameCounters

@@ -10,10 +10,10 @@ from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.peer_tracker import Presence
-from swarm_consensus.core.runtime.config import SECOND
-from swarm_consensus.core.runtime.events import Outdated
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, SILENT_NS, KnownFormat
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import Outdated
 from swarm_consensus.core.state.replicated import FORMAT_KEY
 from swarm_consensus.core.transport.codec import Codec, Unknown
 from swarm_consensus.core.transport.compression import Expander

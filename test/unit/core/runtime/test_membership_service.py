@@ -19,10 +19,10 @@ from swarm_consensus.core.membership.protocol.messages import (
     MemberState,
     Roll,
 )
-from swarm_consensus.core.membership.service import swim_config
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.core.runtime.events import Notice, StatusReport
+from swarm_consensus.core.runtime.membership_service import swim_config
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Notice, StatusReport
 from swarm_consensus.core.transport.frame import Frame
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.observer import Observer

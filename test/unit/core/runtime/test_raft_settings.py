@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.core.runtime.config import RuntimeConfig
 from swarm_consensus.core.runtime.raft_settings import raft_config
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 
 
 @pytest.mark.parametrize('frame_bytes_max', [12_000, 60_000, 1_000_000])

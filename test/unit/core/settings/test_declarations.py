@@ -7,16 +7,16 @@ from typing import Annotated, ClassVar, Literal
 
 import pytest
 
-from swarm_consensus.core.node.consensus_settings import config_from
-from swarm_consensus.core.runtime.config import RuntimeConfig
-from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS, with_defaults
-from swarm_consensus.core.settings.parameter import (
+from swarm_consensus.core.base.parameter import (
     DERIVED,
     MILLISECOND,
     Option,
     Parameter,
     SettingsGroup,
 )
+from swarm_consensus.core.node.consensus_settings import config_from
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS, with_defaults
 from swarm_consensus.core.settings.schema import sections
 from swarm_consensus.core.settings.value_check import check_value
 from swarm_consensus.features.recall.settings import RecallSettings

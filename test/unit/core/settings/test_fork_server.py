@@ -29,7 +29,7 @@ print(json.dumps({
     'arguments': sys.argv[1:], 'variable': os.environ.get('VARIABLE'), 'folder': os.getcwd(),
     'home': os.environ.get('HOME'), 'blocked': sorted(signal.pthread_sigmask(0, ())),
     'shown': Path('/proc/self/cmdline').read_text().strip(chr(0)).split(chr(0)),
-    'ready': 'swarm_consensus.core.runtime.robot' in sys.modules, 'input': sys.stdin.read(),
+    'ready': 'swarm_consensus.core.loop.robot' in sys.modules, 'input': sys.stdin.read(),
 }))
 print('last words', file=sys.stderr)
 if sys.argv[1] == 'wait':

@@ -8,8 +8,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 import yaml
 
+from swarm_consensus.core.base.node_spec import NodeSpec
+from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.processes import middleware
-from swarm_consensus.core.processes.node_spec import NodeSpec
 from swarm_consensus.core.processes.parameter_file import (
     logger_name,
     parameter_yaml,
@@ -18,7 +19,6 @@ from swarm_consensus.core.processes.parameter_file import (
 )
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
-from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 
 TEXT = st.text(st.characters(exclude_categories=('Cs',)))

@@ -8,8 +8,8 @@ import random
 
 import pytest
 
+from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.base.quantities import read_quantity, read_time
-from swarm_consensus.core.settings.parameter import Parameter
 from swarm_consensus.core.settings.scalars import read_value
 from swarm_consensus.core.settings.yaml_tree import Text
 

@@ -12,7 +12,7 @@ import pytest
 from swarm_testing.virtual_swarm import policy
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.runtime.events import Input
+from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.examples.demo.search import report
 from swarm_consensus.examples.demo.search.mission import (
     FoundObject,

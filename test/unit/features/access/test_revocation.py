@@ -10,8 +10,8 @@ from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, stranger_keys
 from swarm_testing.virtual_swarm import policy
 
 from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
-from swarm_consensus.core.runtime.events import Notice
+from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime_types.events import Notice
 from swarm_consensus.features.access.history.changes import CHANGES
 from swarm_consensus.features.access.history.key_history import OVERTAKEN
 from swarm_consensus.features.access.runtime import LOG_PREFIX, log_key

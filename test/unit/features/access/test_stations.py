@@ -8,7 +8,7 @@ from swarm_testing.access_swarm import SWARM, AccessSwarm
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, stranger_keys
 from swarm_testing.virtual_stations import StationSwarm
 
-from swarm_consensus.core.runtime.events import Notice
+from swarm_consensus.core.runtime_types.events import Notice
 from swarm_consensus.features.access.history.changes import digest, signed
 from swarm_consensus.features.access.messages import KeyChangeAnnounced
 

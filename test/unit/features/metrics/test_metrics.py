@@ -11,8 +11,8 @@ from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.health.robot import robot_findings
-from swarm_consensus.core.runtime.events import PeerLink, RobotStatus, StatusReport
+from swarm_consensus.core.runtime_types.events import PeerLink, RobotStatus, StatusReport
+from swarm_consensus.core.runtime_types.robot_findings import robot_findings
 from swarm_consensus.features.metrics.cli.monitoring import RULES
 from swarm_consensus.features.metrics.collector import RobotMetrics
 from swarm_consensus.features.metrics.vitals import LATE_S, START_S, Vitals

@@ -13,9 +13,9 @@ from swarm_testing.virtual_swarm import names
 
 from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
 from swarm_consensus.core.raft.messages import Heartbeat
-from swarm_consensus.core.runtime.config import SECOND
-from swarm_consensus.core.runtime.events import Notice
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import Notice
 from swarm_consensus.core.transport.frame import STATION_INCARNATION, FrameCounters, TrafficClass
 from swarm_consensus.core.transport.framer import Framer
 from swarm_consensus.core.transport.hashes import swarm_hash

@@ -26,7 +26,7 @@ from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.recovery.generation import stored_generation
-from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.storage.sqlite import SqliteStorage
 from swarm_consensus.features.access.history.changes import signed
 from swarm_consensus.features.access.history.messages import KeyringChange

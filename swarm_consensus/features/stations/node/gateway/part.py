@@ -23,9 +23,9 @@ from std_msgs.msg import Empty
 
 from swarm_consensus.core.graph.access import Use
 from swarm_consensus.core.graph.name import InterfaceKind
+from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.qos import reliable_qos
-from swarm_consensus.core.runtime.driver import Driver
 from swarm_consensus.features.stations.endpoints import (
     WITH_HISTORY,
     ActionPart,

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 import math
 from random import Random
 
-from swarm_consensus.core.runtime.config import SECOND
-from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.tasks.messages import (
     TaskChanged,
     TaskEnded,

@@ -12,8 +12,8 @@ from statistics import median
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.membership.messages import TransferRequest
 from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.core.runtime.events import Output
+from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.event_log.protocol.holders import holders
 from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend
 from swarm_consensus.features.event_log.runtime.feature import copy_sizes

@@ -7,9 +7,9 @@ from dataclasses import replace
 import pytest
 from swarm_testing.agreed_swarm import AgreedSwarm
 
-from swarm_consensus.core.decisions.messages import BeliefSeen, DecideProgress
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
+from swarm_consensus.core.subjects.messages import BeliefSeen, DecideProgress
 from swarm_consensus.simulation.network import Faults
 
 SURE_OF_CAT = (0.9, 0.05, 0.05)

@@ -8,8 +8,8 @@ import pytest
 from swarm_testing.agreed_swarm import AgreedSwarm
 
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.events import Misbehaved, Notice
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.events import Misbehaved, Notice
 from swarm_consensus.core.transport.compression import Expander
 from swarm_consensus.features.agreed.protocol.messages import Piece, Statement
 from swarm_consensus.simulation.fuse import CrashPoint, Fuse

@@ -9,8 +9,8 @@ from swarm_testing.agreed_swarm import AgreedSwarm
 from swarm_testing.liar import Liar, accusation
 
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.events import Misbehaved, Notice
 from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.events import Misbehaved, Notice
 from swarm_consensus.core.transport.frame import Frame, TrafficClass
 from swarm_consensus.core.transport.signing import Verifier
 from swarm_consensus.features.agreed.protocol.messages import Statement, StatementKind

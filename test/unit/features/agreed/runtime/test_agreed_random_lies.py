@@ -9,7 +9,7 @@ from swarm_testing.agreed_swarm import AgreedSwarm
 from swarm_testing.liar import Liar, accusation
 
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.events import Misbehaved
+from swarm_consensus.core.runtime_types.events import Misbehaved
 from swarm_consensus.features.agreed.protocol.broadcast import digest
 from swarm_consensus.features.agreed.protocol.messages import (
     OutcomeNotification,

@@ -7,13 +7,13 @@ from random import Random
 import pytest
 from swarm_testing.agreed_swarm import AgreedSwarm
 
-from swarm_consensus.core.decisions.messages import (
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime_types.config import MILLISECOND
+from swarm_consensus.core.subjects.messages import (
     DecisionMade,
     DecisionReadResponse,
     ProposeResponse,
 )
-from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.config import MILLISECOND
 from swarm_consensus.simulation.network import Faults
 
 

@@ -6,8 +6,8 @@ from dataclasses import replace
 
 from swarm_testing.simulations.event_log.robots import BOOT_RECORDS, RobotLogs
 
-from swarm_consensus.core.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.core.runtime.wire import KINDS
+from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
 from swarm_consensus.features.event_log.protocol.holders import holders
 from swarm_consensus.features.event_log.protocol.messages import StreamHoldings
 from swarm_consensus.features.event_log.protocol.records import (

@@ -15,10 +15,10 @@ from swarm_consensus.core.membership.log_members import LogMembers
 from swarm_consensus.core.raft.config import RaftConfig
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.raft.raft import Raft
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.core.runtime.events import Output
 from swarm_consensus.core.runtime.proposals import ID_USED, Proposals
-from swarm_consensus.core.runtime.request_ids import RequestIds
+from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.runtime_types.request_ids import RequestIds
 from swarm_consensus.core.state.commands import COMMANDS, keyvalue_command
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state

@@ -10,7 +10,7 @@ import pytest
 from swarm_testing.mission_swarm import MissionSwarm
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.missions.engine.payload import unpack
 from swarm_consensus.features.missions.messages import MissionsRequest, MissionsResponse
 from swarm_consensus.features.missions.protocol.events import MissionCompleted, MissionStatus

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from swarm_testing.mission_swarm import MissionSwarm
 
-from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.missions.messages import (

@@ -3,7 +3,7 @@
 import pytest
 from swarm_testing.mission_swarm import MissionSwarm
 
-from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.missions.engine.registry import RegistryError
 from swarm_consensus.features.missions.messages import MissionsRequest, MissionsResponse
 from swarm_consensus.features.missions.protocol.events import MissionStatus

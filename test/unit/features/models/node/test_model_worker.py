@@ -11,9 +11,9 @@ import pytest
 from swarm_testing.onnx_models import linear_model
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.core.runtime.events import Input
+from swarm_consensus.core.base.parameter import Value
+from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
-from swarm_consensus.core.settings.parameter import Value
 from swarm_consensus.features.models.messages import (
     ModelContributed,
     ModelDamaged,

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 from swarm_testing.virtual_swarm import Swarm
 
-from swarm_consensus.core.runtime.config import SECOND
-from swarm_consensus.core.runtime.events import Notice
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import Notice
 from swarm_consensus.features.models.messages import (
     ModelApplied,
     ModelChunksUsed,

@@ -11,9 +11,9 @@ import pytest
 from swarm_testing.virtual_swarm import LABELS, Swarm, policy
 
 from swarm_consensus.core.base.problems import Problems
-from swarm_consensus.core.decisions.messages import BeliefSeen, DecisionReadResponse
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionReadResponse
 from swarm_consensus.features.objects.landmarks.filter import rotation
 from swarm_consensus.features.objects.landmarks.slam import SlamSettings
 from swarm_consensus.features.objects.map.object_map import MapSettings

@@ -12,7 +12,7 @@ from swarm_testing.remembering_team import Team, memory, texts
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.recall.messages import (
     MemoryFetched,
     MemorySearched,

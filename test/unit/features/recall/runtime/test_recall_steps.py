@@ -10,7 +10,7 @@ import pytest
 from swarm_testing.remembering_team import Team, memory, texts
 
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.recall.protocol.messages import Query
 from swarm_consensus.features.recall.protocol.steps import parse_steps
 

@@ -6,7 +6,7 @@ import math
 
 from swarm_testing.virtual_swarm import Swarm
 
-from swarm_consensus.core.runtime.config import MILLISECOND, SECOND
+from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.features.stop.messages import (
     ButtonUpdate,
     GateUpdate,

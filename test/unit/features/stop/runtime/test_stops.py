@@ -10,7 +10,7 @@ from swarm_testing.virtual_gates import run_gates
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.stop.messages import (
     GateUpdate,
     ReleaseRequest,

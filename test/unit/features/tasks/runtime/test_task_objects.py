@@ -7,7 +7,7 @@ import itertools
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime.config import SECOND
+from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.tasks.messages import (
     ObjectPlace,
     ObjectPlacesUpdate,

@@ -1,0 +1,88 @@
+"""The status of a robot's links, and warnings about robots that are alive but make no progress."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import Notice, Output, PeerLink, RadioStatus
+
+# Minimum duration of a reported problem, and the age at which a measurement is stale.
+PATIENCE_NS = 5 * SECOND
+
+
+class LinkHealth:
+    """Monitors the links on which this robot expects regular traffic."""
+
+    def __init__(self, core: Core) -> None:
+        self._config = core.config
+        self._raft = core.raft
+        self._state = core.state
+        self._peers = core.members
+        self._sender = core.sender
+        self._patience_ns = max(PATIENCE_NS, 2 * core.config.peer_timeout_ns)
+        self._since_ns: dict[str, int] = {}
+        # (applied index, since when) for each lagging robot, including this one.
+        self._behind: dict[str, tuple[int, int]] = {}
+        self._warned: set[str] = set()
+
+    def status(self, alive: Collection[str], now_ns: int, outputs: list[Output]) -> RadioStatus:
+        """Return the status and log any new problems."""
+        own, radio = self._config.robot, self._sender.radio
+        regular = {*self._sender.overlay.ring, self._raft.leader, *self._raft.followers}
+        regular = regular.intersection(alive) - {own} if self._peers.direct else set()
+        self._since_ns = {robot: self._since_ns.get(robot, now_ns) for robot in regular}
+        self._behind = {r: each for r, each in self._behind.items() if r in regular or r == own}
+        links = tuple(self._link(robot, now_ns) for robot in sorted(regular))
+        reports = [self._sender.links.meter(robot).last for robot in regular]
+        newest = max((each.applied for each in reports if each is not None), default=0)
+        problem = self._stall(own, self._state.index, newest - self._state.index, now_ns)
+        problems = {each.robot: each.problem for each in links} | {own: problem}
+        for robot, text in problems.items():
+            if text and robot not in self._warned:
+                outputs.append(Notice(f'{robot} {text}', warning=True))
+        self._warned = {robot for robot, text in problems.items() if text}
+        return RadioStatus(
+            sent_packets=radio.sent_packets,
+            sent_bytes=radio.sent_bytes,
+            bytes_per_second=self._config.radio_bytes_per_second,
+            direct=self._peers.direct,
+            legacy=self._peers.legacy,
+            links=links,
+            problem=problem,
+        )
+
+    def _link(self, robot: str, now_ns: int) -> PeerLink:
+        meter = self._sender.links.meter(robot)
+        oldest_ns = now_ns - self._patience_ns
+        answers = meter.echoed_ns > max(0, oldest_ns)
+        # Neighbours may be out of each other's range, but the log needs a link to the leader.
+        needed = self._raft.leader in (robot, self._config.robot)
+        problem = ''
+        if needed and not answers and self._since_ns[robot] < oldest_ns:
+            problem = f'does not answer {self._config.robot}'
+        if meter.last is None or meter.last_ns < oldest_ns:
+            return PeerLink(robot, None, None, None, None, problem)
+        stall = self._stall(robot, meter.last.applied, meter.lag, meter.last_ns)
+        if answers:
+            self._since_ns[robot] = meter.echoed_ns
+        return PeerLink(
+            robot,
+            meter.loss_in,
+            meter.loss_out if answers else None,
+            meter.round_trip_ns if answers else None,
+            meter.lag if robot in self._raft.membership.robots else None,
+            stall or problem,
+        )
+
+    def _stall(self, robot: str, applied: int, lag: int, now_ns: int) -> str:
+        """Return a warning if a lagging log member is stuck at one index, otherwise ''."""
+        before = self._behind.pop(robot, None)
+        if lag <= 0 or robot not in self._raft.membership.robots:
+            return ''
+        since_ns = before[1] if before is not None and before[0] == applied else now_ns
+        self._behind[robot] = applied, since_ns
+        if now_ns - since_ns < self._patience_ns:
+            return ''
+        return f'makes no progress: its log has stopped at entry {applied}, {lag} behind'

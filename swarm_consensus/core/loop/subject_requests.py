@@ -1,0 +1,423 @@
+"""Validates local requests about subjects, and accepts or refuses them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+
+from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.belief_flow import BeliefFlow
+from swarm_consensus.core.decisions.types import Command, Decision, Level, Status, no_answer
+from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
+from swarm_consensus.core.membership.admission import Admission
+from swarm_consensus.core.runtime.agreed_level import AgreedLevel, AgreedRequestHandler
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.features import NEVER, Feature
+from swarm_consensus.core.runtime.proposals import ID_USED
+from swarm_consensus.core.runtime.requests import REQUESTS_MAX
+from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.state.replicated import Event, Outcome
+from swarm_consensus.core.subjects.messages import (
+    BeliefSeen,
+    BeliefsRefused,
+    BeliefUnreadable,
+    DecideCancelled,
+    DecideRequest,
+    DecideResponse,
+    DecisionMade,
+    DecisionReadRequest,
+    DecisionReadResponse,
+    InferenceUpdate,
+    ProposeRequest,
+    ProposeResponse,
+    SubjectInput,
+)
+from swarm_consensus.core.transport.frame import TrafficClass
+
+# Limits of one log read response; the reader continues from the last index.
+READ_COUNT_MAX = 10_000
+READ_VALUE_BYTES_MAX = 1_000_000
+
+NO_QUORUM = 'this robot is not in contact with a quorum of the voters'
+
+# Enum member lookup is relatively slow, and this code runs for every proposal.
+_LOG = TrafficClass.LOG
+_AGREEMENT = TrafficClass.AGREEMENT
+
+
+@value
+class _Proposal:
+    """
+    A user's proposal, in the form that `Proposals` expects.
+
+    :param key: the request and its arrival time.
+    """
+
+    key: tuple[ProposeRequest, int]
+    operation: ProposeRequest
+    request_id: str
+    timeout_ns: int
+
+
+class _Decisions:
+    """Command kind for decision proposals; each response has its own latency."""
+
+    applied_as_made = False
+
+    def __init__(self, robot: str) -> None:
+        self._robot = robot
+
+    def command(
+        self, request_id: str, request: ProposeRequest, acked: int, base_index: int
+    ) -> Command:
+        """See `CommandKind`."""
+        return Command(
+            request_id=request_id,
+            proposer=self._robot,
+            subject=request.subject,
+            expected_revision=request.expected_revision,
+            status=Status.DECIDED,
+            choice=request.choice,
+            value=request.value,
+            confidence=1.0,
+            voters=(),
+            elapsed_us=0,
+            acked=acked,
+            base_index=base_index,
+        )
+
+    def answer(self, key: tuple[ProposeRequest, int], outcome: Outcome, now_ns: int) -> Output:
+        """See `CommandKind`."""
+        if not isinstance(outcome, Decision):
+            return self.refuse(key, Status.REFUSED, ID_USED, now_ns)
+        request, asked_ns = key
+        latency_s = (now_ns - asked_ns) * 1e-9
+        decision = replace(outcome, subject=request.subject, latency_s=latency_s)
+        return ProposeResponse(request.key, decision)
+
+    def refuse(
+        self, key: tuple[ProposeRequest, int], status: Status, reason: str, now_ns: int
+    ) -> Output:
+        """See `CommandKind`."""
+        return self.answer(key, no_answer('', Level.COMMITTED, status, reason), now_ns)
+
+
+class SubjectRequests(Feature):
+    """
+    Runtime feature that handles a robot's beliefs and local requests about subjects.
+
+    :param agreed: the level AGREED; None if no subject has it.
+    :param evidence: sends this robot's beliefs to its peers.
+    :param admission: explains why this robot is not a log member.
+    :param flow: belief rate controller.
+    :param lean: whether the robot may sleep through the first tick of an open subject.
+    """
+
+    requests = (ProposeRequest, DecisionReadRequest, DecideRequest, DecideCancelled)
+    requests_at_boot = (BeliefSeen, BeliefUnreadable, BeliefsRefused, InferenceUpdate)
+
+    def __init__(
+        self,
+        core: Core,
+        agreed: AgreedLevel | None,
+        evidence: EvidenceExchange,
+        admission: Admission,
+        flow: BeliefFlow,
+        lean: bool,
+    ) -> None:
+        self._config = core.config
+        self._raft = core.raft
+        self._codec = core.commands
+        self._state = core.state
+        self._members = core.members
+        self._log_members = core.log_members
+        self._deciding = core.deciding
+        self._requests = core.requests
+        self._proposals = core.proposals
+        self._decisions = _Decisions(core.config.robot)
+        self._request_ids = core.request_ids
+        self._robot_refusal_reason = core.refusal_reason
+        self._touched = core.touched
+        self._agreed_level = agreed
+        self._evidence = evidence
+        self._admission = admission
+        self._flow = flow
+        # Most subjects are decided within a tick, so the first one is slept through, unless a
+        # policy has a shorter timer.
+        timers_ns = [
+            time_ns
+            for policy in core.config.policies
+            for time_ns in (policy.settle_ns, policy.deadline_ns, core.config.propose_patience_ns)
+        ]
+        patient = lean and min(timers_ns, default=0) >= 2 * core.config.tick_ns
+        self._first_tick = 2 if patient else 1
+        # Ticks since no subject was open.
+        self._open_ticks = 0
+
+    @property
+    def _agreed(self) -> AgreedRequestHandler:
+        assert self._agreed_level is not None, 'no feature serves the level AGREED'
+        return self._agreed_level.subjects
+
+    def handle(self, request: SubjectInput, now_ns: int, outputs: list[Output]) -> None:
+        """Accept a belief or request, or respond to it immediately."""
+        if isinstance(request, BeliefSeen):
+            if not self._members.probing:
+                self._belief(request, now_ns)
+        elif isinstance(request, ProposeRequest):
+            self._propose(request, now_ns, outputs)
+        elif isinstance(request, DecisionReadRequest):
+            self._read(request, now_ns, outputs)
+        elif isinstance(request, DecideRequest):
+            self._decide(request, now_ns, outputs)
+        elif isinstance(request, DecideCancelled):
+            self._requests.cancel_decide(request.key)
+        elif isinstance(request, InferenceUpdate):
+            self._deciding.sight.told(request, now_ns)
+        elif isinstance(request, BeliefsRefused):
+            self._deciding.dropped['BELIEFS_REFUSED'] += request.count
+        else:
+            self._deciding.dropped['UNREADABLE'] += 1
+            self._deciding.sight.unreadable(now_ns)
+
+    # -- beliefs ----------------------------------------------------------------------------------
+
+    def _belief(self, belief: BeliefSeen, now_ns: int) -> None:
+        self._flow.seen()
+        serves = self._evidence.serves(self._config.robot, belief.subject)
+        self._deciding.sight.own(belief, serves, now_ns)
+        if not serves:
+            self._deciding.dropped['GUEST'] += 1
+            return
+        if self._deciding.level(belief.subject) is Level.AGREED:
+            self._agreed.belief(belief, now_ns)
+            return
+        contribution = self._deciding.own_belief(
+            belief.subject, belief.labels_hash, belief.log_likelihood, belief.age_ns, now_ns
+        )
+        if contribution is not None:
+            self._touched.add(belief.subject)
+            self._evidence.put(contribution)
+
+    def can_wait(self, ticks: int) -> bool:
+        """Return whether the subjects with new evidence can be judged `ticks` later."""
+        return ticks <= self._first_tick and self._leaves_to_leader(self._touched)
+
+    def _leaves_to_leader(self, subjects: Collection[str]) -> bool:
+        if self._raft.leader == self._config.robot or self._requests.any:
+            return False
+        return all(map(self._deciding.waits, subjects))
+
+    def judge(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+        """Decide the subjects that have enough evidence, and report progress to callers."""
+        subjects: Collection[str] = self._deciding.open if ticked else self._touched
+        if not subjects or (not ticked and self._leaves_to_leader(subjects)):
+            return
+        leads = self._raft.leader == self._config.robot
+        members = self._members
+        present = self._evidence.present(members.alive(now_ns), members.left)
+        alive = self._log_members.among(present)
+        proposals, decisions = self._deciding.evaluate(subjects, now_ns, alive, leads)
+        for command in proposals:
+            ticks = max(1, self._config.proposal_timeout_ns // self._config.tick_ns)
+            self._raft.propose(command.request_id, self._codec.encode(command), ticks)
+        for decision in decisions:
+            outputs.append(DecisionMade(decision))
+            self._requests.decided(decision, outputs)
+        if self._deciding.partial and not self._raft.has_quorum:
+            answers = self._deciding.without_quorum('no leader with a quorum is heard', now_ns)
+            outputs += map(DecisionMade, answers)
+        waited_for = self._requests.waited_for()
+        if waited_for:
+            has_quorum = self._raft.status().has_quorum
+            for subject in waited_for.intersection(subjects):
+                if self._deciding.level(subject) is Level.AGREED:
+                    # `AgreedLevel` holds this subject's inputs and reports its progress.
+                    continue
+                view = self._deciding.view(subject, now_ns)
+                self._requests.progress(subject, view, has_quorum, outputs)
+
+    # -- requests ---------------------------------------------------------------------------------
+
+    def _propose(self, asked: ProposeRequest, now_ns: int, outputs: list[Output]) -> None:
+        """Validate a proposal and submit it to the log."""
+        reason = self._refusal_reason(asked)
+        level = self._deciding.level(asked.subject)
+        if not reason and self._deciding.policies_differ and level is Level.COMMITTED:
+            reason = self._voters_objection(asked, now_ns)
+        if reason:
+            answer = no_answer(asked.subject, level, Status.REFUSED, reason)
+            outputs.append(ProposeResponse(asked.key, answer))
+            return
+        if level is Level.AGREED:
+            self._agreed.propose(asked, now_ns, outputs)
+            return
+        request = _Proposal((asked, now_ns), asked, asked.request_id, asked.timeout_ns)
+        self._proposals.request(self._decisions, request, now_ns, outputs)
+
+    def _refusal_reason(self, request: ProposeRequest) -> str:
+        policy = self._deciding.policy(request.subject)
+        if not request.subject:
+            return 'the subject is empty'
+        for what in ('subject', 'choice', 'request_id'):
+            if len(getattr(request, what)) > TEXT_CHARACTERS_MAX:
+                return (
+                    f'the {what} has {len(getattr(request, what))} characters, at most '
+                    f'{TEXT_CHARACTERS_MAX} are allowed'
+                )
+        if len(request.value) > self._config.value_bytes_max:
+            return (
+                f'the value has {len(request.value)} bytes, value_bytes_max allows '
+                f'{self._config.value_bytes_max}'
+            )
+        if reason := self._guest_reason(request.subject):
+            return reason
+        agreed = self._deciding.level(request.subject) is Level.AGREED
+        if reason := self._robot_refusal_reason(_AGREEMENT if agreed else _LOG):
+            return reason
+        if reason := self._cannot_wait(request.timeout_ns):
+            return reason
+        if policy is None:
+            return ''
+        if policy.level is Level.FUSED:
+            return (
+                f"subject '{policy.name}' has level 'fused' and is decided from beliefs only; a "
+                'subject for proposals needs level: committed or level: agreed'
+            )
+        if policy.labels and request.choice not in policy.labels:
+            return (
+                f"'{request.choice}' is not a label of subject '{policy.name}' "
+                f'({", ".join(policy.labels[:20])})'
+            )
+        return ''
+
+    def _voters_objection(self, request: ProposeRequest, now_ns: int) -> str:
+        """Return why the voters would refuse a proposal that this robot accepts, or ''."""
+        voters = self._deciding.electorate(Level.COMMITTED, now_ns)
+        support = sum(
+            count
+            for policy, count in voters.tally(
+                request.subject, self._deciding.policy(request.subject)
+            )
+            if policy is None
+            or (
+                policy.level is Level.COMMITTED
+                and request.choice in (policy.labels or [request.choice])
+            )
+        )
+        if voters.may_carry(support):
+            return ''
+        return 'most voters have another level or other labels for this subject in their swarm.yaml'
+
+    def _read(self, request: DecisionReadRequest, now_ns: int, outputs: list[Output]) -> None:
+        """Answer a local read immediately, or start confirming a linearizable one."""
+        if not request.linearizable:
+            outputs.append(self.answer_read(request))
+            return
+        reason = self._guest_reason(request.subject) or self._cannot_wait(request.timeout_ns)
+        if reason:
+            outputs.append(DecisionReadResponse(request.key, Status.REFUSED, reason, 0, '', ()))
+            return
+        if request.subject and self._deciding.level(request.subject) is Level.AGREED:
+            self._agreed.read(request, now_ns, outputs)
+            return
+        request_id = self._request_ids.new_read()
+        self._requests.add_read(request_id, request, now_ns)
+        self._raft.read(request_id, self._ticks(request.timeout_ns))
+
+    def answer_read(self, request: DecisionReadRequest) -> DecisionReadResponse:
+        """Build the response to a read from the locally applied state."""
+        if request.subject:
+            current = self._current(request.subject)
+            decisions: tuple[Decision, ...] = () if current is None else (current,)
+        else:
+            count_max = min(request.count_max, READ_COUNT_MAX)
+            decisions = tuple(
+                self._state.ledger.slice(request.from_index, count_max, READ_VALUE_BYTES_MAX)
+            )
+        return DecisionReadResponse(
+            request.key,
+            Status.DECIDED,
+            '',
+            self._state.index,
+            self._state.digest,
+            decisions,
+            self._state.ledger.history_from,
+        )
+
+    def _decide(self, request: DecideRequest, now_ns: int, outputs: list[Output]) -> None:
+        """Respond with the current decision, or wait for one."""
+        level = self._deciding.level(request.subject)
+        current = self._current(request.subject)
+        if current is not None and current.revision >= request.revision_min:
+            outputs.append(DecideResponse(request.key, current))
+            return
+        reason = self._guest_reason(request.subject) or self._cannot_wait(request.timeout_ns)
+        if not request.subject:
+            reason = 'the subject is empty'
+        if reason:
+            answer = no_answer(request.subject, level, Status.REFUSED, reason)
+            outputs.append(DecideResponse(request.key, answer))
+            return
+        self._requests.add_decide(request, now_ns)
+        self._touched.add(request.subject)
+
+    def pass_time(self, ticks: int, ticks_max: int) -> None:
+        """Count the ticks during which subjects are open."""
+        self._open_ticks = self._open_ticks + ticks if self._deciding.open else 0
+
+    def idle_ticks(self, now_ns: int) -> int:
+        """Return the number of ticks until open subjects or pending requests need a check."""
+        if self._requests.any:
+            return 1
+        return max(1, self._first_tick - self._open_ticks) if self._deciding.open else NEVER
+
+    def read_confirmed(self, request_id: str, index: int) -> None:
+        """Record that a read may be answered once `index` is applied."""
+        self._requests.read_confirmed(request_id, index)
+
+    def read_failed(
+        self, request_id: str, status: Status, reason: str, outputs: list[Output]
+    ) -> None:
+        """Fail a read that could not be confirmed."""
+        self._requests.read_failed(request_id, status, reason, outputs)
+
+    def caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
+        """Answer the reads whose index is now applied."""
+        self._requests.applied(self._state.index, self.answer_read, outputs)
+
+    def expire(self, now_ns: int, outputs: list[Output]) -> None:
+        """Expire the requests whose deadline has passed."""
+        if not self._requests.any:
+            return
+        alive = self._members.named_alive(now_ns)
+        no_log = '' if self._raft.status().has_quorum else self._admission.outside or NO_QUORUM
+        no_quorum = {
+            Level.FUSED: '',
+            Level.AGREED: '' if self._agreed_level is None else self._agreed.no_quorum(alive),
+            Level.COMMITTED: no_log,
+        }
+        missing = self._deciding.sight.missing
+        self._requests.expire(now_ns, no_quorum, self._deciding.level, missing, outputs)
+
+    def _current(self, subject: str) -> Decision | None:
+        if self._deciding.level(subject) is Level.AGREED:
+            return self._agreed.current(subject)
+        return self._deciding.current(subject)
+
+    def _guest_reason(self, subject: str) -> str:
+        """Return why this robot cannot serve a subject as a guest, or '' if it can."""
+        fused = self._deciding.level(subject) is Level.FUSED
+        return '' if fused else self._log_members.guest_reason
+
+    def _cannot_wait(self, timeout_ns: int) -> str:
+        """Return why a request cannot be queued, or '' if it can."""
+        if timeout_ns <= 0:
+            return 'the timeout must be greater than 0 s'
+        if self._requests.waiting + self._proposals.users(self._decisions) >= REQUESTS_MAX:
+            return 'too many requests wait at this robot; try again later'
+        return ''
+
+    def _ticks(self, duration_ns: int) -> int:
+        return max(1, duration_ns // self._config.tick_ns)

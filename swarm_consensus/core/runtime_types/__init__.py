@@ -1,0 +1,1 @@
+"""The configuration, inputs and outputs of a runtime, which the layers below it also use."""

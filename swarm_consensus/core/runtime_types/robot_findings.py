@@ -1,0 +1,111 @@
+"""The findings that follow from the status of one robot."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.runtime_types.events import RobotStatus
+
+
+def robot_findings(
+    status: RobotStatus, conflict: str = '', link_problems: tuple[str, ...] = ()
+) -> tuple[Finding, ...]:
+    """
+    Return the findings of a robot, with likely causes before their effects.
+
+    :param conflict: how another swarm uses this robot's ROS names; '' if none does.
+    :param link_problems: what impairs the link.
+    """
+    if fenced := tuple(each for each in status.findings if each.code == 'fenced'):
+        # A fenced robot hears no other robot, which explains whatever else it would report.
+        return fenced
+    return (
+        *([Finding('name-conflict', conflict, severity=Severity.ERROR)] if conflict else []),
+        *(Finding('link-problem', each) for each in link_problems),
+        *([Finding('members-differ', status.admission)] if status.admission else []),
+        *status.findings,
+        *filter(None, [quorum_finding(status)]),
+        *_of_log(status),
+        *_of_radio(status),
+        *(Finding('task-problem', each) for each in status.task_problems),
+        *(Finding('key-problem', each) for each in status.key_problems),
+        *(Finding('beliefs-unused', each) for each in status.sight_problems),
+        *(Finding('sender-limited', each.problem) for each in status.limited if each.problem),
+        *_of_voters(status),
+    )
+
+
+def quorum_finding(status: RobotStatus) -> Finding | None:
+    """Return why the robot cannot commit, or None if it can, is a guest or awaits a handover."""
+    if status.guest or status.handover or status.has_quorum:
+        return None
+    fix = 'start or reconnect the voters; if most are gone for good, see `swarm recover`'
+    if len(set(status.voters) & set(status.alive)) >= status.quorum_size:
+        fix = 'enough voters are in reach, but none leads; if this lasts, check `election_ticks`'
+    return Finding(
+        'no-quorum',
+        f'no quorum: {len(status.alive)} of {len(status.peers) + 1} robots heard, '
+        f'{status.quorum_size} voters needed',
+        fix,
+        Severity.ERROR,
+    )
+
+
+def _of_log(status: RobotStatus) -> Iterator[Finding]:
+    if status.lost:
+        yield Finding(
+            'log-lost',
+            'the log of this robot was lost; it does not count until it is let in again',
+            'keep it in reach of a quorum; if the others have none, see `swarm recover`',
+        )
+    if status.accused:
+        yield Finding(
+            'robot-lied',
+            f'proved to have lied: {", ".join(status.accused)}',
+            'inspect the robot, and revoke its key',
+        )
+    if status.lagging:
+        yield Finding(
+            'release-too-old',
+            f'{", ".join(status.lagging)} runs an older release, which does not know format '
+            f'{status.format} that this swarm uses: update it',
+        )
+
+
+def _of_radio(status: RobotStatus) -> Iterator[Finding]:
+    radio = status.radio
+    if radio is not None:
+        problems = [radio.problem] if radio.problem else []
+        problems += [f'{link.robot}: {link.problem}' for link in radio.links if link.problem]
+        yield from map(no_progress, problems)
+    if thinned := [x.traffic_class.name.lower() for x in status.traffic if x.pressure == 1.0]:
+        budgets = ['bytes_per_second'] if status.bytes_per_second else []
+        budgets += ['radio_bytes_per_second'] if radio and radio.bytes_per_second else []
+        yield Finding(
+            'budget-exceeded',
+            f'{" or ".join(budgets) or "bytes_per_second"} is too little: '
+            f'{", ".join(thinned)} thinned out',
+            'raise it, or lower the rate of beliefs and writes',
+        )
+
+
+def no_progress(problem: str) -> Finding:
+    """Return the finding for a robot that is alive but does not keep up."""
+    return Finding('no-progress', problem, 'check the loss of its links, its disk and the budgets')
+
+
+def _of_voters(status: RobotStatus) -> Iterator[Finding]:
+    away = sorted(set(status.voters) - {status.robot, *status.alive})
+    if status.has_quorum and away and len(status.voters) - len(away) <= status.quorum_size:
+        yield Finding(
+            'no-spare-voter',
+            f'without {", ".join(away)}, the loss of one more voter ends the quorum',
+            'bring the voters back, or replace them with `swarm members`',
+        )
+    elif status.has_quorum and len(status.voters) == 2 and status.learners:
+        yield Finding(
+            'no-spare-voter',
+            'there are two voters, so the loss of either ends the quorum',
+            'promote a learner with `swarm members --promote`',
+        )

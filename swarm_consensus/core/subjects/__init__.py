@@ -1,0 +1,1 @@
+"""The subjects of a running robot: their beliefs, requests and responses."""

@@ -1,0 +1,442 @@
+"""
+Belief diagnostics: whether a robot's beliefs on each subject are accepted, and if not, why.
+
+A rejected belief leaves no trace in a decision, so a robot with an unsynchronized camera clock
+looks like one without observations. This module inspects the beliefs themselves, regardless of the
+subject's level and decision state. It reports a problem when it appears, when its reason changes
+and when it is resolved.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass, field
+import math
+import re
+from typing import Annotated
+
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.policy import Policies, Policy
+from swarm_consensus.core.decisions.subjects import EvidenceResult
+from swarm_consensus.core.decisions.types import Gossip, Level
+from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.core.subjects.messages import BeliefSeen, InferenceUpdate
+
+# Beliefs count as arriving if the last accepted one is at most this old; a single late belief is
+# then ignored.
+RECENT_NS = 5 * SECOND
+# Warn if peers have had evidence for this long and this robot has never had any.
+GRACE_NS = 5 * SECOND
+# Timeout of the inference_node status, which is published every wall clock second; simulated time
+# may run faster.
+TOLD_NS = 30 * SECOND
+# Interval at which a robot without evidence repeats the reason.
+REASON_REPEAT_NS = 5 * SECOND
+REASON_AGE_MAX_NS = 3 * REASON_REPEAT_NS
+REASON_CHARACTERS_MAX = 200
+# A belief this old is assumed to have an unset timestamp.
+UNSTAMPED_NS = 20 * 365 * 86_400 * SECOND
+# Stale beliefs are reported only after this long without an accepted one.
+AGED_NS = SECOND
+# A problem without a subject is cleared if it has not recurred for this long.
+UNNAMED_NS = 60 * SECOND
+AGE = 'age'
+_NUMBERS = re.compile(r'[0-9.]+')
+DIFFERS = 'differs'
+NAMES_SHOWN = 5
+NAME_CHARACTERS_SHOWN = 40
+# Status values for tables; any other value is a short problem description.
+COMES = 'yes'
+NOTHING = '-'
+LAST = 'last belief '
+
+# Results which show that a peer's evidence has the same labels as ours.
+_FITS = (EvidenceResult.ACCEPTED, EvidenceResult.OLD, EvidenceResult.STALE, EvidenceResult.CLOSED)
+_DIFFERS = (EvidenceResult.WRONG_LABELS, EvidenceResult.BAD_VALUES)
+
+
+@value
+class NoEvidence:
+    """
+    Notification that the sender has no usable evidence, or has some again.
+
+    :param reason: short reason; '' if the sender has evidence again.
+    """
+
+    reason: Annotated[str, Bounds(length_max=REASON_CHARACTERS_MAX)]
+
+
+@value
+class BeliefProblem:
+    """
+    A reason why evidence is rejected.
+
+    :param kind: problem category; the problem is reported again when it changes.
+    :param brief: short description for tables.
+    :param advice: explanation and suggested fix.
+    """
+
+    kind: str
+    brief: str
+    advice: str
+
+    @property
+    def text(self) -> str:
+        """Return the full message."""
+        return f'{self.brief}: {self.advice}' if self.advice else self.brief
+
+
+@dataclass(slots=True)
+class _Own:
+    """State of this robot's beliefs under one policy."""
+
+    counted_ns: int | None = None
+    trouble: BeliefProblem | None = None
+    begun_ns: int = 0
+    troubled_ns: int = 0
+
+
+@dataclass(slots=True)
+class _Others:
+    """Peer evidence: when it first appeared, and whether each peer's latest labels match."""
+
+    since_ns: int
+    fits: dict[str, bool] = field(default_factory=dict)
+
+
+def seconds(time_ns: int) -> str:
+    """Format a duration for display."""
+    time_s = time_ns / SECOND
+    for unit, size in (('days', 86_400), ('h', 3_600), ('min', 60)):
+        if time_s >= 2 * size:
+            return f'{time_s / size:.0f} {unit}'
+    return f'{time_s:.0f} s' if time_s >= 10 else f'{time_s:.1f} s'
+
+
+def listed(robots: Collection[str]) -> str:
+    """Format a list of robot names, truncating long lists."""
+    shown = ', '.join(sorted(robots)[:NAMES_SHOWN])
+    more = len(robots) - NAMES_SHOWN
+    return f'{shown} and {more} more' if more > 0 else shown
+
+
+def is_blind(sees: str) -> bool:
+    """Return whether a `BeliefHealth.sees` value indicates a problem to fix."""
+    return sees not in ('', COMES, NOTHING) and not sees.startswith(LAST)
+
+
+def trouble_of(belief: BeliefSeen, policy: Policy | None) -> BeliefProblem | None:
+    """Return why a local belief is invalid, or None if it is valid."""
+    if policy is None:
+        return BeliefProblem(
+            'subject',
+            f"no subject '{belief.subject[:NAME_CHARACTERS_SHOWN]}'",
+            'beliefs about it are refused; name it under `subjects` in swarm.yaml, or correct what '
+            'publishes them',
+        )
+    count = len(belief.log_likelihood)
+    if belief.labels_hash not in (0, policy.labels_hash) and policy.labels:
+        return BeliefProblem(
+            f'labels {belief.labels_hash}',
+            f"other labels than '{policy.name}' has",
+            f'beliefs are refused; they must have [{", ".join(policy.labels)}], in this order',
+        )
+    if count != len(policy.labels) or not count:
+        return BeliefProblem(
+            f'count {count}',
+            f"{count} numbers for {len(policy.labels)} labels of '{policy.name}'",
+            'beliefs are refused; they must have one number for each label in swarm.yaml',
+        )
+    if not all(map(math.isfinite, belief.log_likelihood)):
+        return BeliefProblem(
+            'values',
+            f"beliefs about '{policy.name}' that are no numbers",
+            'they are refused; see what the model gives out',
+        )
+    limit_ns, limit = age_limit(policy)
+    if not limit_ns or belief.age_ns <= limit_ns:
+        return None
+    if belief.age_ns >= UNSTAMPED_NS:
+        return BeliefProblem(
+            'no stamp',
+            f"beliefs about '{policy.name}' without a stamp",
+            'they do not count; header.stamp must be when the sensor took the data',
+        )
+    return BeliefProblem(
+        AGE,
+        f"stamps of '{policy.name}' are {seconds(belief.age_ns)} old",
+        f'beliefs do not count beyond {seconds(limit_ns)} ({limit}); is the clock of the camera '
+        'behind, is it a recording (play it with --clock, and set use_sim_time), or is the model '
+        'too slow?',
+    )
+
+
+def age_limit(policy: Policy) -> tuple[int, str]:
+    """Return the maximum belief age (0 for no limit) and the setting that defines it."""
+    age_max_ns, deadline_ns = policy.evidence_age_max_ns, policy.deadline_ns
+    pooled = policy.level is not Level.AGREED and policy.gossip is Gossip.EXACT
+    if pooled and policy.quorum > 1 and not 0 < age_max_ns <= deadline_ns:
+        # An older belief would end the round before any peer could contribute.
+        return deadline_ns, 'deadline'
+    return age_max_ns, 'evidence_age_max'
+
+
+_UNREADABLE = BeliefProblem(
+    'unreadable',
+    'messages on `belief` that cannot be read',
+    'they are no swarm_consensus/msg/Belief of this release; build what publishes them again',
+)
+_GUEST = BeliefProblem(
+    'guest',
+    'a guest',
+    'swarm.yaml does not name this robot, so its beliefs count at the level `fused` with '
+    '`gossip: exact` alone',
+)
+
+
+class BeliefHealth:
+    """
+    Belief diagnostics of one robot.
+
+    :ivar sees: status for tables: COMES, LAST plus the elapsed time, a short problem description,
+        or NOTHING if no reachable robot has evidence.
+    :ivar problems: full problem descriptions, including problems with peers' evidence.
+    """
+
+    def __init__(self, config: RuntimeConfig) -> None:
+        self._robot = config.robot
+        self._robots = config.robots
+        self._others_max = config.members_max
+        self._policies = Policies(config.policies)
+        self._own: dict[str, _Own] = {}
+        self._others: dict[str, _Others] = {}
+        self._told: dict[str, tuple[BeliefProblem | None, int]] = {}
+        self._alive: Collection[str] = ()
+        # Each peer's reported reason for having no evidence, and the time of the report.
+        self._reasons: dict[str, tuple[str, int]] = {}
+        # This robot's last announced reason, and when it was sent.
+        self._reason = ''
+        self._stretch = 1
+        self._reason_ns = 0
+        self._now_ns = 0
+        # Kind of each problem already reported to the operator, by topic.
+        self._said: dict[str, str] = {}
+        self.sees = NOTHING
+        self.problems: tuple[str, ...] = ()
+
+    # -- inputs ------------------------------------------------------------------------------------
+
+    def own(self, belief: BeliefSeen, serves: bool, now_ns: int) -> None:
+        """
+        Inspect a belief of this robot.
+
+        :param serves: whether this robot may contribute evidence to the subject at all.
+        """
+        policy = self._policies.find(belief.subject)
+        trouble = trouble_of(belief, policy) if serves else _GUEST
+        self._note('' if policy is None else policy.name, trouble, now_ns)
+
+    def unreadable(self, now_ns: int) -> None:
+        """Record a belief message that could not be decoded."""
+        self._note('', _UNREADABLE, now_ns)
+
+    def _note(self, name: str, trouble: BeliefProblem | None, now_ns: int) -> None:
+        own = self._own.setdefault(name, _Own())
+        aged = own.trouble is not None and own.trouble.kind == AGE
+        if trouble is None:
+            own.counted_ns = now_ns
+            if aged and now_ns - own.begun_ns < AGED_NS:
+                own.trouble = None
+        elif trouble.kind != AGE or aged or not _recent(own, now_ns):
+            if own.trouble is None or own.trouble.kind != trouble.kind:
+                own.begun_ns = now_ns
+            own.trouble, own.troubled_ns = trouble, now_ns
+
+    def heard_of(self, subject: str, now_ns: int) -> None:
+        """Record that some robot has evidence on a subject."""
+        policy = self._policies.find(subject)
+        if policy is not None:
+            self._others.setdefault(policy.name, _Others(now_ns))
+
+    def other(self, robot: str, subject: str, outcome: EvidenceResult, now_ns: int) -> None:
+        """Record the result of a peer's evidence."""
+        self.heard_of(subject, now_ns)
+        policy = self._policies.find(subject)
+        if policy is None or outcome not in _FITS + _DIFFERS:
+            return
+        fits = self._others[policy.name].fits
+        if robot in fits or len(fits) < self._others_max:
+            fits[robot] = outcome in _FITS
+
+    def depart(self, robots: Collection[str]) -> None:
+        """Forget departed robots."""
+        for others in self._others.values():
+            for robot in robots:
+                others.fits.pop(robot, None)
+
+    def told(self, update: InferenceUpdate, now_ns: int) -> None:
+        """Record the status of a local inference_node."""
+        policy = self._policies.find(update.subject)
+        if policy is not None:
+            brief, _, advice = update.problem.partition(': ')
+            trouble = BeliefProblem('told', brief, advice) if brief else None
+            self._told[policy.name] = trouble, now_ns
+
+    # -- reports -----------------------------------------------------------------------------------
+
+    def look(self, alive: Collection[str], now_ns: int, outputs: list[Output]) -> None:
+        """
+        Update the status and report changes to the operator.
+
+        :param alive: the reachable robots.
+        """
+        self._alive = alive
+        self._now_ns = now_ns
+        troubles: dict[str, BeliefProblem] = {}
+        problems: list[str] = []
+        # Rank of each state: problems first, worst first, then the healthy state.
+        states: dict[str, int] = {}
+        for name in sorted({*self._own, *self._told, *self._others}):
+            own, differs = self._own_trouble(name, now_ns), self._difference(name)
+            told = None if own is not None else self._told_trouble(name, now_ns)
+            if own is not None:
+                troubles[f"beliefs about '{name}'" if name else 'beliefs'] = own
+            if differs is not None:
+                troubles[f"the labels of '{name}'"] = differs
+            problems += [each.text for each in (own, told, differs) if each is not None]
+            state, order = self._state(name, own or told or differs, now_ns)
+            states[state] = order
+        self.problems = tuple(problems)
+        self.sees = min(states, key=lambda state: states[state], default=NOTHING)
+        self._tell(troubles, outputs)
+
+    def missing(self, subject: str, voters: Collection[str]) -> str:
+        """
+        Describe which robots have no evidence on a subject, and why if known.
+
+        :param voters: robots that have evidence.
+        :returns: suffix for a reason; '' if no evidence is missing or the robots cannot be
+            identified.
+        """
+        policy = self._policies.find(subject)
+        if policy is None or not policy.labels or policy.gossip is not Gossip.EXACT:
+            return ''
+        found = [
+            robot + (f' ({why})' if (why := self._why(robot)) else '')
+            for robot in self._robots
+            if robot not in voters
+        ]
+        return f'; none of {listed(found)}' if found else ''
+
+    def _why(self, robot: str) -> str:
+        """Return why a robot has no evidence, or '' if the reason is unknown."""
+        if robot == self._robot:
+            return self.sees if is_blind(self.sees) else ''
+        if robot not in self._alive:
+            return 'not heard'
+        reason, told_ns = self._reasons.get(robot, ('', 0))
+        return reason if self._now_ns - told_ns <= REASON_AGE_MAX_NS * self._stretch else ''
+
+    # -- peer messages -----------------------------------------------------------------------------
+
+    def message_due(self, now_ns: int, stretch: int = 1) -> NoEvidence | None:
+        """Return the message to broadcast now, if any; see `Overlay` for `stretch`."""
+        self._stretch = stretch
+        reason = self.sees[:REASON_CHARACTERS_MAX] if is_blind(self.sees) else ''
+        # Ignore changes in numbers, such as elapsed times.
+        same = _NUMBERS.sub('', reason) == _NUMBERS.sub('', self._reason)
+        if same and (not reason or now_ns - self._reason_ns < REASON_REPEAT_NS * stretch):
+            return None
+        self._reason, self._reason_ns = reason, now_ns
+        return NoEvidence(reason)
+
+    def receive(self, robot: str, message: NoEvidence, now_ns: int) -> None:
+        """Record a peer's reason for having no evidence."""
+        self._reasons.pop(robot, None)
+        if message.reason and len(self._reasons) < self._others_max:
+            reason = ''.join(char for char in message.reason if char.isprintable())
+            self._reasons[robot] = (reason, now_ns)
+
+    # -- status ------------------------------------------------------------------------------------
+
+    def _state(self, name: str, trouble: BeliefProblem | None, now_ns: int) -> tuple[str, int]:
+        """Return a subject's status for tables and its rank among the subjects."""
+        own = self._own.get(name)
+        if trouble is not None and (not trouble.kind.startswith(DIFFERS) or self._is_odd(name)):
+            return trouble.brief, 0
+        if own is None or own.counted_ns is None:
+            return NOTHING, 3
+        if _recent(own, now_ns):
+            return COMES, 2
+        return f'{LAST}{seconds(now_ns - own.counted_ns)} ago', 1
+
+    def _own_trouble(self, name: str, now_ns: int) -> BeliefProblem | None:
+        """Return the problem, if any, with this robot's beliefs under one policy."""
+        own, told, others = self._own.get(name), self._told.get(name), self._others.get(name)
+        if told is not None and now_ns - told[1] > TOLD_NS and not _recent(own, now_ns):
+            return BeliefProblem(
+                'silent',
+                f"the model for '{name}' is silent",
+                'its node no longer publishes on inference_status; see in its log why it ended',
+            )
+        if own is None:
+            if told is not None or others is None or now_ns - others.since_ns < GRACE_NS:
+                return None
+            return BeliefProblem(
+                'none',
+                f"no beliefs about '{name}'",
+                'none has come on the topic belief since this robot started, and other robots '
+                'have some; is there a camera here, and does inference_node run?',
+            )
+        if own.trouble is None or (own.trouble.kind == AGE and now_ns - own.begun_ns < AGED_NS):
+            return None
+        # An unknown subject can never have an accepted belief, so use a timeout alone.
+        quiet_ns = RECENT_NS if name else UNNAMED_NS
+        if now_ns - own.troubled_ns > quiet_ns and (not name or _recent(own, now_ns)):
+            own.trouble = None
+        return own.trouble
+
+    def _told_trouble(self, name: str, now_ns: int) -> BeliefProblem | None:
+        """Return the problem that inference_node has logged, unless beliefs are arriving."""
+        trouble, _ = self._told.get(name, (None, 0))
+        return None if _recent(self._own.get(name), now_ns) else trouble
+
+    def _difference(self, name: str) -> BeliefProblem | None:
+        """Return a problem that names the peers whose labels for a subject differ."""
+        others = self._others.get(name)
+        odd = [] if others is None else [each for each, fits in others.fits.items() if not fits]
+        if not odd:
+            return None
+        return BeliefProblem(
+            f'{DIFFERS} {listed(odd)}',
+            f"labels of '{name}' differ from those of {listed(odd)}",
+            'neither side counts the evidence of the other; give all robots the same swarm.yaml, '
+            'with the labels in one order',
+        )
+
+    def _is_odd(self, name: str) -> bool:
+        """Return whether most peers have different labels, which makes this robot the outlier."""
+        fits = self._others[name].fits.values()
+        return 2 * sum(fits) < len(fits)
+
+    def _tell(self, troubles: dict[str, BeliefProblem], outputs: list[Output]) -> None:
+        for what, trouble in troubles.items():
+            if self._said.get(what) != trouble.kind:
+                outputs.append(Notice(trouble.text, warning=True))
+        for what in sorted(self._said.keys() - troubles.keys()):
+            outputs.append(Notice(f'{what}: problem resolved'))
+        self._said = {what: trouble.kind for what, trouble in troubles.items()}
+
+
+def _recent(own: _Own | None, now_ns: int) -> bool:
+    """Return whether accepted beliefs have arrived recently."""
+    if own is None or own.counted_ns is None:
+        return False
+    return now_ns - own.counted_ns <= RECENT_NS
+
+
+def evidence_of(robots: int) -> str:
+    """Format the number of robots that have evidence."""
+    return f'evidence of {robots} robot{"" if robots == 1 else "s"}'

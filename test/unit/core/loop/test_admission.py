@@ -1,0 +1,206 @@
+"""Tests of log bootstrap and warnings when swarm.yaml and the log list different robots."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+from swarm_testing.virtual_swarm import Swarm, names
+
+from swarm_consensus.cli.members import describe
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import Notice
+from swarm_consensus.features.keyvalue.protocol.operations import Put
+
+
+def with_another_file(*robots: str, before: int = 3) -> Swarm:
+    """Return a swarm that committed a value and then restarted with another swarm.yaml."""
+    swarm = Swarm(before, replace_ns=3600 * SECOND)
+    swarm.elect()
+    key = swarm.change('r1', Put('a', b'1'))
+    swarm.run(1.0)
+    answer = swarm.changed(key)
+    assert answer is not None and answer.status is Status.DECIDED
+    for robot in swarm.robots:
+        swarm.world.crash(robot)
+    for robot in robots:
+        if robot in swarm.robots:
+            swarm.reconfigure(robot, robots=robots)
+            swarm.world.start(robot)
+        else:
+            swarm.world.add(replace(swarm.world.config('r1'), robot=robot, robots=robots))
+    swarm.robots = robots
+    swarm.run(5.0)
+    return swarm
+
+
+def warnings(swarm: Swarm, robot: str) -> list[str]:
+    """Return the warnings that a robot has logged."""
+    return [notice.text for notice in swarm.outputs(robot, Notice) if notice.warning]
+
+
+def type_in(swarm: Swarm, text: str) -> None:
+    """Apply the `swarm members` command quoted in `text`."""
+    words = text.split('`')[1].split()
+    assert words[:3] == ['swarm', 'members', '--robot']
+    asked, option, *robots = words[3:]
+    status = swarm.status(asked).status
+    voters, learners = list(status.voters), list(status.learners)
+    if option == '--add':
+        learners += robots
+    else:
+        assert option == '--remove'
+        voters = [robot for robot in voters if robot not in robots]
+    key = swarm.change_members(asked, voters, learners)
+    swarm.run(3.0)
+    answer = swarm.was_changed(key)
+    assert answer is not None and answer.status is Status.DECIDED, answer
+
+
+def value_at(swarm: Swarm, robot: str) -> bytes | str:
+    """Return the value written earlier, or the reason why it cannot be read."""
+    key = swarm.range(robot, 'a')
+    swarm.run(3.0)
+    answer = swarm.ranged(key)
+    assert answer is not None
+    return answer.items[0].value if answer.items else answer.reason
+
+
+def test_robots_that_were_added_to_the_file_are_let_in_by_what_they_say() -> None:
+    """A new robot reports the fix once in its log and in every response; the leader lists all."""
+    swarm = with_another_file(*names(5))
+    for robot in ('r4', 'r5'):
+        (said,) = (text for text in warnings(swarm, robot) if 'swarm.yaml' in text)
+        assert value_at(swarm, robot) == said
+        assert swarm.status(robot).status.admission == said
+    together = warnings(swarm, swarm.leader)[-1]
+    assert 'r4, r5 are in swarm.yaml and not in the log' in together
+    type_in(swarm, said)
+    assert value_at(swarm, 'r5') == b'1'
+    # Only r5 has been added, so the leader's latest warning is about r4.
+    type_in(swarm, warnings(swarm, swarm.leader)[-1])
+    assert value_at(swarm, 'r4') == b'1'
+    assert not any(swarm.status(robot).status.admission for robot in swarm.robots)
+
+
+def test_a_robot_serves_from_the_moment_it_is_let_in() -> None:
+    """An admitted robot serves requests immediately, before its next status report."""
+    swarm = with_another_file(*names(4))
+    swarm.change_members(swarm.leader, ['r1', 'r2', 'r3'], ['r4'])
+    runtime = swarm.world.runtime('r4')
+    assert runtime is not None and runtime._admission.outside
+    while not runtime._state.index:
+        swarm.run(0.001)
+    key = swarm.change('r4', Put('a', b'2'))
+    swarm.run(1.0)
+    answer = swarm.changed(key)
+    assert answer is not None and answer.status is Status.DECIDED, answer
+
+
+@pytest.mark.parametrize(
+    'robots',
+    [
+        ('r7', 'r8', 'r1'),
+        ('r4', 'r5', 'r6', 'r1', 'r2', 'r3'),
+        ('r4', 'r5', 'r6', 'r7', 'r8', 'r1', 'r2', 'r3'),
+    ],
+)
+def test_new_robots_that_are_a_majority_of_the_file_found_no_second_log(
+    robots: tuple[str, ...],
+) -> None:
+    """The existing log is kept, and stays available if it has a quorum."""
+    swarm = with_another_file(*robots)
+    assert swarm.status('r1').status.last_index >= 2
+    assert all(
+        swarm.status(robot).status.last_index == 0
+        for robot in robots
+        if robot not in ('r1', 'r2', 'r3')
+    )
+    if 'r2' in robots:
+        assert value_at(swarm, 'r1') == b'1'
+
+
+def test_a_robot_that_nobody_runs_and_no_file_names_is_not_alive() -> None:
+    """With two of three robots gone, the last one shows them as absent and suggests a fix."""
+    swarm = with_another_file('r1')
+    status = swarm.status('r1').status
+    assert status.alive == ('r1',)
+    assert [(peer.robot, peer.alive, peer.guest) for peer in status.peers] == [
+        ('r2', False, True),
+        ('r3', False, True),
+    ]
+    lines = describe(status)
+    assert [line for line in lines if 'alive' in line] == ['  r1               voter, alive']
+    assert '  r3               voter, not in swarm.yaml' in lines
+    said = warnings(swarm, 'r1')[-1]
+    assert 'no quorum without them' in said
+    # Follow the warning: restart all robots with a file that lists all three.
+    for robot in ('r1', 'r2', 'r3'):
+        if swarm.world.up(robot):
+            swarm.world.crash(robot)
+        swarm.reconfigure(robot, robots=names(3))
+        swarm.world.start(robot)
+    swarm.robots = names(3)
+    swarm.run(3.0)
+    type_in(swarm, said)
+    assert swarm.status('r1').status.voters == ('r1',)
+
+
+def test_one_obsolete_robot_leaves_while_another_one_is_still_there() -> None:
+    """One of two robots that no swarm.yaml lists can be removed while the other remains."""
+    swarm = with_another_file(*names(3), before=5)
+    key = swarm.change_members('r2', ['r1', 'r2', 'r3', 'r5'], [])
+    swarm.run(3.0)
+    answer = swarm.was_changed(key)
+    assert answer is not None and answer.status is Status.DECIDED, answer
+    type_in(swarm, warnings(swarm, swarm.leader)[-1])
+    assert swarm.status('r1').status.voters == names(3)
+
+
+def test_a_robot_that_the_files_of_others_do_not_name_is_told_so_by_all() -> None:
+    """A robot that its peers do not list reports the problem and a fix that works."""
+    swarm = Swarm(3, own={'r1': {'robots': names(2)}, 'r2': {'robots': names(2)}})
+    swarm.run(13.0)
+    for robot in names(2):
+        (said,) = warnings(swarm, robot)
+        assert said.startswith("'r3' is sending to this swarm") and said.endswith('(here: r1, r2)')
+        assert not swarm.status(robot).status.admission
+    said = (
+        'r3 is not in the swarm.yaml of r1, r2, so they do not hear it: '
+        'start all robots with the same file (here: r1, r2, r3)'
+    )
+    assert warnings(swarm, 'r3')[-1] == swarm.status('r3').status.admission == said
+    assert value_at(swarm, 'r3') == said
+    assert describe(swarm.status('r3').status, admission=said)[-1] == said
+    for robot in names(2):
+        swarm.world.crash(robot)
+        swarm.reconfigure(robot, robots=names(3))
+        swarm.world.start(robot)
+    swarm.run(5.0)
+    # From here on, r3 is like any robot that was newly added to the file.
+    type_in(swarm, swarm.status('r3').status.admission)
+    swarm.run(1.0)
+    assert not swarm.status('r3').status.admission
+    assert value_at(swarm, 'r3') == ''
+
+
+def test_a_robot_finds_by_the_silence_of_others_that_their_files_do_not_name_it() -> None:
+    """A robot infers that it is unlisted if an older format keeps peers from reporting it."""
+    swarm = Swarm(3, own={'r1': {'robots': names(2), 'format_max': 1}, 'r2': {'robots': names(2)}})
+    swarm.run(13.0)
+    (said,) = warnings(swarm, 'r3')
+    assert said == (
+        'r1, r2 can be heard, and nobody answers this robot: '
+        'does the swarm.yaml of all of them name r3?'
+    )
+
+
+def test_a_new_swarm_waits_for_nobody_who_answers() -> None:
+    """Bootstrapping the log takes only one extra round trip if all robots respond."""
+    swarm = Swarm(7)
+    began = swarm.world.now_ns
+    while not any(swarm.outputs(robot, Notice) and swarm.leader for robot in swarm.robots):
+        swarm.run(0.05)
+    # The shortest election timeout is 0.6 s, the longest 1.2.
+    assert swarm.world.now_ns - began < 1.3 * SECOND

@@ -1,0 +1,137 @@
+"""Tests of direct frames: negotiation, bad links, link statistics and the budget."""
+
+from __future__ import annotations
+
+from random import Random
+
+import pytest
+from swarm_testing.seeds import seeds
+from swarm_testing.virtual_swarm import Swarm
+
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime_types.config import MILLISECOND
+from swarm_consensus.core.runtime_types.events import Notice
+from swarm_consensus.features.keyvalue.protocol.operations import Put
+from swarm_consensus.simulation.network import Faults
+
+
+def led(robots=3, **changes):
+    """Return a swarm, its leader, and the last of the other robots."""
+    swarm = Swarm(robots, **changes)
+    leader = swarm.elect()
+    swarm.run(3)
+    return swarm, leader, [robot for robot in swarm.robots if robot != leader][-1]
+
+
+def write(swarm, robot, count, size, seconds_each):
+    """Write incompressible values; return their statuses."""
+    keys = []
+    for number in range(count):
+        keys.append(swarm.change(robot, Put(f'key{number}', Random(number).randbytes(size))))
+        swarm.run(seconds_each)
+    swarm.run(2)
+    return {swarm.changed(key).status for key in keys}
+
+
+def radio(swarm, robot):
+    return swarm.status(robot).status.radio
+
+
+def link(swarm, robot, peer):
+    return next(each for each in radio(swarm, robot).links if each.robot == peer)
+
+
+def test_a_robot_of_an_older_format_makes_all_broadcast_until_it_is_gone():
+    swarm, _, _ = led(own={'r3': {'format_max': 13}})
+    assert [(radio(swarm, r).direct, radio(swarm, r).legacy) for r in swarm.robots] == [
+        (False, ('r3',))
+    ] * 3
+    assert write(swarm, 'r3', 1, 20_000, 0) == {Status.DECIDED}
+    swarm.world.crash('r3')
+    swarm.reconfigure('r3', format_max=0)
+    swarm.world.start('r3')
+    swarm.run(5)
+    assert all(radio(swarm, robot).direct for robot in swarm.robots)
+    assert len(set(swarm.digests().values())) == 1
+
+
+@pytest.mark.parametrize('format_max', [0, 13])
+def test_the_status_counts_what_the_radio_carries(format_max):
+    swarm, leader, _ = led(5, format_max=format_max)
+    write(swarm, leader, 5, 5_000, 1)
+    network = swarm.world.network
+    for robot in swarm.robots:
+        # The newest status is up to a second old.
+        assert radio(swarm, robot).sent_bytes == pytest.approx(network.bytes_by[robot], rel=0.1)
+        assert radio(swarm, robot).sent_packets == pytest.approx(network.packets_by[robot], rel=0.1)
+
+
+@seeds(8)
+def test_a_robot_catches_up_over_a_lossy_link(seed):
+    swarm, leader, last = led(seed=seed)
+    network = swarm.world.network
+    network.split([[last], [robot for robot in swarm.robots if robot != last]])
+    assert write(swarm, leader, 40, 2_000, 0.05) == {Status.DECIDED}
+    network.faults, before = Faults(loss=0.2), network.bytes
+    network.mend()
+    swarm.run(5)
+    assert len(set(swarm.digests().values())) == 1
+    assert network.bytes - before < 400_000
+
+
+@pytest.mark.parametrize(('loss', 'mtu'), [(0.2, 1_500), (0.0, 1_280)])
+def test_large_values_reach_all_robots_over_a_bad_link(loss, mtu):
+    swarm, leader, last = led(faults=Faults(loss=loss))
+    swarm.world.network.mtus[last] = mtu
+    assert write(swarm, leader, 10, 20_000, 0.2) == {Status.DECIDED}
+    assert write(swarm, last, 10, 20_000, 0.2) == {Status.DECIDED}
+    assert len(set(swarm.digests().values())) == 1
+
+
+def test_a_link_shows_its_loss_and_round_trip_time():
+    delay_ns = 5 * MILLISECOND
+    swarm, leader, last = led(faults=Faults(0.2, 0.0, delay_ns, delay_ns))
+    swarm.run(20)
+    for figures in (link(swarm, leader, last), link(swarm, last, leader)):
+        assert (figures.loss_in, figures.loss_out) == pytest.approx((0.2, 0.2), abs=0.12)
+        assert figures.round_trip_ns == pytest.approx(2 * delay_ns, rel=0.05)
+        assert (figures.lag, figures.problem) == (0, '')
+
+
+def test_a_robot_without_progress_is_a_warning_on_both_sides_until_it_recovers():
+    swarm, leader, last = led()
+    # Heartbeats fit the MTU, but pieces do not.
+    swarm.world.network.mtus[last] = 600
+    write(swarm, leader, 1, 3_000, 6)
+    assert last in swarm.status(leader).status.alive
+    assert link(swarm, leader, last).lag == 1
+    assert 'makes no progress' in link(swarm, leader, last).problem
+    assert 'makes no progress' in radio(swarm, last).problem
+    for robot in (leader, last):
+        warnings = [each.text for each in swarm.outputs(robot, Notice) if each.warning]
+        assert sum(text.startswith(f'{last} makes no progress') for text in warnings) == 1
+    del swarm.world.network.mtus[last]
+    swarm.run(4)
+    assert link(swarm, leader, last).problem == radio(swarm, last).problem == ''
+
+
+def test_a_robot_that_sends_but_receives_nothing_is_not_alive():
+    swarm, leader, last = led()
+    swarm.world.network.miss((robot, last) for robot in swarm.robots)
+    swarm.run(7)
+    assert last not in swarm.status(leader).status.alive
+    swarm.world.network.heal()
+    swarm.run(4)
+    assert last in swarm.status(leader).status.alive
+
+
+@pytest.mark.parametrize('format_max', [0, 13])
+def test_the_radio_budget_limits_all_copies_together(format_max):
+    rate = 60_000
+    swarm, leader, _ = led(5, radio_bytes_per_second=rate, format_max=format_max)
+    before = swarm.world.network.bytes_by[leader]
+    statuses = write(swarm, leader, 200, 2_000, 0.04)
+    assert {Status.DECIDED, Status.REFUSED} <= statuses
+    # The budget allows 10 s at the rate, plus a burst of 1 s.
+    assert 5 * rate < swarm.world.network.bytes_by[leader] - before <= 11 * rate
+    assert swarm.leader == leader

@@ -1,0 +1,65 @@
+"""Extra probes keep the log moving on a lossy link, and spare slow links and byte budgets."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from random import Random
+
+import pytest
+from swarm_testing.virtual_swarm import Swarm
+
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.loop import robot
+from swarm_consensus.core.runtime_types.config import MILLISECOND
+from swarm_consensus.features.keyvalue.protocol.operations import Put
+
+
+def run(seed, loss, size=100, bits_per_second=0, delay_ms=1, **changes):
+    """Return how many of 20 writes succeed within 1 s, and the bytes that were sent."""
+    swarm = Swarm(3, seed, **changes)
+    leader, network = swarm.elect(), swarm.world.network
+    swarm.run(2)
+    network.bits_per_second = bits_per_second
+    delays = {'delay_min_ns': delay_ms * MILLISECOND // 2, 'delay_max_ns': delay_ms * MILLISECOND}
+    network.faults = replace(network.faults, loss=loss, **delays)
+    swarm.run(4)
+    before, keys = network.bytes, []
+    for number in range(20):
+        put = Put(f'key{number}', Random(number).randbytes(size))
+        keys.append(swarm.change(leader, put, timeout=1.0))
+        swarm.run(0.5)
+    swarm.run(1)
+    done = sum(swarm.changed(key).status is Status.DECIDED for key in keys)
+    return done, network.bytes - before
+
+
+def totals(**settings):
+    return [sum(each) for each in zip(*(run(seed, **settings) for seed in range(2)), strict=True)]
+
+
+def without_and_with_probes(monkeypatch, **settings):
+    with_probes = totals(**settings)
+    monkeypatch.setattr(robot, 'PROBES_FORMAT', 10**6)
+    return totals(**settings), with_probes
+
+
+def test_writes_succeed_at_half_loss(monkeypatch):
+    (before, _), (after, _) = without_and_with_probes(monkeypatch, loss=0.5)
+    assert after >= max(1.3 * before, 24)
+
+
+@pytest.mark.parametrize(
+    'settings',
+    [
+        {'loss': 0.0, 'size': 2_000, 'bits_per_second': 250_000},
+        {'loss': 0.2, 'size': 2_000, 'bits_per_second': 400_000},
+        {'loss': 0.2, 'size': 2_000, 'delay_ms': 100},
+        {'loss': 0.3, 'size': 1_000, 'bytes_per_second': 10_000},
+        {'loss': 0.3, 'size': 1_000, 'radio_bytes_per_second': 20_000},
+    ],
+    ids=['slow', 'slow and lossy', 'far', 'budget', 'radio budget'],
+)
+def test_slow_links_and_budgets_do_not_suffer(monkeypatch, settings):
+    (done_before, bytes_before), (done, sent) = without_and_with_probes(monkeypatch, **settings)
+    assert done >= 0.95 * done_before > 0
+    assert sent <= 1.1 * bytes_before

@@ -1,0 +1,108 @@
+"""Tests that leadership moves to a better-connected robot and stays there."""
+
+from __future__ import annotations
+
+import pytest
+from swarm_testing.virtual_swarm import Swarm
+
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime_types.events import Notice
+from swarm_consensus.features.keyvalue.protocol.operations import Put
+from swarm_consensus.simulation.network import Faults
+
+WAYS = {'there': (True, False), 'back': (False, True), 'both': (True, True)}
+
+
+def cut(swarm: Swarm, one: str, other: str, ways: str = 'both') -> None:
+    """Cut the link between two robots in one or both directions."""
+    there, back = WAYS[ways]
+    if there:
+        swarm.world.network.cut_one_way(one, other)
+    if back:
+        swarm.world.network.cut_one_way(other, one)
+
+
+def moves(swarm: Swarm) -> list[str]:
+    """Return the notices about leadership transfers for better connectivity."""
+    said = [notice.text for robot in swarm.robots for notice in swarm.outputs(robot, Notice)]
+    return [text for text in said if 'transferring leadership to ' in text]
+
+
+def write(swarm: Swarm, robot: str, seconds: float) -> float:
+    """Retry a write until it succeeds, as a client does; return the elapsed seconds."""
+    for tenth in range(int(seconds * 10)):
+        if not tenth % 10:
+            key = swarm.change(robot, Put('k', b'1'), request_id='the only one', timeout=1.0)
+        swarm.run(0.1)
+        answer = swarm.changed(key)
+        if answer is not None and answer.status is Status.DECIDED:
+            return tenth / 10
+    raise AssertionError(f'{robot} wrote nothing in {seconds} s')
+
+
+@pytest.mark.parametrize('ways', WAYS)
+@pytest.mark.parametrize('robots', [3, 5])
+def test_a_robot_without_its_link_to_the_leader_writes_and_reads(robots: int, ways: str) -> None:
+    swarm = Swarm(robots)
+    leader = swarm.elect()
+    other = next(robot for robot in swarm.robots if robot != leader)
+    cut(swarm, leader, other, ways)
+    assert write(swarm, other, 5.0) < 3.0
+    key = swarm.read(other)
+    swarm.run(2.0)
+    read = swarm.was_read(key)
+    assert read is not None and read.status is Status.DECIDED
+    assert len(set(swarm.digests().values())) == 1, 'every robot has the log'
+    assert len(moves(swarm)) == 1
+
+
+@pytest.mark.parametrize('ways', WAYS)
+def test_it_writes_with_a_bad_radio_too(ways: str) -> None:
+    for seed in range(3):
+        swarm = Swarm(3, seed=seed, faults=Faults(loss=0.3))
+        leader = swarm.elect()
+        other = next(robot for robot in swarm.robots if robot != leader)
+        cut(swarm, leader, other, ways)
+        write(swarm, other, 20.0)
+
+
+def test_loss_alone_moves_no_leader() -> None:
+    swarm = Swarm(5, faults=Faults(loss=0.3))
+    swarm.elect()
+    swarm.run(40.0)
+    assert not moves(swarm)
+
+
+def test_leadership_stays_where_nobody_reaches_more() -> None:
+    """The leader stays in a ring of four, where no robot reaches the opposite one."""
+    swarm = Swarm(4)
+    leader = swarm.elect()
+    cut(swarm, 'r1', 'r3')
+    cut(swarm, 'r2', 'r4')
+    swarm.run(10.0)
+    assert swarm.leader == leader
+    assert not moves(swarm)
+
+
+def test_a_higher_rank_does_not_take_back_what_it_does_not_reach() -> None:
+    """The highest-priority robot leads again only after its link is restored."""
+    swarm = Swarm(3, own={'r1': {'priority': 5}})
+    swarm.run(10.0)
+    assert swarm.leader == 'r1'
+    cut(swarm, 'r1', 'r2')
+    swarm.run(15.0)
+    assert len(moves(swarm)) == 1
+    assert swarm.leader == 'r3'
+    swarm.world.network.mend()
+    swarm.run(10.0)
+    assert swarm.leader == 'r1'
+
+
+def test_the_one_robot_that_reaches_a_quorum_leads() -> None:
+    """In a star topology the hub becomes leader, because no other robot could commit."""
+    swarm = Swarm(5)
+    leader = swarm.elect()
+    hub, *others = [robot for robot in swarm.robots if robot != leader]
+    swarm.world.network.split([[robot] for robot in (leader, *others)])
+    write(swarm, others[0], 5.0)
+    assert swarm.leader == hub

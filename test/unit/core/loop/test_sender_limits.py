@@ -1,0 +1,129 @@
+"""Tests the limits per sender and the negotiation of MACs in seeded swarms."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from random import Random
+
+import pytest
+from swarm_testing.keyed_swarm import swarm_keys
+from swarm_testing.virtual_swarm import Swarm, names
+import zstandard
+
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.membership.peer_tracker import Presence
+from swarm_consensus.core.node.consensus_diagnostics import diagnosis
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
+from swarm_consensus.core.runtime.wire import MESSAGES
+from swarm_consensus.core.runtime_types.events import FrameArrived, Notice
+from swarm_consensus.core.transport.frame import (
+    DIRECT_BIT,
+    MAC_BYTES,
+    MAC_FORMAT,
+    Frame,
+    FrameCounters,
+    TrafficClass,
+    direct_receiver,
+)
+from swarm_consensus.core.transport.framer import Framer
+from swarm_consensus.core.transport.hashes import swarm_hash
+from swarm_consensus.features.keyvalue.protocol.operations import Put
+from swarm_consensus.simulation.network import Faults
+from swarm_consensus.simulation.observer import Observer
+
+EXPANDING = zstandard.compress(MESSAGES.encode_batch([Presence(probing=False)] * 1024))
+
+
+class LogFrames(Observer):
+    """Counts the frames of the log, by sender, receiver and whether they have a MAC."""
+
+    def __init__(self) -> None:
+        self.counts: Counter[tuple[str, str, bool]] = Counter()
+
+    def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
+        for header, _, signature in frames:
+            if header.traffic_class == TrafficClass.LOG:
+                self.counts[robot, direct_receiver(header), len(signature) == MAC_BYTES] += 1
+
+
+def commits(swarm: Swarm, robot: str) -> bool:
+    key = swarm.propose(robot, 'north')
+    swarm.run(0.3)
+    answer = swarm.proposed(key)
+    return answer is not None and answer.status is Status.DECIDED
+
+
+@pytest.mark.parametrize('seed', range(2))
+def test_a_flooding_robot_is_limited_and_named_while_the_others_commit(seed: int) -> None:
+    keys = swarm_keys(names(3))
+    swarm, random = Swarm(3, seed, keys=keys), Random(seed)
+    swarm.world.crash('r3')
+    leader = swarm.elect()
+    signer, _, macs = keys['r3'].authentication(keys['r3'].keyring())
+    flood = Framer('r3', swarm_hash('zoo'), 9, DIRECT_BIT, signer, FrameCounters(), macs)
+    for _ in range(4):
+        # The frames pile up while the leader is busy, and arrive in one step.
+        swarm.world.stall(leader)
+        for _ in range(random.randrange(200, 256)):
+            frame = flood.frame(TrafficClass.BULK, f'>{leader}', EXPANDING)
+            swarm.world.put(leader, FrameArrived(*frame))
+        swarm.run(0.01)
+        swarm.world.resume(leader)
+        assert commits(swarm, random.choice(['r1', 'r2']))
+    swarm.run(1.0)
+    status = swarm.status(leader).status
+    (limited,) = status.limited
+    assert limited.name == 'r3' and limited.excess == status.frames.oversize
+    assert limited.excess > 0.8 * flood.counters.sent
+    found = diagnosis(status, leader)
+    assert found.level == found.WARN and limited.problem in found.message
+    values = {pair.key: pair.value for pair in found.values}
+    assert values['limited r3'] == f'{limited.excess} over its limit, 0 unchecked'
+    assert [each.text for each in swarm.outputs(leader, Notice)].count(limited.problem) == 1
+
+
+def test_honest_robots_under_load_with_loss_a_stall_and_a_snapshot_are_never_limited() -> None:
+    faults, random = Faults(loss=0.02), Random(3)
+    swarm = Swarm(3, 3, faults, keys=swarm_keys(names(3)), crowd=True, snapshot_entries=2_000)
+    leader = swarm.elect()
+    stalled, late = (robot for robot in swarm.robots if robot != leader)
+    swarm.world.crash(late)
+    swarm.world.stall(stalled)
+    keys = [swarm.change(leader, Put(f'k{n}', random.randbytes(100)), '', 9) for n in range(4_000)]
+    swarm.run(0.3)
+    swarm.world.resume(stalled)
+    swarm.run(2.0)
+    swarm.world.start(late)
+    swarm.run(4.0)
+    assert swarm.changed(keys[-1]).status is Status.DECIDED
+    assert len(set(swarm.digests().values())) == 1 and swarm.status(late).status.first_index > 1
+    assert not any(swarm.status(robot).status.limited for robot in swarm.robots)
+
+
+def test_a_large_swarm_reaches_the_newest_format_and_its_log_has_macs() -> None:
+    """The leader must learn the format of robots that are not its neighbours."""
+    seen = LogFrames()
+    swarm = Swarm(9, keys=swarm_keys(names(9)), crowd=True, observer=seen)
+    leader = swarm.elect()
+    swarm.run(6.0)
+    assert swarm.status(leader).status.format == NEWEST_FORMAT
+    seen.counts.clear()
+    assert commits(swarm, leader)
+    assert {has_mac for _, _, has_mac in seen.counts} == {True}
+
+
+def test_macs_wait_for_their_format_and_spare_a_robot_that_came_back_older() -> None:
+    seen, older = LogFrames(), {'format_max': MAC_FORMAT - 1}
+    swarm = Swarm(3, keys=swarm_keys(names(3)), observer=seen, own={'r3': older})
+    swarm.elect()
+    assert commits(swarm, 'r3') and not any(has_mac for _, _, has_mac in seen.counts)
+    for format_max, expected in ((0, True), (MAC_FORMAT - 1, False)):
+        swarm.world.crash('r3')
+        swarm.reconfigure('r3', format_max=format_max)
+        swarm.world.start('r3')
+        swarm.run(3.0)
+        seen.counts.clear()
+        assert commits(swarm, 'r3')
+        assert {has_mac for _, to, has_mac in seen.counts if to == 'r3'} == {expected}
+    assert not any(swarm.status(robot).status.frames.forged for robot in swarm.robots)

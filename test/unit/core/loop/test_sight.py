@@ -1,0 +1,195 @@
+"""Tests that a robot reports once why its evidence is ignored, and when it recovers."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import pytest
+from swarm_testing.virtual_swarm import LABELS, Swarm, policy
+
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import Notice
+from swarm_consensus.core.subjects.messages import BeliefSeen, BeliefUnreadable, InferenceUpdate
+from swarm_consensus.core.transport.hashes import labels_hash
+
+REVERSED = tuple(reversed(LABELS))
+DAY_MS = 86_400_000.0
+
+
+def warnings(swarm: Swarm, robot: str) -> list[str]:
+    """Return the warnings about evidence that a robot has logged."""
+    told = [notice.text for notice in swarm.outputs(robot, Notice) if notice.warning]
+    return [text for text in told if 'not heard' not in text and 'quorum' not in text]
+
+
+def believe(
+    swarm: Swarm, robots: Sequence[str], seconds: float, age_ms: float = 0.0, **own_ms: float
+) -> None:
+    """Publish the same belief on `robots` at 5 Hz; `own_ms` overrides the age per robot."""
+    for _ in range(int(5 * seconds)):
+        for robot in robots:
+            swarm.believe(robot, 0.9, 0.05, 0.05, age_ms=own_ms.get(robot, age_ms))
+        swarm.run(0.2)
+
+
+def revised(robots: int = 3, **changes: object) -> Policy:
+    """Return the policy of a subject whose decision can be revised."""
+    return policy(robots, revise=True, **changes)
+
+
+@pytest.mark.parametrize('level', list(Level))
+def test_a_clock_that_is_behind_is_said_with_the_age_and_the_limit(level: Level) -> None:
+    swarm = Swarm(policies=[revised(level=level)])
+    swarm.elect()
+    believe(swarm, swarm.robots, 6.0, r3=10_000.0)
+    limit = '5.0 s (evidence_age_max)' if level is Level.AGREED else '1.0 s (deadline)'
+    (said,) = warnings(swarm, 'r3')
+    assert "stamps of 'animal' are 10 s old" in said and limit in said
+    status = swarm.status('r3').status
+    assert status.sees == "stamps of 'animal' are 10 s old" and status.sight_problems == (said,)
+    assert not warnings(swarm, 'r1') and swarm.status('r1').status.sees == 'yes'
+    believe(swarm, swarm.robots, 7.0)
+    assert swarm.outputs('r3', Notice)[-1].text == "beliefs about 'animal': problem resolved"
+    assert swarm.status('r3').status.sees == 'yes' and len(warnings(swarm, 'r3')) == 1
+
+
+def test_a_recording_of_yesterday_is_said_though_nobody_has_evidence_that_counts() -> None:
+    swarm = Swarm(policies=[revised(evidence_age_max_ns=0)])
+    swarm.elect()
+    believe(swarm, swarm.robots, 3.0, age_ms=DAY_MS)
+    for robot in swarm.robots:
+        (said,) = warnings(swarm, robot)
+        assert 'are 24 h old' in said
+
+
+def test_one_late_belief_among_others_is_no_trouble() -> None:
+    swarm = Swarm(policies=[revised()])
+    swarm.elect()
+    for _ in range(3):
+        believe(swarm, ['r1'], 1.0)
+        believe(swarm, ['r1'], 0.2, age_ms=7_000.0)
+    assert not warnings(swarm, 'r1')
+
+
+@pytest.mark.parametrize(
+    ('belief', 'words'),
+    [
+        (BeliefSeen('animl', 0, (0.0, -1.0, -2.0), 0), "no subject 'animl'"),
+        (BeliefSeen('animal', labels_hash(REVERSED), (0.0, -1.0, -2.0), 0), '[cat, dog, fox]'),
+        (BeliefSeen('animal', 0, (0.0, -1.0), 0), '2 numbers for 3 labels'),
+        (BeliefSeen('animal', 0, (0.0, -1.0, float('nan')), 0), 'no numbers'),
+        (BeliefSeen('animal', 0, (0.0, -1.0, -2.0), 56 * 365 * 86_400 * SECOND), 'stamp'),
+        (BeliefUnreadable(), 'cannot be read'),
+    ],
+)
+def test_a_belief_that_is_refused_is_said_once(
+    belief: BeliefSeen | BeliefUnreadable, words: str
+) -> None:
+    swarm = Swarm(1)
+    for _ in range(20):
+        swarm.world.put('r1', belief)
+        swarm.run(0.2)
+    (said,) = warnings(swarm, 'r1')
+    assert words in said
+
+
+def test_a_robot_that_has_no_beliefs_says_so_where_others_have_some() -> None:
+    swarm = Swarm(policies=[revised()])
+    swarm.elect()
+    swarm.run(10.0)
+    assert not any(warnings(swarm, robot) for robot in swarm.robots)
+    believe(swarm, ['r1', 'r2'], 8.0)
+    (said,) = warnings(swarm, 'r3')
+    assert said.startswith("no beliefs about 'animal'")
+    assert swarm.status('r3').status.sees == "no beliefs about 'animal'"
+
+
+def test_what_inference_node_says_is_passed_on_and_so_is_its_silence() -> None:
+    swarm = Swarm(policies=[revised()])
+    swarm.elect()
+    for _ in range(10):
+        swarm.world.put('r3', InferenceUpdate('animal', 'no frame on /r3/image for 9 s: why'))
+        believe(swarm, ['r1', 'r2'], 1.0)
+    status = swarm.status('r3').status
+    assert status.sees == 'no frame on /r3/image for 9 s'
+    assert status.sight_problems == ('no frame on /r3/image for 9 s: why',)
+    # inference_node logs this problem itself.
+    assert not warnings(swarm, 'r3')
+    believe(swarm, ['r1', 'r2'], 32.0)
+    (said,) = warnings(swarm, 'r3')
+    assert said.startswith("the model for 'animal' is silent")
+
+
+def test_another_order_of_labels_is_said_on_both_sides_and_who_is_odd() -> None:
+    other = revised(labels=REVERSED, labels_hash=labels_hash(REVERSED))
+    swarm = Swarm(policies=[revised()], own={'r3': {'policies': (other,)}})
+    swarm.elect()
+    believe(swarm, swarm.robots, 4.0)
+    assert warnings(swarm, 'r1')[-1].startswith("labels of 'animal' differ from those of r3:")
+    assert warnings(swarm, 'r3')[-1].startswith("labels of 'animal' differ from those of r1, r2:")
+    assert len(warnings(swarm, 'r1')) == 1 and len(warnings(swarm, 'r3')) <= 2
+    seen = [swarm.status(robot).status.sees for robot in swarm.robots]
+    assert seen == ['yes', 'yes', "labels of 'animal' differ from those of r1, r2"]
+
+
+def test_without_enough_evidence_the_answer_names_whose_is_missing() -> None:
+    """The reason names the robots without evidence, and the cause if it is known locally."""
+    swarm = Swarm(4, policies=[revised(4)])
+    swarm.elect()
+    swarm.world.crash('r4')
+    swarm.run(3.0)
+    waits = swarm.decide('r1', timeout=9.0)
+    believe(swarm, ['r1'], 10.0)
+    said = swarm.decisions('r1')[0]
+    assert said.status is Status.UNDECIDED
+    assert said.reason.endswith('with evidence of 1 robot; none of r2, r3, r4 (not heard)')
+    assert "; none of r2 (no beliefs about 'animal'), r3" in swarm.decisions('r2')[-1].reason
+    answer = swarm.decided(waits)
+    assert answer is not None and 'none of' in answer.reason
+
+
+@pytest.mark.parametrize('level', list(Level))
+def test_others_know_why_a_robot_has_no_evidence_and_when_it_has_again(level: Level) -> None:
+    """Peers learn why a robot has no evidence, once all robots support that message type."""
+    swarm = Swarm(policies=[revised(level=level, quorum=2, support=2)])
+    swarm.elect()
+    for _ in range(8):
+        for robot in ('r2', 'r3'):
+            problem = f'no frame on /{robot}/image for 9 s'
+            swarm.world.put(robot, InferenceUpdate('animal', problem))
+        believe(swarm, ['r1'], 1.0)
+    told = swarm.decisions('r1')[-1]
+    assert told.status is Status.UNDECIDED
+    both = 'r2 (no frame on /r2/image for 9 s), r3 (no frame on /r3/image for 9 s)'
+    assert told.reason.endswith(f'; none of {both}')
+    swarm.world.put('r2', InferenceUpdate('animal', ''))
+    believe(swarm, ['r1'], 3.0)
+    assert '; none of r2, r3 (no frame' in swarm.decisions('r1')[-1].reason
+
+
+@pytest.mark.parametrize('level', [Level.FUSED, Level.COMMITTED])
+def test_an_answer_that_is_not_sure_names_whose_evidence_is_missing(level: Level) -> None:
+    swarm = Swarm(policies=[revised(level=level)])
+    swarm.elect()
+    for _ in range(3):
+        swarm.believe('r1', 0.4, 0.3, 0.3)
+        swarm.believe('r2', 0.4, 0.3, 0.3)
+        swarm.run(0.5)
+    said = swarm.decisions('r1')[0]
+    assert (said.status, said.reason) == (Status.LOW_CONFIDENCE, 'evidence of 2 robots; none of r3')
+
+
+@pytest.mark.parametrize('level', list(Level))
+def test_repeating_a_belief_adds_no_evidence(level: Level) -> None:
+    swarm = Swarm(policies=[policy(3, level=level, quorum=1, support=1, revise=True)])
+    swarm.elect()
+    for _ in range(100):
+        for robot in swarm.robots:
+            swarm.believe(robot, 0.4, 0.3, 0.3)
+        swarm.run(0.05)
+    once = 0.4**3 / (0.4**3 + 2 * 0.3**3)
+    decisions = swarm.decisions('r1')
+    assert decisions and max(each.confidence for each in decisions) <= once + 1e-3
+    assert all(each.status is not Status.DECIDED for each in decisions)
