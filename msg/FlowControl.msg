@@ -1,7 +1,7 @@
-# What producers of data at this robot should heed while its byte budget is short. Told twice a second
-# as long as there is a limit, and once when it ends; who hears nothing for some seconds is free.
+# Rate limit for this robot's data producers while its byte budget is exhausted. Published at 2 Hz while
+# a limit applies, and once when it ends. The limit expires after 5 s without a message.
 
 builtin_interfaces/Time stamp
 string robot
-float32 belief_rate_max     # most beliefs a second that each producer should make, Hz; 0: no limit
-float32[] pressure          # of each traffic class of Frame in their order, as in ClassTraffic
+float32 belief_rate_max     # maximum belief rate of each producer, Hz; 0: no limit
+float32[] pressure          # ClassTraffic pressure, indexed by the traffic classes of Frame

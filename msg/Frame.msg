@@ -1,6 +1,6 @@
-# What robots say to each other: a typed header, an opaque batch and a signature of both
+# Unit of transport between robots: a typed header, an opaque batch and a signature over both
 # (docs/wire.md).
-# Everything in it comes from a peer and is checked before it is used.
+# All fields come from a peer and are validated before use.
 
 uint8 VERSION=1
 
@@ -12,11 +12,11 @@ uint8 CLASS_BULK=4          # snapshots, models
 
 uint8 version               # VERSION of the sender
 uint8 traffic_class
-uint64 swarm                # hash of the name of the swarm
+uint64 swarm                # hash of the swarm name
 string sender               # robot id
-string to                   # robot id, or empty for every robot
-uint64 incarnation          # boot of the sender; a later boot has a larger number
-uint64 nonce                # random number drawn at boot; tells two robots of one name apart
-uint64 sequence             # counts the sender's frames of this boot, from 1
+string to                   # robot id; empty: broadcast
+uint64 incarnation          # boot number of the sender; increases with each boot
+uint64 nonce                # random number drawn at boot; distinguishes robots with the same name
+uint64 sequence             # sequence number of the sender's frames in this boot, from 1
 uint8[] batch               # encoded messages
-uint8[] signature           # Ed25519 of all the above; empty where the swarm has no keys
+uint8[] signature           # Ed25519 signature of all fields above; empty if the swarm has no keys

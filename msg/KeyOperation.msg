@@ -1,8 +1,8 @@
-# What is done with one key of the key-value store in a transaction, and how the key has to stand before.
+# One operation of a transaction on the key-value store, with its preconditions.
 
-uint8 PUT=1                 # set `key` to `value`; attached to `lease`, or to none
-uint8 DELETE=2              # take `key` away, if it is there
-uint8 CHECK=3               # change nothing, only see how it stands
+uint8 PUT=1                 # set `key` to `value`, and attach it to `lease` unless that is 0
+uint8 DELETE=2              # delete `key` if it exists
+uint8 CHECK=3               # only check the preconditions
 
 int64 ANY=-1
 
@@ -10,7 +10,7 @@ uint8 operation
 string key
 uint8[] value
 uint64 lease                # 0: none
-int64 expected_version -1   # 0: there must be no such key
-int64 expected_index -1     # log index of its last change
-bool expect_value           # its value must be `expected_value`
+int64 expected_version -1   # required version of the key; 0: the key must not exist
+int64 expected_index -1     # required log index of the key's last change
+bool expect_value           # if true, the key's value must equal `expected_value`
 uint8[] expected_value

@@ -1,7 +1,7 @@
-# A robot is proved to have lied: it signed two things of which an honest robot signs only one.
+# Proof of equivocation: a robot signed two conflicting messages, which an honest robot never does.
 
-builtin_interfaces/Time stamp   # when this robot held the proof
-string robot                # that lied
-string what                 # it did, in words
-bool excluded               # this robot hears it no more (agreed_on_equivocation: exclude)
-uint8[] proof               # Accusation as in docs/wire.md: two signed frames, for anybody to check
+builtin_interfaces/Time stamp   # when this robot obtained the proof
+string robot                # robot that equivocated
+string what                 # description of what it did
+bool excluded               # this robot now ignores it (agreed_on_equivocation: exclude)
+uint8[] proof               # Accusation (docs/wire.md): two signed frames, independently verifiable

@@ -1,11 +1,11 @@
-# Parameters of a model that the robots share: those in force, or ones that are to be tried. Both
-# nodes of a robot share its disk, where they lie.
+# Parameters of a shared model: either the current ones or a candidate to evaluate. They are passed as
+# a file, because both nodes of a robot use the same disk.
 
 builtin_interfaces/Time stamp
-string model                # name in the exchange
-bool candidate              # only to be tried; false: decided by the swarm, to be run
-uint32 revision             # of the decision on model/<name>; 0: none, those of the model file
-string parameters_hash      # name of the parameters (docs/fused.md), hex
-string architecture_hash    # names, types and shapes of the initializers, hex
-string file                 # .npz with an array for each initializer, by its name
-string[] contributors       # robots whose contributions are in them
+string model                # name of the model in the model exchange
+bool candidate              # true: only evaluate; false: decided by the swarm and to be used
+uint32 revision             # revision of the decision on model/<name>; 0: the model file's own parameters
+string parameters_hash      # hash that identifies the parameters (docs/fused.md), hex
+string architecture_hash    # hash of the initializers' names, types and shapes, hex
+string file                 # .npz file with one array per initializer, keyed by name
+string[] contributors       # robots whose contributions were merged

@@ -1,5 +1,5 @@
-# All things that the robots know of together, as this robot has them. The whole map comes with each
-# change, and the newest one also to who subscribes later.
+# This robot's copy of the shared object map. The whole map is published on each change, and late
+# subscribers receive the latest one.
 
-std_msgs/Header header      # the time to which places are predicted, and their frame
-MapObject[] objects         # in the order of their ids
+std_msgs/Header header      # stamp: time for which positions are predicted; frame_id: their frame
+MapObject[] objects         # sorted by id

@@ -1,13 +1,13 @@
-uint8 STATE_UNKNOWN=0       # nothing was heard of it
+uint8 STATE_UNKNOWN=0       # nothing has been received from the peer
 uint8 STATE_ALIVE=1
-uint8 STATE_SUSPECT=2       # somebody does not reach it; a member until it is taken for dead
+uint8 STATE_SUSPECT=2       # a robot cannot reach the peer; it remains a member until declared dead
 uint8 STATE_DEAD=3
-uint8 STATE_LEFT=4          # it has said so
+uint8 STATE_LEFT=4          # the peer announced that it leaves
 
 string robot
-bool alive                  # it is there: heard within the peer timeout, or reached by others
-float32 silence             # since last heard by this robot, s; -1: never heard
+bool alive                  # heard within the peer timeout, or reachable by other robots
+float32 silence             # time since this robot last heard the peer, s; -1: never heard
 uint64 incarnation
-uint64 match_index          # log known to be stored there; only the leader knows, else 0
-uint8 state                 # of its membership
-bool guest                  # swarm.yaml does not name it
+uint64 match_index          # last log index known to be stored on the peer; 0 unless this robot leads
+uint8 state                 # membership state: a STATE_ constant
+bool guest                  # the peer is not listed in swarm.yaml

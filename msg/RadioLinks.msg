@@ -1,5 +1,5 @@
-# Who hears whom over a simulated radio, from now on. A robot that is not in it has no place in the
-# simulation, and nothing keeps frames from or to it.
+# Current connectivity of a simulated radio network. A robot that is not listed is outside the
+# simulation: frames from and to it are not blocked.
 
 builtin_interfaces/Time stamp
 RadioReach[] robots

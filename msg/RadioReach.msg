@@ -1,4 +1,4 @@
-# Whom a robot hears over a simulated radio.
+# The peers that one robot can receive over a simulated radio.
 
 string robot
-string[] hears              # robots whose frames arrive there
+string[] hears              # robots whose frames reach `robot`

@@ -1,13 +1,13 @@
 # The traffic of one robot since it was configured, and its links.
 
-builtin_interfaces/Time stamp   # that of the SwarmStatus which is published with it
+builtin_interfaces/Time stamp   # same as in the SwarmStatus published with this message
 string swarm
 string robot
 uint64 incarnation
 uint64 sent_packets         # IP packets, counting every copy of a frame
 uint64 sent_bytes           # size of these packets, with all headers from IP upwards
 uint64 bytes_per_second     # the budget radio_bytes_per_second, which limits sent_bytes; 0: none
-bool direct                 # frames travel to their receivers only: a peer without a link is silent
-string[] legacy             # robots that keep the swarm from using direct frames
+bool direct                 # frames are sent only to their receivers, so a peer without a link is silent
+string[] legacy             # robots that prevent the swarm from using direct frames
 PeerLink[] links
 string problem              # why this robot makes no progress; empty: no problem is known

@@ -1,11 +1,11 @@
-# How a robot moves, by what it has said of itself within the last second.
+# Motion state of a robot, as it reported it within the last second.
 
-uint8 NOT_HEARD=0           # it has not answered: it may be moving
-uint8 AT_REST=1             # by its own odometry; it stays so until all stops are released
-uint8 STOPPING=2            # it has the stop, and is not at rest yet
-uint8 UNKNOWN=3             # it has the stop, but no velocity_gate with odometry says how it moves
-uint8 RELEASED=4            # no stop holds there: all that it knew were released
+uint8 NOT_HEARD=0           # no response: the robot may be moving
+uint8 AT_REST=1             # at rest according to its odometry; remains so until all stops are released
+uint8 STOPPING=2            # received the stop, but is not yet at rest
+uint8 UNKNOWN=3             # received the stop, but no velocity_gate with odometry reports its motion
+uint8 RELEASED=4            # no stop applies there: all stops that the robot knew were released
 
 string robot
 uint8 motion
-string reason               # why it is not known to be at rest, in words
+string reason               # why the robot is not known to be at rest

@@ -1,7 +1,7 @@
-# How a key of the shared state stands after changes, told by each robot as it learns of them. Changes
-# of one key that come together are told once.
+# New content of a shared-state key. Each robot publishes it when it learns of a change. Changes to
+# one key that arrive together produce one event.
 
-builtin_interfaces/Time stamp   # when this robot told it
-uint64 sequence             # counts what this robot told since it was activated, from 1
+builtin_interfaces/Time stamp   # when this robot published the event
+uint64 sequence             # sequence number of this robot's events since activation, from 1
 string key
-SharedItem[] items          # all that stands under the key; none: it is gone
+SharedItem[] items          # all items under the key; empty: the key was removed

@@ -1,4 +1,4 @@
-# What stands under a key of the shared state, in one type; a key may hold one of each.
+# One typed item under a shared-state key. A key can hold one item of each type.
 
 uint8 REGISTER=1            # last-writer-wins register: its value
 uint8 MULTI=2               # multi-value register: all values that were written concurrently

@@ -1,6 +1,6 @@
-# What records of a stream are.
+# Topic and format of records in a stream.
 
 string topic
 string encoding             # `cdr`: serialized ROS messages; `json`; empty: plain bytes
-string type                 # of ROS messages, such as std_msgs/msg/String
-string definition           # of this type, as MCAP has it
+string type                 # ROS message type, such as std_msgs/msg/String
+string definition           # definition of that type, in MCAP's format

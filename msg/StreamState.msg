@@ -1,7 +1,7 @@
-# A stream of the event log of a robot.
+# State of one stream in a robot's event log.
 
 string name
 uint64 start                # offset of the oldest record
-uint64 end                  # offset that the next record gets
-uint64 size                 # on the disk, bytes
-string topic                # that is captured into it; empty: none
+uint64 end                  # offset of the next record to be written
+uint64 size                 # size on disk, bytes
+string topic                # topic that is recorded into the stream; empty: none

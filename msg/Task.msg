@@ -1,16 +1,16 @@
-# Something that is to be done at a place (docs/tasks.md). Places are in one frame for all robots.
+# Work to be done at a position (docs/tasks.md). All robots use the same frame for positions.
 
-string task                 # its name, 1 to 128 characters; unique among those that are not forgotten
+string task                 # name, 1 to 128 characters; unique among the tasks that the swarm retains
 float64 x                   # m
 float64 y                   # m
 float64 z                   # m
 float64 work                # amount of work; a robot needs work / rate seconds for it
-float64 worth 1.0           # what it is worth to have it done, > 0
-float64 payload             # kg that the robot must be able to carry
-string[] capabilities       # what the robot must be able to do; all of them
-uint32 robots 1             # how many it takes at once
-float64 opens_in            # s from when it is added: work may not begin before; 0: at any time
-float64 closes_in           # s: work may not begin after; 0: at any time
-float64 deadline_in         # s: work must have ended by then; 0: at any time
-string group                # tasks of a group are carried out in the order of `order`; may be empty
+float64 worth 1.0           # value of completing the task, > 0
+float64 payload             # mass that the robot must be able to carry, kg
+string[] capabilities       # the robot must have all of these
+uint32 robots 1             # number of robots needed at the same time
+float64 opens_in            # earliest start, s after the task is added; 0: no limit
+float64 closes_in           # latest start, s after the task is added; 0: no limit
+float64 deadline_in         # latest end, s after the task is added; 0: no limit
+string group                # tasks of one group run in sequence, sorted by `order`; may be empty
 uint32 order

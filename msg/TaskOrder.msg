@@ -1,11 +1,11 @@
-# What this robot is to do with a task. GO is told again each half second while it holds: who hears none
-# for `valid` seconds has to be at rest by then, as another robot may have the task.
+# Order to this robot to work on a task or to stop. GO is repeated every 0.5 s. If no GO arrives for
+# `valid` seconds, the robot must be at rest by then, because the task may be reassigned.
 
 uint8 GO=1
 uint8 STOP=2
 
 uint8 order
-uint64 award                # to be named in ReportTask
-Task task                   # its times count from now; the work may not begin before `opens_in`
-float64 valid               # s from now that the GO holds, if none follows
-string reason               # of a STOP
+uint64 award                # pass this value in ReportTask
+Task task                   # times are relative to now; work must not start before `opens_in`
+float64 valid               # time until this GO expires unless another follows, s
+string reason               # explanation of a STOP
