@@ -121,7 +121,7 @@ def declared(path: Path) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize('name', ['swarm.launch.py', 'robot.launch.py', 'sim.launch.py'])
-def test_arguments_are_declared_and_described(repository: Path, name: str) -> None:
+def test_launch_arguments_are_declared_with_descriptions(repository: Path, name: str) -> None:
     arguments = declared(repository / 'launch' / name)
     assert {'swarm_file', 'use_sim_time', 'log_level', 'respawn', 'view'} <= set(arguments)
     assert all(argument.description for argument in arguments.values())
@@ -129,7 +129,7 @@ def test_arguments_are_declared_and_described(repository: Path, name: str) -> No
         assert arguments['robot'].default_value is None  # required
 
 
-def test_gazebo_keeps_its_arguments_and_takes_those_of_the_swarm(repository: Path) -> None:
+def test_gazebo_launch_declares_its_own_and_the_swarm_arguments(repository: Path) -> None:
     names = 'swarm_file world model bridge map_frame headless robots log_level respawn view'
     assert set(names.split()) <= set(declared(repository / 'launch' / 'gazebo.launch.py'))
 
@@ -163,7 +163,9 @@ def test_nodes_start_named_and_namespaced_and_end_cleanly(
     assert not any(file.parent.exists() for file in files), 'parameter files stayed behind'
 
 
-def test_one_robot_alone_starts_only_its_own_nodes(repository: Path, swarm_file: Path) -> None:
+def test_robot_launch_starts_only_the_nodes_of_one_robot(
+    repository: Path, swarm_file: Path
+) -> None:
     recorder = Recorder(
         repository / 'launch' / 'robot.launch.py', swarm_file=str(swarm_file), robot='beta'
     )
@@ -172,7 +174,7 @@ def test_one_robot_alone_starts_only_its_own_nodes(repository: Path, swarm_file:
 
 
 @pytest.mark.parametrize('argument', ['robot', 'robots'])
-def test_the_file_for_all_robots_starts_the_one_that_is_named(
+def test_swarm_launch_starts_only_the_selected_robot(
     repository: Path, swarm_file: Path, argument: str
 ) -> None:
     recorder = Recorder(
@@ -197,7 +199,7 @@ def test_inference_can_share_the_process_of_consensus_node(
     assert recorder.exited == [(name, 0)]
 
 
-def test_what_dies_is_respawned(repository: Path, swarm_file: Path) -> None:
+def test_launch_respawns_a_killed_node(repository: Path, swarm_file: Path) -> None:
     recorder = Recorder(
         repository / 'launch' / 'robot.launch.py', swarm_file=str(swarm_file), robot='beta'
     )
@@ -212,7 +214,9 @@ def test_what_dies_is_respawned(repository: Path, swarm_file: Path) -> None:
     assert recorder.exited[0] == ('/beta/consensus_node', -signal.SIGKILL)
 
 
-def test_without_respawn_what_dies_stays_dead(repository: Path, swarm_file: Path) -> None:
+def test_killed_node_is_not_restarted_when_respawn_is_off(
+    repository: Path, swarm_file: Path
+) -> None:
     recorder = Recorder(
         repository / 'launch' / 'robot.launch.py',
         swarm_file=str(swarm_file),
@@ -231,7 +235,7 @@ def test_without_respawn_what_dies_stays_dead(repository: Path, swarm_file: Path
     assert len(recorder.started) == 1
 
 
-def test_wrong_configuration_is_said_and_not_respawned(
+def test_misconfigured_node_logs_an_error_and_is_not_respawned(
     repository: Path, swarm_file: Path, tmp_path: Path
 ) -> None:
     """A node with an invalid model fails to configure, and launch does not respawn it."""
@@ -281,7 +285,7 @@ sys.exit(service.run())
         (FILE + 'consensus: {probe_timeout: 0.3}\n', '6: alpha/consensus_node, '),
     ],
 )
-def test_wrong_file_ends_launch_with_its_message(
+def test_invalid_swarm_file_aborts_launch_with_an_error(
     content: str, problem: str, repository: Path, swarm_file: Path, ros_environment: dict[str, str]
 ) -> None:
     swarm_file.write_text(content)

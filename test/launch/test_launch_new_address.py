@@ -14,7 +14,7 @@ pytest.importorskip('ros2launch', reason='ros2 launch comes only with a ROS 2 in
 TERM_AS_INT = 'trap \'kill -INT $!\' TERM; env --default-signal=INT "$@" & wait; wait'
 
 
-def test_a_launched_robot_comes_back_and_stays_stopped(processes, tmp_path, repository):
+def test_launched_robot_rejoins_after_ip_change_and_stays_stopped(processes, tmp_path, repository):
     def launcher(file, robot):
         launch_file = str(repository / 'launch' / 'swarm.launch.py')
         arguments = [f'swarm_file:={file}', f'robots:={robot}', 'respawn:=false']

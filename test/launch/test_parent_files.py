@@ -38,7 +38,7 @@ def include(file, **arguments):
 FILE = '<arg name="swarm_file" default="~/swarm.yaml"/>'
 
 
-def test_parent_may_spell_values_differently_and_push_a_namespace(launch):
+def test_parent_launch_file_may_use_other_value_spellings_and_push_a_namespace(launch):
     started, output = launch(
         FILE,
         '<arg name="use_sim_time" default="False"/><arg name="log_level" default="INFO"/>',
@@ -50,7 +50,7 @@ def test_parent_may_spell_values_differently_and_push_a_namespace(launch):
     assert 'the pushed namespace /base does not apply to a' in output
 
 
-def test_each_robot_starts_once(launch):
+def test_repeated_includes_start_each_robot_once(launch):
     started, output = launch(
         FILE,
         include('robot', robot='a'),
@@ -62,7 +62,7 @@ def test_each_robot_starts_once(launch):
     assert 'not starting b again' in output
 
 
-def test_defaults_do_not_reach_the_parent(launch):
+def test_launch_defaults_do_not_leak_into_the_parent_file(launch):
     own = '<arg name="log_level" default="own"/><log message="level $(var log_level)"/>'
     assert 'level own' in launch(FILE, include('robot', robot='a'), own)[1]
 

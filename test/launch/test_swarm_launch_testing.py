@@ -55,7 +55,7 @@ def generate_test_description() -> tuple[LaunchDescription, dict[str, Any]]:
 class WhileRunning(unittest.TestCase):
     """Tests that run while the launch file is active."""
 
-    def test_every_robot_reports_a_quorum_and_the_same_leader(self) -> None:
+    def test_all_robots_report_a_quorum_and_the_same_leader(self) -> None:
         rclpy.init()
         node = rclpy.create_node('listener')
         heard: dict[str, SwarmStatus] = {}
@@ -83,6 +83,6 @@ class WhileRunning(unittest.TestCase):
 class AfterShutdown(unittest.TestCase):
     """Tests that run after the launch file has shut down."""
 
-    def test_every_node_left_with_code_0(self, proc_info: Any) -> None:
+    def test_all_nodes_exit_with_code_0(self, proc_info: Any) -> None:
         self.assertEqual(len(proc_info.process_names()), len(ROBOTS))
         launch_testing.asserts.assertExitCodes(proc_info)

@@ -40,7 +40,7 @@ def voters(probe: SwarmProbe, robot: str) -> list[str]:
     return sorted(probe.statuses[robot].voters)
 
 
-def test_transfer_and_members_by_the_command_line(swarm, probe):
+def test_cli_transfers_leadership_and_changes_membership(swarm, probe):
     leader = probe.leader()
     target = next(r for r in voters(probe, 'robot_1') if r != leader)
     code, out, error = swarm_command('transfer', target, '--robot', 'robot_4')
@@ -48,7 +48,7 @@ def test_transfer_and_members_by_the_command_line(swarm, probe):
     probe.wait_for(lambda: all(probe.statuses[r].leader == target for r in swarm.names))
     code, out, error = swarm_command('transfer', 'robot_4', '--robot', 'robot_1')
     assert code == 1
-    assert "REFUSED: 'robot_4' is no voter" in error
+    assert "REFUSED: 'robot_4' is not a reachable voter" in error
 
     other = next(r for r in voters(probe, 'robot_1') if r != target)
     code, out, error = swarm_command(
@@ -64,11 +64,11 @@ def test_transfer_and_members_by_the_command_line(swarm, probe):
     assert rows[target].startswith('leader, voter')
     assert rows[other].startswith('learner')
     code, out, error = swarm_command('members', '--robot', 'robot_1', '--promote', 'robot_9')
-    assert (code, error) == (1, "--promote robot_9: 'robot_9' is no learner\n")
+    assert (code, error) == (1, "--promote robot_9: 'robot_9' is not a learner\n")
 
 
 @pytest.mark.parametrize('swarm', [10.0], indirect=True)
-def test_a_voter_killed_for_good_is_replaced_by_the_learner(swarm, probe):
+def test_permanently_dead_voter_is_replaced_by_a_learner(swarm, probe):
     victim = next(r for r in voters(probe, 'robot_4') if r != probe.leader())
     swarm.kill([victim])
     rest = [robot for robot in swarm.names if robot != victim]
@@ -83,7 +83,7 @@ def test_a_voter_killed_for_good_is_replaced_by_the_learner(swarm, probe):
 
 
 @pytest.mark.usefixtures('each_path')
-def test_the_client_changes_both(swarm, probe):
+def test_client_changes_membership_and_transfers_leadership(swarm, probe):
     async def ask():
         async with SwarmClient.connect('robot_1') as client:
             refused = await client.change_membership([], ['robot_1'])

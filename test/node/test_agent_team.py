@@ -126,7 +126,7 @@ def red_boxes(found: ObjectList) -> list[str]:
     return sorted(names)
 
 
-def test_a_robot_is_brought_to_each_red_box_once_though_the_leader_dies(
+def test_agent_team_sends_a_robot_to_each_box_once_despite_a_leader_kill(
     processes: ProcessGroup, tmp_path: Path, repository: Path
 ) -> None:
     file = swarm_file(repository, tmp_path)

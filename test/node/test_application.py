@@ -62,7 +62,7 @@ async def stands(client: AsyncioSwarmClient, task: str, status: TaskStatus) -> A
         await asyncio.sleep(0.05)
 
 
-def test_tasks_are_served_by_a_program(swarm: SwarmProcesses) -> None:
+def test_asyncio_task_handler_completes_fails_and_cancels_tasks(swarm: SwarmProcesses) -> None:
     """One task is done, one fails, and one is cancelled while the robot works on it."""
     seen: list[str] = []
 
@@ -95,7 +95,7 @@ def test_tasks_are_served_by_a_program(swarm: SwarmProcesses) -> None:
     assert sorted(seen) == ['broken', 'long', 'quick']
 
 
-def test_a_task_brings_its_data_to_the_program_of_the_robot(swarm: SwarmProcesses) -> None:
+def test_task_data_is_passed_to_the_task_handler(swarm: SwarmProcesses) -> None:
     seen: list[bytes] = []
 
     async def work(task: AssignedTask) -> None:
@@ -116,7 +116,9 @@ def test_a_task_brings_its_data_to_the_program_of_the_robot(swarm: SwarmProcesse
     assert seen == [b'order 7']
 
 
-def test_tasks_are_served_by_a_node(swarm: SwarmProcesses) -> None:
+def test_task_handler_in_a_ros_node_awaits_futures_and_can_be_cancelled(
+    swarm: SwarmProcesses,
+) -> None:
     """A handler in a node can await rclpy futures, and is cancelled as in asyncio."""
     begun: list[str] = []
     ends: list[str] = []
@@ -178,7 +180,7 @@ async def until(condition: Callable[[], Any]) -> None:
         await asyncio.sleep(0.05)
 
 
-def test_all_is_followed_while_the_robot_that_is_asked_is_killed(swarm: SwarmProcesses) -> None:
+def test_watches_miss_no_events_when_the_client_fails_over(swarm: SwarmProcesses) -> None:
     """The client fails over to the next robot and receives all events that it missed."""
     tasks: dict[str, list[TaskStatus]] = {}
     missions: dict[str, list[MissionStatus]] = {}
@@ -238,7 +240,7 @@ def test_all_is_followed_while_the_robot_that_is_asked_is_killed(swarm: SwarmPro
     assert members[:3] == [(f'robot_{n}', True) for n in (1, 2, 3)]
 
 
-def test_several_keys_change_at_once_and_one_client_holds_a_lock(swarm: SwarmProcesses) -> None:
+def test_transactions_are_atomic_and_a_lock_is_exclusive(swarm: SwarmProcesses) -> None:
     """Of two conflicting transactions at different robots, the later one changes nothing."""
     inside: list[str] = []
 

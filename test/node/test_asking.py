@@ -37,7 +37,7 @@ def probe(swarm) -> Iterator[SwarmProbe]:
         yield it
 
 
-def test_every_robot_takes_proposals_and_every_robot_reads_them_at_once(swarm, probe):
+def test_every_robot_accepts_proposals_and_serves_up_to_date_reads(swarm, probe):
     for robot in swarm.names:
         value = f'from {robot}'.encode()
         future = probe.propose(robot, f'target/{robot}', 'north', value=list(value))
@@ -55,7 +55,7 @@ def test_every_robot_takes_proposals_and_every_robot_reads_them_at_once(swarm, p
     assert probe.read_result(probe.read(swarm.names[0], 'never decided')).decisions == []
 
 
-def test_proposals_with_an_expected_revision_exclude_each_other(swarm, probe):
+def test_only_one_of_concurrent_proposals_with_an_expected_revision_wins(swarm, probe):
     futures = [probe.propose(r, 'driver', r, expected_revision=0) for r in swarm.names]
     answers = [probe.proposed(future) for future in futures]
     won = [answer for answer in answers if answer.status == DECIDED]
@@ -65,7 +65,7 @@ def test_proposals_with_an_expected_revision_exclude_each_other(swarm, probe):
     assert all('stands at revision 1, the proposal expected 0' in a.reason for a in lost)
 
 
-def test_a_request_that_is_repeated_elsewhere_is_applied_once(swarm, probe):
+def test_request_retried_at_another_robot_is_applied_once(swarm, probe):
     first = probe.proposed(probe.propose('robot_1', 'route', 'left', request_id='request 1'))
     futures = [probe.propose(r, 'route', 'left', request_id='request 1') for r in swarm.names]
     again = [probe.proposed(future) for future in futures]
@@ -74,7 +74,7 @@ def test_a_request_that_is_repeated_elsewhere_is_applied_once(swarm, probe):
     assert [d.index for d in probe.log('robot_2') if d.subject == 'route'] == [first.index]
 
 
-def test_a_proposal_that_can_not_be_is_refused_with_the_reason(swarm, probe):
+def test_invalid_proposal_is_refused_with_a_reason(swarm, probe):
     before = [d.index for d in probe.log('robot_1')]
     for fields, reason in (
         ({'subject': '', 'choice': 'x'}, 'the subject is empty'),
@@ -94,7 +94,7 @@ def test_a_proposal_that_can_not_be_is_refused_with_the_reason(swarm, probe):
 # -- the action -----------------------------------------------------------------------------------
 
 
-def test_the_action_tells_what_the_evidence_says_and_ends_with_the_decision(swarm, probe):
+def test_decide_action_sends_evidence_feedback_and_returns_the_decision(swarm, probe):
     goal = probe.decide('robot_2', 'animal', timeout=WAIT_S)
     probe.believe('robot_1', 'fox')
     probe.wait_for(lambda: [f for f in goal.feedback if list(f.robots) == ['robot_1']])
@@ -116,7 +116,7 @@ def test_the_action_tells_what_the_evidence_says_and_ends_with_the_decision(swar
     assert newer.aborted and newer.decision.status == Decision.STATUS_UNDECIDED
 
 
-def test_the_action_can_be_cancelled_and_has_a_deadline(swarm, probe):
+def test_decide_action_supports_cancellation_and_timeout(swarm, probe):
     goal = probe.decide('robot_1', 'animal/1', timeout=WAIT_S)
     other = probe.decide('robot_1', 'animal/1', timeout=WAIT_S)
     answer = goal.handle.cancel_goal_async()
@@ -141,7 +141,7 @@ def test_the_action_can_be_cancelled_and_has_a_deadline(swarm, probe):
 # -- topics ---------------------------------------------------------------------------------------
 
 
-def test_who_subscribes_late_gets_the_decisions_that_were_made(swarm, probe):
+def test_late_subscriber_receives_past_decisions(swarm, probe):
     for number in range(4):
         assert probe.proposed(probe.propose('robot_1', f'goal/{number}', 'go')).status == DECIDED
     for number in range(4):
@@ -161,7 +161,7 @@ def test_who_subscribes_late_gets_the_decisions_that_were_made(swarm, probe):
 # -- parameters -----------------------------------------------------------------------------------
 
 
-def test_wrong_values_and_fixed_parameters_are_refused_with_the_reason(swarm, probe):
+def test_invalid_values_and_read_only_parameters_are_rejected_with_a_reason(swarm, probe):
     node = '/robot_1/consensus_node'
     for name, value, reason in (
         ('weight', -1.0, 'weight out of range'),

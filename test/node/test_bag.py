@@ -37,7 +37,7 @@ def robots_in(array: Any) -> int:
     return sum(marker.ns == 'robots' for marker in array.markers)
 
 
-def test_decisions_beliefs_statuses_and_frames_are_in_the_file(processes, tmp_path):
+def test_recording_contains_decisions_beliefs_statuses_and_frames(processes, tmp_path):
     path = tmp_path / 'run.mcap'
     swarm = RobotProcesses(processes, 3)
     swarm.start_all()

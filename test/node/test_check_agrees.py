@@ -155,7 +155,7 @@ def test_check_and_the_nodes_agree_on_random_settings(seed: int, tmp_path: Path)
     assert main(['check', str(file)]) == (2 if refusals else 0), (refusals, file.read_text())
 
 
-def test_check_refuses_what_only_raft_validates(
+def test_check_rejects_invalid_raft_settings(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file = tmp_path / 'swarm.yaml'

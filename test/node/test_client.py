@@ -112,7 +112,7 @@ def test_a_proposal_is_committed_and_every_robot_reads_it(swarm: SwarmProcesses)
         assert reading.applied_index >= decision.index and reading.applied_digest
 
 
-def test_the_log_is_read_in_pages(swarm: SwarmProcesses) -> None:
+def test_read_log_is_paginated(swarm: SwarmProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         made = [await client.propose('page', str(number)) for number in range(5)]
         first = (await client.read_log(made[0].index, 3)).raise_for_status()
@@ -123,12 +123,12 @@ def test_the_log_is_read_in_pages(swarm: SwarmProcesses) -> None:
     with_client(work)
 
 
-def test_a_read_of_what_was_never_decided_finds_nothing(swarm: SwarmProcesses) -> None:
+def test_read_of_an_undecided_subject_returns_no_decision(swarm: SwarmProcesses) -> None:
     reading = with_client(lambda client: client.read('never')).raise_for_status()
     assert reading.decision is None and reading.decisions == ()
 
 
-def test_decide_waits_for_the_evidence_and_tells_how_it_stands(swarm: SwarmProcesses) -> None:
+def test_decide_waits_for_evidence_and_reports_progress(swarm: SwarmProcesses) -> None:
     progress: list[Progress] = []
 
     async def work(client: AsyncioSwarmClient) -> Decision:
@@ -152,7 +152,7 @@ def test_decide_waits_for_the_evidence_and_tells_how_it_stands(swarm: SwarmProce
     assert [len(step.robots) for step in progress] == sorted(len(s.robots) for s in progress)
 
 
-def test_decide_gives_what_is_decided_already_and_waits_for_a_later_revision(
+def test_decide_returns_an_existing_decision_or_waits_for_a_later_revision(
     swarm: SwarmProcesses,
 ) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
@@ -168,7 +168,7 @@ def test_decide_gives_what_is_decided_already_and_waits_for_a_later_revision(
     with_client(work)
 
 
-def test_decide_ends_undecided_at_its_timeout_as_a_status(swarm: SwarmProcesses) -> None:
+def test_decide_returns_undecided_status_on_timeout(swarm: SwarmProcesses) -> None:
     decision = with_client(lambda client: answered(lambda: client.decide('silence', timeout=0.5)))
     assert decision.status is Status.UNDECIDED and not decision.answered and decision.reason
     with pytest.raises(NoAnswerError, match='silence: UNDECIDED: ') as caught:
@@ -176,7 +176,7 @@ def test_decide_ends_undecided_at_its_timeout_as_a_status(swarm: SwarmProcesses)
     assert caught.value.status is Status.UNDECIDED
 
 
-def test_a_refusal_is_a_status_with_the_decision_in_force(swarm: SwarmProcesses) -> None:
+def test_refused_proposal_returns_a_status_and_the_current_decision(swarm: SwarmProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         await client.propose('base', 'north')
         refused = await client.propose('base', 'south', expected_revision=0)
@@ -201,7 +201,7 @@ def test_a_request_id_is_applied_once(swarm: SwarmProcesses) -> None:
     with_client(work)
 
 
-def test_the_iterator_gives_each_decision_on_its_subject_once(swarm: SwarmProcesses) -> None:
+def test_decision_iterator_yields_each_decision_of_its_subject_once(swarm: SwarmProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         await client.propose('zone/1', 'past')
         watch = client.decisions('zone')
@@ -226,7 +226,7 @@ def test_the_iterator_gives_each_decision_on_its_subject_once(swarm: SwarmProces
     with_client(work)
 
 
-def test_who_begins_late_gets_the_decision_in_force_and_what_follows(swarm: SwarmProcesses) -> None:
+def test_late_watch_starts_at_the_current_decision(swarm: SwarmProcesses) -> None:
     """Superseded decisions are delivered only with `past=True`."""
 
     async def work(client: AsyncioSwarmClient) -> None:
@@ -243,7 +243,7 @@ def test_who_begins_late_gets_the_decision_in_force_and_what_follows(swarm: Swar
     with_client(work)
 
 
-def test_what_names_no_answer_is_iterated_only_where_asked_for(swarm: SwarmProcesses) -> None:
+def test_decision_iterator_skips_undecided_results_unless_requested(swarm: SwarmProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         everything = client.decisions('sign/alone', answered_only=False)
         answers = client.decisions('sign/alone')
@@ -257,7 +257,7 @@ def test_what_names_no_answer_is_iterated_only_where_asked_for(swarm: SwarmProce
     with_client(work)
 
 
-def test_status_says_who_leads_and_goes_on_saying_so(swarm: SwarmProcesses) -> None:
+def test_status_reports_the_leader_and_streams_updates(swarm: SwarmProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         status = await client.status()
         assert (status.swarm, status.robot) == ('client_test', 'robot_1')
@@ -273,7 +273,7 @@ def test_status_says_who_leads_and_goes_on_saying_so(swarm: SwarmProcesses) -> N
     with_client(work)
 
 
-def test_a_robot_that_is_not_there_is_an_error(swarm: SwarmProcesses) -> None:
+def test_connect_to_a_missing_robot_raises_robot_not_found(swarm: SwarmProcesses) -> None:
     async def main() -> None:
         async with SwarmClient.connect(robot='robot_9', timeout=1.0):
             pytest.fail('connected to nobody')
@@ -285,7 +285,7 @@ def test_a_robot_that_is_not_there_is_an_error(swarm: SwarmProcesses) -> None:
     assert time.monotonic() - begin < WAIT_S / 2
 
 
-def test_cancelling_who_waits_cancels_the_goal(swarm: SwarmProcesses) -> None:
+def test_cancelling_decide_cancels_the_action_goal(swarm: SwarmProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         with pytest.raises(TimeoutError):
             await asyncio.wait_for(client.decide('nothing', timeout=WAIT_S), 0.3)
@@ -294,7 +294,7 @@ def test_cancelling_who_waits_cancels_the_goal(swarm: SwarmProcesses) -> None:
     with_client(work)
 
 
-def test_closing_ends_what_is_under_way_and_leaves_no_thread(swarm: SwarmProcesses) -> None:
+def test_close_aborts_pending_calls_and_leaves_no_thread(swarm: SwarmProcesses) -> None:
     async def main() -> None:
         async with SwarmClient.connect(robot='robot_1', node_name='leaver') as client:
             waiting = asyncio.create_task(client.decide('nothing', timeout=WAIT_S))
@@ -311,7 +311,7 @@ def test_closing_ends_what_is_under_way_and_leaves_no_thread(swarm: SwarmProcess
     assert 'leaver' not in {thread.name for thread in threading.enumerate()}
 
 
-def test_clients_of_several_robots_live_side_by_side(swarm: SwarmProcesses) -> None:
+def test_clients_of_several_robots_coexist_in_one_process(swarm: SwarmProcesses) -> None:
     async def main() -> None:
         async with (
             SwarmClient.connect(robot='robot_1') as one,
@@ -327,7 +327,7 @@ def test_clients_of_several_robots_live_side_by_side(swarm: SwarmProcesses) -> N
 # -- when robots fail -----------------------------------------------------------------------------
 
 
-def test_without_quorum_every_request_ends_with_that_status(own_swarm: SwarmProcesses) -> None:
+def test_requests_without_quorum_return_no_quorum_or_unknown(own_swarm: SwarmProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         kept = await client.propose('kept', 'yes')
         for robot in ('robot_2', 'robot_3'):
@@ -348,7 +348,7 @@ def test_without_quorum_every_request_ends_with_that_status(own_swarm: SwarmProc
     with_client(work)
 
 
-def test_a_robot_that_stalls_applies_a_repeated_request_once(own_swarm: SwarmProcesses) -> None:
+def test_stalled_robot_applies_a_retried_request_once(own_swarm: SwarmProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         await client.propose('warm', 'up')
         process = own_swarm.consensus('robot_1')
@@ -364,7 +364,7 @@ def test_a_robot_that_stalls_applies_a_repeated_request_once(own_swarm: SwarmPro
     with_client(work)
 
 
-def test_a_robot_that_dies_answers_unknown_and_one_that_returns_answers(
+def test_request_is_unknown_while_the_robot_is_down_and_succeeds_after_restart(
     own_swarm: SwarmProcesses,
 ) -> None:
     async def work(client: AsyncioSwarmClient) -> None:

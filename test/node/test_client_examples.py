@@ -70,7 +70,7 @@ async def run(text: str, client: AsyncioSwarmClient) -> list[tuple[object, ...]]
 
 @pytest.mark.usefixtures('swarm')
 @pytest.mark.parametrize('name', ['python', 'key-value', 'shared-state'])
-def test_examples_get_their_answers(repository: Path, name: str) -> None:
+def test_documented_client_examples_run_against_real_robots(repository: Path, name: str) -> None:
     async def play() -> None:
         changing = asyncio.create_task(keep_changing())
         async with SwarmClient.connect(robot='robot_1') as client:

@@ -80,7 +80,7 @@ def home(request: pytest.FixtureRequest, swarm: SwarmProcesses) -> Iterator[Home
     home.end()
 
 
-def test_a_node_spins_until_its_futures_are_done(home: Home) -> None:
+def test_client_futures_complete_while_the_node_spins(home: Home) -> None:
     client = SwarmClient(home.node)
     proposed = client.propose('spun', 'yes', timeout=WAIT_S)
     home.turn(proposed.done)
@@ -93,7 +93,7 @@ def test_a_node_spins_until_its_futures_are_done(home: Home) -> None:
         client.read('spun')
 
 
-def test_a_robot_without_a_map_of_objects_says_how_to_get_one(home: Home) -> None:
+def test_object_query_with_the_map_disabled_names_the_setting(home: Home) -> None:
     client = SwarmClient(home.node)
     found = client.objects(timeout=0.3)
     home.turn(found.done)
@@ -102,9 +102,7 @@ def test_a_robot_without_a_map_of_objects_says_how_to_get_one(home: Home) -> Non
     client.close()
 
 
-def test_what_ends_while_a_node_spins_has_no_handlers_of_events(
-    home: Home, client_path: str
-) -> None:
+def test_client_subscriptions_have_no_qos_event_handlers(home: Home, client_path: str) -> None:
     """Subscriptions have no event handlers, whose destruction can make spin() raise."""
     client = SwarmClient(home.node)
     status = client.status()
@@ -136,7 +134,7 @@ def test_a_callback_awaits_the_swarm_without_blocking_its_own_node(home: Home) -
     client.close()
 
 
-def test_callbacks_get_decisions_plain_and_as_coroutines(home: Home) -> None:
+def test_decision_callbacks_may_be_functions_or_coroutines(home: Home) -> None:
     client = SwarmClient(home.node)
     plain: list[Decision] = []
     awaited: list[Decision] = []
@@ -189,7 +187,7 @@ def test_a_coroutine_iterates_over_decisions_and_status(home: Home) -> None:
     client.close()
 
 
-def test_a_node_asks_another_robot_and_hears_who_is_there(home: Home) -> None:
+def test_client_in_a_node_reaches_another_robot_and_lists_available_robots(home: Home) -> None:
     other = SwarmClient(home.node, robot='robot_2')
     asked = other.propose('from afar', 'yes', timeout=WAIT_S)
     home.turn(asked.done)
@@ -213,7 +211,7 @@ def test_a_cancelled_future_stays_cancelled(home: Home) -> None:
     client.close()
 
 
-def test_wrong_use_is_said_at_once(home: Home) -> None:
+def test_invalid_client_arguments_raise_immediately(home: Home) -> None:
     with pytest.raises(ValueError, match='give one of them'):
         SwarmClient(home.node, robot='robot_1', namespace='/robot_1')
     with pytest.raises(ValueError, match='either robot or namespace'):

@@ -174,7 +174,9 @@ async def results(steps: str) -> list[Any]:
     return found
 
 
-def test_results_refusals_and_request_ids_are_the_same(processes, tmp_path, monkeypatch) -> None:
+def test_local_channel_and_ros_services_give_identical_results(
+    processes, tmp_path, monkeypatch
+) -> None:
     # The robot answers a stop only at its timeout, so the client must allow for busy cores.
     monkeypatch.setattr(client_calls, 'GRACE_S', WAIT_S)
     found = {}
@@ -198,7 +200,7 @@ def extreme(part: Any, random: Random) -> Any:
 
 
 @pytest.mark.seeds
-def test_no_request_on_the_channel_stops_the_robot(processes: ProcessGroup, tmp_path) -> None:
+def test_invalid_channel_requests_do_not_crash_the_robot(processes: ProcessGroup, tmp_path) -> None:
     """Requests on the channel bypass ROS, so the channel must validate them itself."""
     robot, random, calls = start_robot(processes, tmp_path / 'robot'), Random(BASE), []
     for endpoint in channel_endpoints().values():

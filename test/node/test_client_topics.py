@@ -12,7 +12,7 @@ from swarm_consensus.core.client.connection import RobotConnection
 
 
 @pytest.mark.parametrize('latched', [False, True])
-def test_topics_are_heard_at_the_next_robot_too(ros_environment, latched):
+def test_client_receives_topics_after_failover(ros_environment, latched):
     """Both latched and volatile topics are received after a failover."""
     durability = DurabilityPolicy.TRANSIENT_LOCAL if latched else DurabilityPolicy.VOLATILE
     qos = QoSProfile(depth=1, durability=durability)

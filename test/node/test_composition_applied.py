@@ -70,7 +70,7 @@ def until(holds: Callable[[], bool]) -> bool:
     return True
 
 
-def test_names_and_qos_of_the_file_stand_in_the_graph(
+def test_topic_names_and_qos_from_the_swarm_file_appear_in_the_ros_graph(
     supervisor: Supervisor, listener: Node
 ) -> None:
     def topics() -> set[str]:

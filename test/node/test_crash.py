@@ -10,7 +10,7 @@ from swarm_testing.robot_processes import SWARM
 from swarm_testing.swarm_probe import DECIDED
 
 
-def test_nothing_acknowledged_is_lost_or_doubled_when_the_leader_is_killed(swarm, probe):
+def test_leader_kill_loses_or_duplicates_no_acknowledged_write(swarm, probe):
     load = ProposalLoad(probe, swarm.names)
     for _ in range(3):
         load.run_for(20)
@@ -34,7 +34,7 @@ def test_nothing_acknowledged_is_lost_or_doubled_when_the_leader_is_killed(swarm
     check_logs(probe, load)
 
 
-def test_the_log_is_there_after_all_robots_were_killed_at_once(swarm, probe):
+def test_log_survives_killing_all_robots_at_once(swarm, probe):
     load = ProposalLoad(probe, swarm.names)
     load.run_for(50)
     before = {robot: probe.statuses[robot].incarnation for robot in swarm.names}
@@ -55,7 +55,7 @@ def test_the_log_is_there_after_all_robots_were_killed_at_once(swarm, probe):
     check_logs(probe, load)
 
 
-def test_a_robot_that_missed_much_catches_up(swarm, probe):
+def test_lagging_robot_catches_up_after_restart(swarm, probe):
     victim = next(robot for robot in swarm.names if robot != probe.leader())
     others = [robot for robot in swarm.names if robot != victim]
     swarm.kill([victim])
@@ -77,12 +77,12 @@ def test_a_robot_that_missed_much_catches_up(swarm, probe):
         assert bytes(decision.value) == bytes([number]) * 30_000
 
 
-def test_a_second_process_of_a_robot_may_not_use_its_folder(swarm, probe):
+def test_second_process_cannot_use_the_same_storage_directory(swarm, probe):
     first = swarm['robot_1']
     second = swarm.start('robot_1')
     assert second.wait() == 1
-    assert f"process {first.pid} (robot 'robot_1') uses this folder" in second.output
-    assert 'end it first, or give each robot its own name or folder' in second.output
+    assert f"process {first.pid} (robot 'robot_1') uses this directory" in second.output
+    assert 'stop it first, or give each robot its own name or directory' in second.output
     assert 'Traceback' not in second.output
     assert first.alive
     assert probe.proposed(probe.propose('robot_1', 'goal', 'go')).status == DECIDED
@@ -102,7 +102,7 @@ def damage_entry(folder: Path, text: bytes) -> None:
     assert places, f'{text!r} is not in {folder}'
 
 
-def test_a_damaged_log_keeps_a_robot_from_starting_where_that_is_asked_for(swarm, probe, tmp_path):
+def test_corrupt_log_prevents_startup_when_configured(swarm, probe, tmp_path):
     assert probe.proposed(probe.propose('robot_1', 'goal', 'gate number seven')).status == DECIDED
     probe.wait_for_decision('goal')
     assert swarm['robot_2'].interrupt() == 0
@@ -119,7 +119,7 @@ def test_a_damaged_log_keeps_a_robot_from_starting_where_that_is_asked_for(swarm
     assert probe.proposed(probe.propose('robot_3', 'goal', 'gate number eight')).status == DECIDED
 
 
-def test_a_robot_with_a_damaged_log_comes_back_without_it_and_catches_up(swarm, probe, tmp_path):
+def test_robot_discards_a_corrupt_log_and_catches_up(swarm, probe, tmp_path):
     assert probe.proposed(probe.propose('robot_1', 'goal', 'gate number seven')).status == DECIDED
     probe.wait_for_decision('goal')
     before = probe.statuses['robot_2'].incarnation

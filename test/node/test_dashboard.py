@@ -45,7 +45,7 @@ async def until(viewer: Any, wanted: Callable[[dict[str, Any]], object]) -> dict
         assert time.monotonic() < deadline, picture
 
 
-def test_a_proposal_over_http_shows_in_the_pictures_and_so_does_a_new_leader(
+def test_dashboard_views_show_an_http_proposal_and_a_leader_change(
     swarm, probe, processes, tmp_path
 ):
     served = Served(processes, tmp_path / 'token')
@@ -122,7 +122,7 @@ def dashboard(*words: str, **variables: str) -> tuple[int, str]:
     return done.returncode, done.stderr
 
 
-def test_what_cannot_be_served_is_said(ros_environment, tmp_path):
+def test_dashboard_rejects_a_short_token_and_an_unusable_address(ros_environment, tmp_path):
     code, error = dashboard(SWARM_DASHBOARD_TOKEN='short')
     assert (code, error) == (2, 'the token has 5 characters, give it 16 or more\n')
     code, error = dashboard('--certificate', str(tmp_path / 'c'))
@@ -132,14 +132,14 @@ def test_what_cannot_be_served_is_said(ros_environment, tmp_path):
     code, error = dashboard('--host', '192.0.2.1', '--port', '1', SWARM_DASHBOARD_TOKEN='x' * 16)
     assert code == 1
     assert 'everybody on the network can read this page' in error
-    assert 'can overhear the token' in error
+    assert 'can intercept the token' in error
     assert 'cannot serve at 192.0.2.1:1' in error
 
 
 # -- in a browser ----------------------------------------------------------------------------------
 
 
-def test_a_person_proposes_and_hands_over_and_reads_the_decision_just_made(
+def test_browser_user_proposes_transfers_leadership_and_sees_the_decision(
     swarm, probe, processes, tmp_path
 ):
     find_browser()
@@ -178,7 +178,7 @@ def test_a_person_proposes_and_hands_over_and_reads_the_decision_just_made(
 
         probe.wait_for(believed)
         # A robot whose belief differs from the majority is marked.
-        row = page.locator('#members tr[data-key=robot_3] .chip:text-is("not as most: animal")')
+        row = page.locator('#members tr[data-key=robot_3] .chip:text-is("disagrees: animal")')
 
         def marked() -> bool:
             # Beliefs are shown for 5 s, which a busy browser can miss.
@@ -208,7 +208,7 @@ def test_a_person_proposes_and_hands_over_and_reads_the_decision_just_made(
         keep_screenshot(page, 'dashboard_after_a_kill')
 
 
-def test_detectors_reach_the_page(processes):
+def test_dashboard_shows_detector_status(processes):
     """The page shows one working detector and one that receives no images."""
     find_browser()
     robots = Swarm(1)
@@ -239,7 +239,7 @@ def test_detectors_reach_the_page(processes):
         keep_screenshot(page, 'detectors')
 
 
-def test_link_figures_reach_the_page_and_unmeasured_ones_are_not_zero(processes):
+def test_dashboard_shows_link_metrics_and_leaves_unmeasured_ones_blank(processes):
     """Link figures are shown even if published only once, before the first status."""
     find_browser()
     robots = Swarm(3)
@@ -276,7 +276,7 @@ def test_link_figures_reach_the_page_and_unmeasured_ones_are_not_zero(processes)
         assert page.is_disabled('#stop') and page.is_hidden('#propose')
 
 
-def test_what_robots_send_and_believe_is_drawn_over_time(processes):
+def test_dashboard_plots_traffic_and_beliefs_over_time(processes):
     find_browser()
     pytest.importorskip('plotly', reason='plotly is not installed')
     swarm = RobotProcesses(processes, 3, {'bytes_per_second': 20_000})

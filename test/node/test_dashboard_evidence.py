@@ -53,7 +53,7 @@ def texts(page: Any, selector: str) -> list[str]:
     return [' '.join(each.split()) for each in page.locator(selector).all_inner_texts()]
 
 
-def test_a_click_opens_the_original_evidence(processes):
+def test_clicking_a_decision_shows_its_original_evidence(processes):
     swarm = RobotProcesses(processes, 3, PARAMETERS)
     swarm.start_all()
     served = Served(processes, None)

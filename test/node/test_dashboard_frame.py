@@ -102,7 +102,7 @@ def test_stop_and_release_work_on_every_page_of_a_phone(console: Console) -> Non
         page.wait_for_selector('#motion:has-text("Stop not sent")')
 
 
-def test_every_page_and_sheet_is_accessible_and_keeps_text_as_text(console: Console) -> None:
+def test_pages_and_sheets_are_accessible_and_escape_html(console: Console) -> None:
     with console_page(console.served.url, token=console.served.token) as page:
         wait_until_live(page)
         page.wait_for_selector(f'#newest b:text-is("{EVIL}")')

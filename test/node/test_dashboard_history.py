@@ -83,7 +83,7 @@ def act_out(probe: NodeProbe, client: SwarmClient) -> tuple[int, int, int]:
     return first, second, next_second()
 
 
-def test_the_slider_and_the_list_show_what_happened_before_the_dashboard_started(
+def test_history_page_shows_events_from_before_the_dashboard_started(
     processes: ProcessGroup,
 ) -> None:
     swarm = RobotProcesses(processes, 3, {'objects': True})

@@ -116,7 +116,9 @@ def test_a_relay_that_dies_or_hangs_is_reported_and_replaced(join, monkeypatch):
 
     b._relay.kill()
     until(b.problems)
-    assert b.problems() == ('the DDS link is down and restarts: its process was ended by signal 9',)
+    assert b.problems() == (
+        'the DDS link is down and restarts: its process was terminated by signal 9',
+    )
     deliver(a, frame('b', b'second'), b)
 
     a._relay.send_signal(signal.SIGSTOP)
@@ -145,14 +147,14 @@ def test_urgent_frames_come_first_and_a_simulated_radio_applies(join):
     assert b.take(10) == []
 
 
-def test_a_link_that_cannot_start_says_why(join):
+def test_link_startup_failure_reports_the_cause(join):
     # The resolver refuses this name without asking a name server.
     link = join('a', **{'network.static_peers': ['no..host']})
     until(lambda: 'has not started' not in link.problems()[0])
     assert re.match('the DDS link is down and restarts: .*no..host', link.problems()[0])
 
 
-def test_frames_that_no_socket_can_hold_are_refused(join, monkeypatch):
+def test_link_rejects_a_frame_size_above_the_socket_buffer_limit(join, monkeypatch):
     monkeypatch.setattr(dds_link, '_QUEUE_BYTES', 10_000)
     with pytest.raises(ValueError, match=r'frame_bytes_max is too large .* net\.core\.wmem_max'):
         join('a')

@@ -28,7 +28,7 @@ sys.exit(main())
 """
 
 
-def test_a_robot_answers_though_writes_are_given_up(processes, tmp_path, monkeypatch):
+def test_robot_responds_despite_failed_dds_writes(processes, tmp_path, monkeypatch):
     (tmp_path / 'giving_up.py').write_text(GIVING_UP)
     monkeypatch.chdir(tmp_path)
     robots = RobotProcesses(processes, 1)

@@ -12,7 +12,9 @@ from swarm_testing.processes import ProcessGroup
 TRAINING_S = 4 * WAIT_S
 
 
-def test_short_demo_ends_well(processes: ProcessGroup, tmp_path: Path) -> None:
+def test_short_demo_exits_successfully_and_writes_a_plot(
+    processes: ProcessGroup, tmp_path: Path
+) -> None:
     """The demo kills and restarts its leader, ends with equal logs and a plot, and exits with 0."""
     output = tmp_path / 'demo'
     demo = processes.start(

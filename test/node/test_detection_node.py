@@ -47,7 +47,7 @@ def start(processes, model: Path, **parameters):
     return processes.start(command, 'inference_node')
 
 
-def test_pictures_become_detections(ros_environment, processes, model):
+def test_inference_node_publishes_detections_for_images(ros_environment, processes, model):
     """Boxes are published in image pixels, and rejected ones appear in the diagnostics."""
     node = start(processes, model)
     with NodeProbe('/robot_1') as probe:
@@ -78,10 +78,12 @@ def test_pictures_become_detections(ros_environment, processes, model):
     status = next(s.status[0] for s in diagnostics if 'boxes not used' in s.status[0].message)
     assert status.level == DiagnosticStatus.WARN
     assert status.name == 'robot_1/inference_node: detection'
-    assert 'a box lies outside the picture' in status.message
+    assert 'a box lies outside the image' in status.message
 
 
-def test_classes_a_guess_and_a_fallback(ros_environment, processes, tmp_path):
+def test_detector_filters_classes_and_warns_of_guessed_settings_and_fallback(
+    ros_environment, processes, tmp_path
+):
     """Only the wanted label is published, and the diagnostics have both warnings."""
     logits = np.full((1, 20, 3), -5.0, np.float32)
     logits[0, 0, 0] = logits[0, 1, 1] = 2.0
@@ -93,7 +95,7 @@ def test_classes_a_guess_and_a_fallback(ros_environment, processes, tmp_path):
         camera = probe.publisher(Image, 'image', qos_profile_sensor_data)
         detections = probe.collect(Detection2DArray, 'detections')
         diagnostics = probe.collect(DiagnosticArray, '/diagnostics')
-        node.wait_for_output('scores read by a guess')
+        node.wait_for_output('score format guessed')
 
         def warnings() -> list[str]:
             statuses = [message.status[0] for message in diagnostics]

@@ -9,7 +9,9 @@ from swarm_consensus.cli.main import main
 from swarm_consensus.msg import Decision
 
 
-def test_a_leader_with_a_loose_policy_and_another_model(processes, tmp_path):
+def test_leader_with_differing_settings_is_reported_and_majority_policy_applies(
+    processes, tmp_path
+):
     common = {'subject.animal.confidence': 0.9, 'model_entries': ['eye.onnx'], 'name_probe': 0.5}
     swarm = RobotProcesses(processes, 3, common | {'subject.animal.on_deadline': 'give_up'})
     loose = {

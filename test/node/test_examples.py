@@ -35,7 +35,7 @@ async def propose(choice: str) -> None:
         await made(client)
 
 
-def test_behaviours_act_on_what_is_decided_and_one_claims_it(
+def test_example_behaviours_react_to_a_decision_and_only_one_claims_it(
     processes: ProcessGroup, tmp_path: Path
 ) -> None:
     swarm = SwarmProcesses(processes, tmp_path / 'swarm', YAML)
@@ -83,7 +83,7 @@ def test_behaviours_act_on_what_is_decided_and_one_claims_it(
         assert outcomes == ['mine', f'of /{owner}'], words
 
 
-def test_a_program_proposes_and_prints_what_is_decided(
+def test_example_client_proposes_and_prints_decisions(
     processes: ProcessGroup, tmp_path: Path
 ) -> None:
     swarm = SwarmProcesses(processes, tmp_path / 'swarm', YAML)
@@ -115,7 +115,7 @@ subjects:
 """
 
 
-def test_robots_that_know_one_class_each_learn_all_of_them(
+def test_federated_learning_example_learns_all_classes_from_one_per_robot(
     processes: ProcessGroup, tmp_path: Path
 ) -> None:
     random = np.random.default_rng(5)

@@ -40,14 +40,14 @@ sys.exit(code)
 
 
 @pytest.mark.parametrize(('case', 'code'), [('signal', 0), ('exit', 0), ('anew', 1)])
-def test_it_ends_but_not_before_its_work_is_saved(processes, case, code):
+def test_node_exits_despite_a_shutdown_deadlock_after_saving_its_state(processes, case, code):
     node = processes.start([sys.executable, '-c', NODE, case])
     node.wait_for_output('now active')
     assert (node.wait(WAIT_S) if case == 'anew' else node.interrupt()) == code
     assert 'saved' in node.output
 
 
-def test_a_deadline_that_was_cancelled_ends_nothing(processes):
+def test_cancelled_exit_deadline_does_not_kill_the_process(processes):
     program = """
 import time
 from swarm_consensus.core.ros import exit_deadline

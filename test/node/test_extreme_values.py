@@ -206,7 +206,9 @@ def fuzz(
     return f'{fuzzer.sent.total()} messages on {len(fuzzer.sent)} topics of {len(nodes)} nodes'
 
 
-def test_robots_with_all_features(processes, probe, tmp_path, endpoint, figure, seed):
+def test_robots_with_all_features_survive_fuzzed_messages(
+    processes, probe, tmp_path, endpoint, figure, seed
+):
     image = [1, 3, sensors.HEIGHT, sensors.WIDTH]
     detectors = [
         detector(tmp_path, f'{each["places"]}_{number}', **each)
@@ -289,13 +291,17 @@ def simulated_robot(folder: Path, **more: Any) -> list[NodeSpec]:
     return simulated(swarm_of(folder, robots=1, simulation={'camera_rate': 0.0}, **robot, **more))
 
 
-def test_the_embedded_simulation_and_its_robot(processes, probe, tmp_path, figure, seed):
+def test_embedded_simulation_and_its_robot_survive_fuzzed_messages(
+    processes, probe, tmp_path, figure, seed
+):
     pytest.importorskip('mujoco')
     nodes = simulated_robot(tmp_path)
     figure(fuzz(processes, probe, tmp_path, seed, nodes, dict, add_task(probe, 1.0, 1.0)))
 
 
-def test_gazebo_node_and_its_robot(processes, probe, tmp_path, figure, seed):
+def test_gazebo_node_and_its_robot_survive_fuzzed_messages(
+    processes, probe, tmp_path, figure, seed
+):
     """gazebo_node survives mutated messages; the scene replaces Gazebo and its bridge."""
     world, *robot = simulated_robot(
         tmp_path,

@@ -35,7 +35,7 @@ def describe(load: ProposalLoad) -> str:
 
 
 @pytest.mark.alone
-def test_killed_leaders_lose_and_double_nothing(swarm, probe, figure):
+def test_repeated_leader_kills_lose_or_duplicate_no_write(swarm, probe, figure):
     load = ProposalLoad(probe, swarm.names, PERIOD_S)
     load.run_for(20)
     failovers = [kill_leader(swarm, probe, load) for _ in range(KILLS)]
@@ -49,7 +49,7 @@ def test_killed_leaders_lose_and_double_nothing(swarm, probe, figure):
 
 
 @pytest.mark.alone
-def test_five_robots_killed_at_once_again_and_again_lose_and_double_nothing(swarm, probe, figure):
+def test_repeated_kills_of_all_robots_lose_or_duplicate_no_write(swarm, probe, figure):
     load = ProposalLoad(probe, swarm.names, PERIOD_S)
     downtimes = []
     for _ in range(ROUNDS):

@@ -66,7 +66,7 @@ def detector_row(robot: str, wanted: str) -> str:
 
 
 @pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')
-def test_the_manual_leads_from_a_video_to_its_boxes_and_to_top(
+def test_documented_feed_commands_detect_objects_in_a_video(
     repository: Path, processes: ProcessGroup, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The manual's commands work with the bundled detector and a video of a moving ball."""
@@ -97,7 +97,7 @@ def test_the_manual_leads_from_a_video_to_its_boxes_and_to_top(
     assert 'and found ball in ' in feeding.output
 
 
-def test_slow_detectors_get_every_frame_and_top_follows_them(processes, tmp_path, monkeypatch):
+def test_slow_detectors_get_every_frame_and_appear_in_top(processes, tmp_path, monkeypatch):
     """Raw and compressed detectors at a tenth of the video's rate still get every frame."""
     slow = 'rate_max: 10.0, input_timeout: 1 s'
     start_swarm(processes, tmp_path, slow, f'{slow}, input: compressed_image')
@@ -192,7 +192,7 @@ def _has(message: Detection3DArray) -> bool:
     return bool(message.detections)
 
 
-def test_without_a_robot_or_with_an_invalid_model_it_says_why(ros_environment, tmp_path):
+def test_feed_reports_a_missing_robot_or_an_invalid_model(ros_environment, tmp_path):
     video = str(write_video(tmp_path / 'in.mp4', [np.zeros((SIZE, SIZE, 3), np.uint8)]))
     code, _, error = run_swarm('feed', video, '--wait', '0.2')
     domain = ros_environment['ROS_DOMAIN_ID']

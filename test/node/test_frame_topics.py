@@ -46,14 +46,14 @@ def classes(frames):
     return [frame.header.traffic_class for frame in frames]
 
 
-def test_the_most_urgent_topic_comes_first(link):
+def test_frames_are_taken_in_priority_order(link):
     topics, send = link
     send(BULK, BELIEF, LOG)
     assert classes(topics.take(2)) == [LOG, BELIEF]
     assert classes(topics.take(2)) == [BULK]
 
 
-def test_a_frame_ends_a_sleep_and_so_does_a_wake_that_came_before_it(link):
+def test_frame_or_earlier_wake_call_interrupts_the_wait(link):
     topics, send = link
     began = time.monotonic()
     topics.wake()
@@ -65,7 +65,7 @@ def test_a_frame_ends_a_sleep_and_so_does_a_wake_that_came_before_it(link):
     assert classes(topics.take(10)) == [BULK]
 
 
-def test_frames_from_before_a_start_are_forgotten(link):
+def test_frames_received_before_start_are_discarded(link):
     topics, send = link
     send(LOG, BELIEF, BULK, BULK)
     topics.forget()
@@ -73,7 +73,7 @@ def test_frames_from_before_a_start_are_forgotten(link):
     assert classes(topics.take(10)) == [BELIEF]
 
 
-def test_a_watched_subscription_ends_a_sleep_and_is_forgotten_like_frames(ros_environment):
+def test_watched_subscription_interrupts_the_wait_and_drops_stale_messages(ros_environment):
     with NodeProbe('/robot_1') as probe:
         node = LifecycleNode('consensus_node', namespace='/robot_1', context=probe.context)
         topics = FrameTopics(node, QoSProfile(depth=10), 'robot_1', [], [])

@@ -69,7 +69,7 @@ def believe(fleet: Fleet, wet: dict[str, float]) -> None:
         fleet.at(robot, fusion_checks.believe, 'weather', 'wet', probability)
 
 
-def test_robots_in_a_line_fuse_what_all_of_them_believe(processes, figure):
+def test_beliefs_fuse_across_a_multi_hop_line_topology(processes, figure):
     wet = {'robot_1': 0.9, 'robot_2': 0.4, 'robot_3': 0.7, 'robot_4': 0.3}
     with ExitStack() as stack:
         fleet = fleet_on(stack, processes, Radio(4, loss=0.1, delay=0.005, reach=1))
@@ -94,7 +94,7 @@ def test_robots_in_a_line_fuse_what_all_of_them_believe(processes, figure):
     figure(f'four robots in a line, 10 % loss: all evidence everywhere {took:.2f} s after the last')
 
 
-def test_two_halves_go_on_and_mend(processes, figure):
+def test_belief_fusion_continues_in_a_partition_and_converges_after_it_heals(processes, figure):
     wet = {f'robot_{n}': p for n, p in enumerate([0.9, 0.8, 0.6, 0.2, 0.3, 0.4], start=1)}
     with ExitStack() as stack:
         hosts = Namespaces(6)

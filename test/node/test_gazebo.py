@@ -58,7 +58,7 @@ async def carry_out(name, x, y):
             await asyncio.sleep(0.3)
 
 
-def test_a_robot_finds_an_object_and_drives_to_it(processes, tmp_path):
+def test_gazebo_robot_finds_an_object_and_drives_to_it(processes, tmp_path):
     file = tmp_path / 'swarm.yaml'
     simulation = f'seed: {SEED}, objects: 1, starts: {list(START)}, {RATES}'
     file.write_text(f'{HEAD}robots: 1\nsimulation: {{{simulation}}}\n')
@@ -78,7 +78,7 @@ def test_a_robot_finds_an_object_and_drives_to_it(processes, tmp_path):
     assert 'frame_id' not in run.output and 'Traceback' not in run.output
 
 
-def test_in_a_world_of_the_user_through_slip_reset_and_crashes(processes, tmp_path, repository):
+def test_custom_gazebo_world_handles_wheel_slip_reset_and_crashes(processes, tmp_path, repository):
     world = shutil.copy(repository / 'worlds' / 'search.sdf', tmp_path / 'my world.sdf')
     file = tmp_path / 'swarm.yaml'
     simulation = f'seed: 4, starts: [0, -0.5, 1.57], {RATES}'
@@ -140,7 +140,7 @@ def test_in_a_world_of_the_user_through_slip_reset_and_crashes(processes, tmp_pa
 REAL = [(2.2, 1.4), (-1.9, 2.3), (2.6, -2.1), (-2.7, -1.6), (0.4, 3.2)]
 
 
-def test_repeated_mistakes_of_a_poor_detector_are_not_decided(processes, tmp_path, repository):
+def test_repeated_false_detections_are_not_decided_as_objects(processes, tmp_path, repository):
     """The detector of the second release mistakes floor and walls for objects."""
     command = ['git', '-C', repository, 'show', f'{SECOND_RELEASE}:models/object_detector.onnx']
     (tmp_path / 'poor.onnx').write_bytes(subprocess.check_output(command))
@@ -179,4 +179,5 @@ def test_the_search_finds_the_objects_although_the_leader_is_killed(processes, t
     assert int(re.search(r'false objects: (\d+)', run.output)[1]) <= 1
     assert int(re.search(r'(\d+) of \d+ tasks done', run.output)[1]) >= 16 + 7
     assert '3 of 3 robots have the same map' in run.output
+    assert '[INFO]' not in run.output and 'all ended' not in run.output
     assert Gif.open(tmp_path / 'search.gif').n_frames > 20

@@ -26,7 +26,7 @@ def write_programs(page: Path, folder: Path) -> None:
         (folder / program.partition('\n')[0].removeprefix('# ')).write_text(program)
 
 
-def test_three_robots_decide_with_the_model_of_the_page(
+def test_getting_started_guide_leads_to_a_decision_of_three_robots(
     repository: Path, processes: ProcessGroup, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     page = repository / 'docs' / 'getting-started.md'

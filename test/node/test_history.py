@@ -152,7 +152,7 @@ async def record(swarm, disks, random):
 
 @pytest.mark.alone
 @seeds(1)
-def test_every_answer_is_true_under_kills_pauses_and_full_disks(seed, processes, disks, figure):
+def test_responses_are_consistent_under_kills_pauses_and_full_disks(seed, processes, disks, figure):
     swarm = RobotProcesses(processes, len(ROBOTS), PARAMETERS)
     swarm.start_all()
     recorder, violations = asyncio.run(record(swarm, disks, Random(seed)))

@@ -66,7 +66,7 @@ def started(hosts: Namespaces, processes) -> RobotProcesses:
 
 
 @pytest.mark.parametrize('wired', [False, True])
-def test_a_robot_that_starts_before_its_radio_joins_when_that_comes(hosts, processes, wired):
+def test_robot_joins_when_its_network_interface_comes_up_late(hosts, processes, wired):
     """A robot joins once its radio is up, even if also wired, and its nodes still reach it."""
     hosts.take_address(LATE)
     if wired:
@@ -89,9 +89,7 @@ def test_a_robot_that_starts_before_its_radio_joins_when_that_comes(hosts, proce
 
 
 @pytest.mark.parametrize('fixed_address', [False, True])
-def test_a_robot_with_a_new_address_comes_back_and_stays_stopped(
-    processes, tmp_path, fixed_address
-):
+def test_robot_rejoins_after_ip_change_and_stays_stopped(processes, tmp_path, fixed_address):
     def launcher(file, robot):
         return [*SWARM, 'up', str(file), '--robots', robot, '--no-respawn']
 
@@ -99,9 +97,7 @@ def test_a_robot_with_a_new_address_comes_back_and_stays_stopped(
 
 
 @pytest.mark.parametrize('heard', [False, True])
-def test_an_inference_node_without_its_robot_begins_anew_with_the_network(
-    processes, tmp_path, heard
-):
+def test_standalone_inference_node_restarts_when_the_network_comes_up(processes, tmp_path, heard):
     model = mean_colour_model(tmp_path / 'mean.onnx', ['n', 3, 8, 8])
     command = [sys.executable, '-m', 'swarm_consensus.inference.node.inference_node', '--ros-args']
     command += ['-r', '__ns:=/robot_1', '-p', 'subject:=sign', '-p', f'model:={model}']
@@ -129,7 +125,7 @@ def test_an_inference_node_without_its_robot_begins_anew_with_the_network(
         assert node.interrupt() == 0
 
 
-def test_with_cyclone_a_node_hears_what_started_before_the_network_came(processes):
+def test_cyclone_node_discovers_peers_started_before_the_network_came_up(processes):
     """With Cyclone DDS, a node discovers both earlier local processes and other hosts."""
     pytest.importorskip('cyclonedds')
     with on_hosts(processes, Namespaces(2)) as hosts:
@@ -150,7 +146,7 @@ def test_with_cyclone_a_node_hears_what_started_before_the_network_came(processe
             other.wait_for_output('found 2')
 
 
-def test_where_the_network_went_cyclone_is_told_nothing_of_it(monkeypatch):
+def test_cyclone_configuration_is_restored_when_the_network_goes_down(monkeypatch):
     """The Cyclone configuration is restored, because a restart inherits the environment."""
     monkeypatch.setenv('ROS_AUTOMATIC_DISCOVERY_RANGE', 'SUBNET')
     monkeypatch.setenv('CYCLONEDDS_URI', '')
@@ -172,14 +168,14 @@ def test_where_the_network_went_cyclone_is_told_nothing_of_it(monkeypatch):
         ('OFF', '10.0.0.2', '', False),
     ],
 )
-def test_static_peers_are_other_hosts(monkeypatch, reach, peers, only_here, out):
+def test_static_peers_count_as_remote_discovery(monkeypatch, reach, peers, only_here, out):
     monkeypatch.setenv('ROS_AUTOMATIC_DISCOVERY_RANGE', reach)
     monkeypatch.setenv('ROS_STATIC_PEERS', peers)
     monkeypatch.setenv('ROS_LOCALHOST_ONLY', only_here)
     assert reaches_out() is out
 
 
-def test_a_profile_that_stands_for_localhost_reaches_no_other_host(monkeypatch, tmp_path):
+def test_localhost_dds_profile_does_not_count_as_remote_discovery(monkeypatch, tmp_path):
     for name in FASTDDS_PROFILES:
         monkeypatch.delenv(name, raising=False)
     network = NetworkSettings(0, 'localhost', (), '', 'rmw_fastrtps_cpp', 'default')
@@ -229,7 +225,7 @@ def node(ros_environment, monkeypatch) -> Iterator[Told]:
         ([], [['a'], ['a'], ['a']], [False, True, True], True),
     ],
 )
-def test_who_begins_anew(node, known, looks, alone, anew):
+def test_address_change_restarts_a_node_only_when_needed(node, known, looks, alone, anew):
     node.start()
     given = iter([frozenset(each) for each in looks])
     alone = iter([alone] * len(looks) if isinstance(alone, bool) else alone)

@@ -35,7 +35,7 @@ def evidence_dropped(probe: SwarmProbe, robot: str) -> dict[str, int]:
 
 
 @pytest.mark.parametrize('reliability', ['best_effort', 'reliable'])
-def test_what_is_sprayed_on_the_topics_is_counted_and_the_swarm_decides_on(
+def test_garbage_on_topics_is_counted_and_the_swarm_keeps_deciding(
     processes, repository, reliability
 ):
     robots = RobotProcesses(processes, 3, {'frames_reliability': reliability, 'frames_depth': 5000})
@@ -108,7 +108,7 @@ def test_what_is_sprayed_on_the_topics_is_counted_and_the_swarm_decides_on(
 # -- duplicate robot names -------------------------------------------------------------------------
 
 
-def test_a_newcomer_with_the_name_of_a_robot_is_refused(processes, tmp_path):
+def test_new_robot_with_a_duplicate_name_is_refused(processes, tmp_path):
     robots = RobotProcesses(processes, 3)
     robots.start_all()
     with SwarmProbe(robots.names) as probe:
@@ -130,7 +130,7 @@ def test_a_newcomer_with_the_name_of_a_robot_is_refused(processes, tmp_path):
         assert answer.status == DECIDED, answer.reason
 
 
-def test_of_two_robots_of_one_name_that_start_together_one_stays(processes, tmp_path):
+def test_one_of_two_robots_started_with_the_same_name_keeps_running(processes, tmp_path):
     robots = RobotProcesses(processes, 3)
     twins = [
         robots.start('robot_2', environment={'XDG_STATE_HOME': str(Path(tmp_path) / state)})

@@ -39,7 +39,7 @@ def cpu_seconds(pid: int) -> float:
 
 
 @pytest.mark.alone
-def test_an_idle_robot_wakes_for_its_peers_and_little_else(processes):
+def test_idle_robot_has_a_low_wakeup_rate_and_cpu_usage(processes):
     robots = RobotProcesses(processes, 3, steady=False)
     robots.start_all()
     with SwarmProbe(robots.names) as probe:

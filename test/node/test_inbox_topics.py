@@ -79,7 +79,7 @@ def test_a_direct_frame_reaches_only_its_receiver(robot, name):
 @pytest.mark.parametrize(
     ('size', 'delay_s'), [(0, inbox_topics.DISCOVERY_S), (5000, inbox_topics.TRANSFER_DISCOVERY_S)]
 )
-def test_regular_frames_take_the_shared_topic_until_discovery_is_over(robot, size, delay_s):
+def test_regular_frames_use_the_shared_topic_until_discovery_completes(robot, size, delay_s):
     sender, receiver, other = robot('a'), robot('b'), robot('c')
     for sender.now_s, overheard in ((0, 15), (0.9 * delay_s, 15), (delay_s, 0)):
         sender.send('b', 15, size=size)
@@ -125,7 +125,7 @@ def test_frames_for_an_absent_robot_reach_no_other(robot, expected):
     assert late.take() == [LOG]
 
 
-def test_a_flood_displaces_none_of_a_hundred_answers(robot):
+def test_frame_flood_does_not_evict_queued_responses(robot):
     leader, sender = robot('a', [f'r{each}' for each in range(100)]), robot('b', ['a'])
     sender.send('a', 100)
     sender.send('a', 500, BELIEF)
@@ -147,7 +147,7 @@ def test_inboxes_follow_remappings_and_qos_overrides(robot):
 
 
 @pytest.mark.parametrize(('voters_max', 'voters'), [(5, 5), (0, 7), (99, 7)])
-def test_only_the_first_voters_prepare_for_all_robots(voters_max, voters):
+def test_only_initial_voters_precreate_publishers_for_all_robots(voters_max, voters):
     robots = [f'r{each}' for each in range(100)]
     assert inbox_topics.expected_receivers('r0', robots, voters_max) == robots[1:]
     for name in (robots[voters], 'guest'):

@@ -143,7 +143,7 @@ class Sensor:
 # -- correct outputs -------------------------------------------------------------------------------
 
 
-def test_a_picture_becomes_a_belief_with_the_right_numbers(processes, probe, model):
+def test_image_yields_a_belief_with_correct_log_likelihoods(processes, probe, model):
     start(processes, model=str(model), temperature=2.0).wait_for_output(READY)
     sensor = Sensor(probe, Image)
     sensor.ready()
@@ -162,7 +162,7 @@ def test_a_picture_becomes_a_belief_with_the_right_numbers(processes, probe, mod
     assert second.sequence == belief.sequence + 1
 
 
-def test_a_compressed_picture_and_labels_from_a_file(processes, probe, model, tmp_path):
+def test_compressed_image_is_classified_with_labels_from_a_file(processes, probe, model, tmp_path):
     names = tmp_path / 'names.txt'
     names.write_text('\n'.join(LABELS))
     parameters = {'labels': [], 'labels_file': str(names), 'input': 'compressed_image'}
@@ -198,7 +198,7 @@ def test_a_compressed_bayer_image_has_colour_or_a_warning(processes, probe, mode
     node.wait_for_output('converts its bayer_rggb8 images to gray')
 
 
-def test_a_laser_scan(processes, probe, passing):
+def test_laser_scan_yields_a_belief(processes, probe, passing):
     start(processes, model=str(passing), input='laser_scan').wait_for_output(READY)
     sensor = Sensor(probe, LaserScan, 'scan')
     sensor.ready()
@@ -207,7 +207,7 @@ def test_a_laser_scan(processes, probe, passing):
     assert np.allclose(belief.log_likelihood, log_softmax([4.0, 4.0, 2.0]), atol=1e-5)
 
 
-def test_a_tensor_with_a_prior_and_without_labels(processes, probe, passing):
+def test_tensor_input_yields_a_prior_corrected_belief_without_labels(processes, probe, passing):
     start(
         processes,
         model=str(passing),
@@ -228,7 +228,7 @@ def test_a_tensor_with_a_prior_and_without_labels(processes, probe, passing):
     assert belief.labels_hash == labels_hash(LABELS)
 
 
-def test_each_object_of_a_tracker_is_its_own_subject(processes, probe, passing):
+def test_each_tracked_object_gets_its_own_subject(processes, probe, passing):
     start(
         processes,
         model=str(passing),
@@ -258,7 +258,7 @@ def test_each_object_of_a_tracker_is_its_own_subject(processes, probe, passing):
 # -- newest wins ----------------------------------------------------------------------------------
 
 
-def test_of_a_burst_the_newest_wins_and_nothing_piles_up(processes, probe, model):
+def test_frame_burst_keeps_only_the_newest_frame(processes, probe, model):
     start(processes, model=str(model), rate_max=2.0).wait_for_output(READY)
     sensor = Sensor(probe, Image)
     sensor.ready()
@@ -285,7 +285,7 @@ def test_of_a_burst_the_newest_wins_and_nothing_piles_up(processes, probe, model
     probe.wait_for(settled)
 
 
-def test_it_runs_no_more_often_than_the_byte_budget_of_its_robot_carries(processes, probe, model):
+def test_inference_rate_is_limited_by_the_byte_budget(processes, probe, model):
     start(processes, model=str(model), rate_max=20.0).wait_for_output(READY)
     sensor = Sensor(probe, Image)
     sensor.ready()
@@ -327,7 +327,7 @@ def test_it_runs_no_more_often_than_the_byte_budget_of_its_robot_carries(process
 # -- runtime errors --------------------------------------------------------------------------------
 
 
-def test_answers_that_are_not_finite_are_dropped_and_counted(processes, probe, passing):
+def test_non_finite_model_outputs_are_dropped_and_counted(processes, probe, passing):
     node = start(processes, model=str(passing), input='tensor', topic='features')
     node.wait_for_output(READY)
     sensor = Sensor(probe, Float32MultiArray, 'features')
@@ -350,7 +350,7 @@ def test_answers_that_are_not_finite_are_dropped_and_counted(processes, probe, p
     node.wait_for_output('frames on /robot_1/features are usable now')
 
 
-def test_frames_that_lie_about_themselves_are_dropped_and_counted(processes, probe, model):
+def test_malformed_frames_are_dropped_and_counted(processes, probe, model):
     node = start(processes, model=str(model))
     node.wait_for_output(READY)
     sensor = Sensor(probe, Image)
@@ -375,7 +375,7 @@ def test_frames_that_lie_about_themselves_are_dropped_and_counted(processes, pro
     assert node.alive
 
 
-def test_a_model_of_another_kind_than_declared_is_said(processes, probe, passing):
+def test_wrong_output_kind_is_reported(processes, probe, passing):
     node = start(
         processes, model=str(passing), input='tensor', topic='features', output_kind='probabilities'
     )
@@ -391,7 +391,7 @@ def is_blind(status: DiagnosticStatus) -> bool:
     return bool(update_from_message(status).problem)
 
 
-def test_a_sensor_that_falls_silent_is_stale(processes, probe, model):
+def test_silent_sensor_is_reported_as_stale(processes, probe, model):
     node = start(processes, model=str(model), input_timeout=1.0)
     node.wait_for_output(READY)
     diagnostics = probe.collect(DiagnosticArray, '/diagnostics')
@@ -410,7 +410,7 @@ def test_a_sensor_that_falls_silent_is_stale(processes, probe, model):
     assert status.hardware_id == 'robot_1'
 
 
-def test_a_fallback_of_the_provider_is_said_aloud(processes, probe, model):
+def test_execution_provider_fallback_raises_a_warning(processes, probe, model):
     node = start(
         processes,
         model=str(model),
@@ -427,7 +427,7 @@ def test_a_fallback_of_the_provider_is_said_aloud(processes, probe, model):
 # -- parameters -----------------------------------------------------------------------------------
 
 
-def test_tunables_change_while_it_runs_and_the_rest_is_refused(processes, probe, passing):
+def test_dynamic_parameters_change_at_runtime_and_others_are_rejected(processes, probe, passing):
     start(processes, model=str(passing), input='tensor', topic='features').wait_for_output(READY)
     sensor = Sensor(probe, Float32MultiArray, 'features')
     sensor.ready()
@@ -447,7 +447,7 @@ def test_tunables_change_while_it_runs_and_the_rest_is_refused(processes, probe,
     assert probe.get_parameter(NODE, 'temperature') == 4.0
 
 
-def test_a_misspelt_parameter_is_said(processes, model):
+def test_misspelt_parameter_logs_a_suggestion(processes, model):
     node = start(processes, model=str(model), temprature=2.0)
     node.wait_for_output('unknown parameter temprature has no effect; did you mean temperature?')
 
@@ -464,9 +464,7 @@ def test_qos_can_be_overridden(processes, probe, model):
     assert beliefs[0].qos_profile.reliability.name == 'RELIABLE'
 
 
-def test_large_pictures_arrive_from_a_reliable_camera_and_small_ones_from_any(
-    processes, probe, model
-):
+def test_auto_reliability_follows_the_qos_of_the_camera_publishers(processes, probe, model):
     start(processes, model=str(model), reliability='auto').wait_for_output(READY)
     sensor = Sensor(probe, Image, qos=1)
 
@@ -491,7 +489,7 @@ def test_large_pictures_arrive_from_a_reliable_camera_and_small_ones_from_any(
 # -- lifecycle ------------------------------------------------------------------------------------
 
 
-def test_the_lifecycle_by_its_services(processes, probe, model, tmp_path):
+def test_lifecycle_transitions_work_through_services(processes, probe, model, tmp_path):
     node = start(processes, model=str(tmp_path / 'missing.onnx'), autostart=False)
     sensor = Sensor(probe, Image)
     assert probe.state(NODE) == 'unconfigured'
@@ -529,7 +527,7 @@ def test_the_lifecycle_by_its_services(processes, probe, model, tmp_path):
 
 @pytest.mark.alone
 @pytest.mark.parametrize('number', [signal.SIGINT, signal.SIGTERM])
-def test_a_signal_ends_it_cleanly_under_load(processes, probe, model, number):
+def test_inference_node_exits_cleanly_on_a_signal_under_load(processes, probe, model, number):
     node = start(processes, model=str(model), rate_max=0.0)
     node.wait_for_output(READY)
     sensor = Sensor(probe, Image)
@@ -547,7 +545,7 @@ def test_a_signal_ends_it_cleanly_under_load(processes, probe, model, number):
 
 
 @pytest.mark.alone
-def test_an_idle_node_sleeps(processes, model):
+def test_idle_inference_node_uses_little_cpu(processes, model):
     node = start(processes, model=str(model))
     node.wait_for_output(READY)
     time.sleep(1.0)
@@ -573,8 +571,8 @@ def bad_starts() -> dict[str, tuple[dict, str]]:
             {'model': '/nowhere/m.onnx'},
             'model /nowhere/m.onnx does not exist: set model',
         ),
-        'truncated': ({'model': 'TRUNCATED'}, 'is no ONNX model that onnxruntime'),
-        'no onnx': ({'model': 'TEXT'}, 'is no ONNX model that onnxruntime'),
+        'truncated': ({'model': 'TRUNCATED'}, 'is not an ONNX model that onnxruntime'),
+        'no onnx': ({'model': 'TEXT'}, 'is not an ONNX model that onnxruntime'),
         'hash': ({'model_hash': 'a' * 64}, 'but model_hash asks for aaaa'),
         'labels': ({'labels': ['a', 'b']}, 'labels has 2 entries, but'),
         'no labels': ({'labels': []}, 'labels has 0 entries'),
@@ -592,7 +590,7 @@ def bad_starts() -> dict[str, tuple[dict, str]]:
 
 
 @pytest.mark.parametrize('case', bad_starts())
-def test_what_keeps_it_from_starting_is_said_without_a_traceback(case, processes, model, tmp_path):
+def test_startup_errors_are_reported_without_a_traceback(case, processes, model, tmp_path):
     changes, said = bad_starts()[case]
     parameters = {'model': str(model)} | changes
     if parameters['model'] == 'TRUNCATED':
@@ -608,13 +606,13 @@ def test_what_keeps_it_from_starting_is_said_without_a_traceback(case, processes
     assert 'Traceback' not in node.output
 
 
-def test_a_node_without_a_name_for_its_robot_asks_for_one(processes, model):
+def test_missing_robot_name_is_a_configuration_error(processes, model):
     node = start(processes, '/', model=str(model))
     assert node.wait() == EXIT_CONFIGURATION
     assert 'set robot to the name of this robot' in node.output
 
 
-def test_a_parameter_file_that_is_not_there_is_said_without_a_traceback(processes):
+def test_missing_parameter_file_is_reported_without_a_traceback(processes):
     node = processes.start(
         [
             sys.executable,

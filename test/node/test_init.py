@@ -21,7 +21,7 @@ SWARM = [sys.executable, '-m', 'swarm_consensus.cli.main']
 SSH = 'ssh() { mkdir -p "../$1" && cd "../$1" && sh -c "$2"; }\n'
 
 
-def test_a_network_of_two_robots_and_a_laptop(
+def test_init_commands_start_two_robots_and_a_laptop_on_a_network(
     repository: Path, processes: ProcessGroup, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (laptop := tmp_path / 'fleet').mkdir()

@@ -46,11 +46,11 @@ def test_a_frame_with_an_overlong_sender_is_counted(processes):
     assert robot.interrupt() == 0
 
 
-def test_an_infinite_silence_of_a_peer_means_never_heard():
+def test_infinite_peer_silence_is_decoded_as_never_seen():
     status = SwarmStatus(role=next(iter(ROLES.values())), peers=[PeerStatus(silence=math.inf)])
     assert status_from_message(status).peers[0].silence_ns == -1
 
 
-def test_a_stamp_beyond_the_last_second_counts_as_missing():
+def test_out_of_range_timestamp_is_treated_as_missing():
     header = Header(stamp=Time(sec=2**31 - 1, nanosec=2**32 - 1), frame_id='camera')
     assert stamp_and_frame(Image(header=header)) == (None, 'camera')

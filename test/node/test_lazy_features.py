@@ -62,7 +62,7 @@ def loaded_by(swarm: RobotProcesses, robot: str) -> list[str]:
     return json.loads(line.partition(listing_node.MARK)[2])
 
 
-def test_a_robot_without_features_loads_the_core_and_the_stop(processes):
+def test_robot_without_features_loads_only_core_and_stop_modules(processes):
     swarm = started(processes)
     with SwarmProbe(swarm.names) as probe:
         probe.wait_until_ready()
@@ -86,7 +86,7 @@ def test_the_event_streams_follow_missions_and_tasks_without_loading_them(proces
     } & set(loaded)
 
 
-def test_the_first_request_loads_a_feature_at_the_robots_that_need_it(processes):
+def test_feature_is_loaded_on_first_request_only_where_needed(processes):
     swarm = started(processes)
 
     async def use() -> None:

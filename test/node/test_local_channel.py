@@ -144,7 +144,7 @@ def check_bad_clients(offer, pid):
     assert peak_mb() - before < 150
 
 
-def test_both_paths_give_the_same_results_and_bad_clients_change_nothing(processes, monkeypatch):
+def test_channel_matches_ros_services_and_ignores_invalid_clients(processes, monkeypatch):
     robot = RobotProcesses(processes, 1, QUICK).start('robot_1')
 
     async def main(offer):
@@ -179,7 +179,7 @@ def test_both_paths_give_the_same_results_and_bad_clients_change_nothing(process
         asyncio.run(main(ChannelOffer.from_text(probe.wait_for(lambda: offers)[0].data)))
 
 
-def test_a_node_uses_the_channel_with_any_way_of_spinning(processes, monkeypatch):
+def test_channel_works_with_every_executor(processes, monkeypatch):
     RobotProcesses(processes, 1, QUICK).start('robot_1')
     with NodeProbe('/') as probe:
         for kind in (SingleThreadedExecutor, MultiThreadedExecutor):
@@ -234,7 +234,7 @@ def test_requests_keep_their_order_when_the_channel_opens(processes):
     asyncio.run(main())
 
 
-def test_open_requests_count_once_after_a_kill_and_a_restart(processes):
+def test_pending_requests_apply_once_after_a_kill_and_restart(processes):
     robots = RobotProcesses(processes, 1, QUICK)
     robots.start('robot_1')
 
@@ -254,7 +254,7 @@ def test_open_requests_count_once_after_a_kill_and_a_restart(processes):
     asyncio.run(main())
 
 
-def test_open_requests_move_to_the_next_robot(swarm, probe):
+def test_pending_requests_fail_over_to_the_next_robot(swarm, probe):
     async def main():
         async with SwarmClient.connect(swarm.names) as client:
             await opened(client)
@@ -270,7 +270,7 @@ def test_open_requests_move_to_the_next_robot(swarm, probe):
 
 
 @pytest.mark.parametrize('local_channel', [True, False])
-def test_a_change_that_deactivation_interrupts_is_unknown(processes, local_channel):
+def test_write_interrupted_by_deactivation_returns_unknown(processes, local_channel):
     """The robot has no quorum, so the change waits. It must not be reported as refused."""
     RobotProcesses(processes, 2, {**QUICK, 'local_channel': local_channel}).start('robot_1')
 
@@ -323,7 +323,7 @@ def test_a_stop_does_not_wait_behind_other_calls(processes):
     asyncio.run(main())
 
 
-def test_a_remapped_service_and_an_old_robot_do_without_the_channel(
+def test_client_falls_back_to_services_for_a_remapped_service_or_old_robot(
     processes, repository, tmp_path
 ):
     RobotProcesses(processes, 1, QUICK).start('robot_1')

@@ -107,14 +107,14 @@ def start(processes: ProcessGroup, tmp_path: Path, monkeypatch: pytest.MonkeyPat
 # -- startup and shutdown --------------------------------------------------------------------------
 
 
-def test_it_goes_to_active_by_itself_and_ends_on_a_signal(start):
+def test_node_activates_automatically_and_exits_on_a_signal(start):
     node = start()
     node.wait_for_output(ACTIVE)
     assert node.interrupt() == 0
     assert node.output.splitlines()[-2:] == ['now inactive', 'released']
 
 
-def test_fast_dds_asks_nobody_for_types(processes: ProcessGroup, start):
+def test_fast_dds_type_lookup_is_disabled(processes: ProcessGroup, start):
     """Fast DDS runs no type lookup thread, which can crash (core/processes/middleware.py)."""
     for name in FASTDDS_PROFILES:
         (processes.environment or {}).pop(name, None)
@@ -126,7 +126,7 @@ def test_fast_dds_asks_nobody_for_types(processes: ProcessGroup, start):
     assert not {name for name in threads if name.startswith('dds.tls')}, threads
 
 
-def test_a_launcher_that_asks_three_times_gets_the_same_clean_end(start):
+def test_repeated_shutdown_signals_still_exit_cleanly(start):
     node = start()
     node.wait_for_output(ACTIVE)
     for number in (signal.SIGINT, signal.SIGINT, signal.SIGTERM):
@@ -136,7 +136,7 @@ def test_a_launcher_that_asks_three_times_gets_the_same_clean_end(start):
     assert 'Traceback' not in node.output
 
 
-def test_a_signal_while_it_is_being_made_ends_it_cleanly(start):
+def test_signal_during_node_construction_exits_cleanly(start):
     node = start(slow=1.0)
     node.wait_for_output('making')
     assert node.interrupt() == 0
@@ -144,7 +144,7 @@ def test_a_signal_while_it_is_being_made_ends_it_cleanly(start):
     assert 'Traceback' not in node.output
 
 
-def test_a_refusal_to_configure_is_one_sentence(start):
+def test_configure_failure_is_logged_without_a_traceback(start):
     node = start(fail='configure')
     assert node.wait() == EXIT_CONFIGURATION
     assert 'cannot start: configure does not want to' in node.output
@@ -152,7 +152,7 @@ def test_a_refusal_to_configure_is_one_sentence(start):
     assert 'released' in node.output  # the partial setup is cleaned up
 
 
-def test_a_refusal_to_activate_is_one_sentence(start):
+def test_activate_failure_is_logged_without_a_traceback(start):
     node = start(fail='activate')
     assert node.wait() == 1  # a retry may succeed
     assert 'cannot start: activate does not want to' in node.output
@@ -174,7 +174,7 @@ def test_a_bug_in_a_callback_ends_the_process_with_its_traceback(start):
 
 
 @pytest.mark.alone
-def test_it_sleeps_while_it_has_nothing_to_do(start):
+def test_idle_node_uses_little_cpu(start):
     node = start()
     node.wait_for_output(ACTIVE)
     time.sleep(1.0)
@@ -196,23 +196,23 @@ def values(node: Process) -> str:
     return node.wait_for_output('values').partition(' ')[2]
 
 
-def test_defaults(start):
+def test_parameters_have_their_default_values(start):
     wanted = "{'fraction': 0.5, 'count': 3, 'words': [], 'weights': [1.0, 2.0]}"
     assert values(start()) == wanted
 
 
-def test_given_values_take_the_type_of_the_parameter(start):
+def test_overrides_are_converted_to_the_parameter_type(start):
     node = start(fraction=1, words=['a', 'b'], weights=[1, 2], count=9)
     wanted = "{'fraction': 1.0, 'count': 9, 'words': ['a', 'b'], 'weights': [1.0, 2.0]}"
     assert values(node) == wanted
 
 
-def test_an_empty_list_is_an_empty_list(start):
+def test_empty_list_parameter_is_accepted(start):
     node = start(words=[], weights=[])
     assert values(node).endswith("'words': [], 'weights': []}")
 
 
-def test_every_wrong_value_is_said_at_once(start):
+def test_all_invalid_parameters_are_reported_together(start):
     node = start(
         name=None, fraction=2.0, count=1.5, fail='later', words=[1], weights=[-1.0], nmae='x'
     )
@@ -229,13 +229,13 @@ def test_every_wrong_value_is_said_at_once(start):
     assert 'Traceback' not in node.output
 
 
-def test_a_misspelt_name_gets_a_hint(start):
+def test_misspelt_parameter_name_logs_a_suggestion(start):
     start(fractoin=0.2).wait_for_output(
         'unknown parameter fractoin has no effect; did you mean fraction?'
     )
 
 
-def test_changes_by_service(start):
+def test_set_parameters_service_validates_changes(start):
     node = start()
     node.wait_for_output(ACTIVE)
     with NodeProbe('/') as probe:
@@ -291,7 +291,7 @@ print(code, names)
 
 @pytest.mark.parametrize('forked', [False, True])
 @pytest.mark.parametrize(('robots', 'code'), [('[a, b]', 2), ('[nobody]', 0)])
-def test_nothing_of_dds_outlives_a_node(
+def test_no_dds_thread_outlives_the_node(
     processes, tmp_path, monkeypatch, robots: str, code: int, forked: bool
 ):
     """No DDS thread outlives the node; such threads can crash Python at exit."""
@@ -311,7 +311,7 @@ def test_nothing_of_dds_outlives_a_node(
 @pytest.mark.parametrize(
     'section', [sections()['consensus'], sections()['inference']], ids=lambda section: section.where
 )
-def test_every_parameter_has_a_value_for_those_who_ask(ros_environment, monkeypatch, section):
+def test_every_parameter_has_a_value_for_param_dump(ros_environment, monkeypatch, section):
     """Every parameter has a value; one unset value makes `ros2 param dump` print nothing."""
     for name, value in ros_environment.items():
         monkeypatch.setenv(name, value)

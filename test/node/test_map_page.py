@@ -83,7 +83,9 @@ def crowd() -> ObjectMap:
     return message
 
 
-def test_the_map_shows_floor_plan_robots_and_objects_where_they_are(swarm, processes, tmp_path):
+def test_map_page_shows_floor_plan_robots_and_objects_at_their_positions(
+    swarm, processes, tmp_path
+):
     served = Served(processes, tmp_path / 'token')
     with NodeProbe('/') as probe, console_page(served.url, 'map', served.token) as page:
         probe.publisher(OccupancyGrid, 'map', latched_qos(1)).publish(grid())
@@ -190,7 +192,7 @@ def test_the_map_shows_floor_plan_robots_and_objects_where_they_are(swarm, proce
         probe.wait_for(lambda: repeated[1][0].get_subscription_count() == 0)
 
 
-def test_a_floor_plan_needs_consent_if_it_is_private_and_must_be_valid(ros_environment):
+def test_private_floor_plan_needs_opt_in_and_invalid_one_is_ignored(ros_environment):
     view = Picture().look(0)
     with NodeProbe('/robot_1', MIRROR_NODE) as probe:
         publisher = probe.publisher(OccupancyGrid, 'map', latched_qos(1))

@@ -18,7 +18,7 @@ STRONG = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 WEAK = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
 
 
-def test_a_driver_is_heard_after_a_restart_with_another_qos(
+def test_subscription_rematches_a_driver_restarted_with_another_qos(
     ros_environment: dict[str, str],
 ) -> None:
     heard: list[object] = []
@@ -54,7 +54,7 @@ def test_a_driver_is_heard_after_a_restart_with_another_qos(
         matched.destroy()
 
 
-def test_another_type_is_taken_once_the_old_subscription_is_gone(
+def test_new_message_type_is_subscribed_once_the_old_subscription_is_gone(
     ros_environment: dict[str, str],
 ) -> None:
     """A new type is subscribed once the old one is gone; EventsExecutor keeps it for a spin."""
@@ -69,7 +69,9 @@ def test_another_type_is_taken_once_the_old_subscription_is_gone(
             probe.node, 'sensor', (Int32,), lambda kind, _: heard.append(kind), problems, group
         )
         if rclpy.get_rmw_implementation_identifier() == 'rmw_fastrtps_cpp':
-            assert 'cannot be taken as std_msgs/msg/Int32 yet' in problems.reasons['bad_topic']
+            assert (
+                'cannot be subscribed to as std_msgs/msg/Int32 yet' in problems.reasons['bad_topic']
+            )
         probe.node.destroy_subscription(old)
 
         def is_heard() -> bool:

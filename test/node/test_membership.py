@@ -55,7 +55,7 @@ def told(events, robot, kind):
 
 
 @pytest.mark.alone
-def test_a_robot_that_is_killed_is_told_from_one_that_leaves(processes, figure):
+def test_membership_distinguishes_a_crash_from_a_graceful_leave(processes, figure):
     robots = RobotProcesses(processes, COUNT)
     robots.start_all()
     with SwarmProbe(robots.names) as probe:
@@ -157,17 +157,17 @@ def guest_takes_part(processes, parameters):
     assert not any('Traceback' in robots[name].output for name in robots.names)
 
 
-def test_a_robot_that_is_in_nobodys_list_joins_takes_part_and_leaves(processes):
+def test_unlisted_robot_joins_as_a_guest_participates_and_leaves(processes):
     guest_takes_part(processes, {})
 
 
-def test_a_guest_needs_a_key_where_the_swarm_has_keys(processes, tmp_path):
+def test_guest_needs_a_key_in_a_swarm_with_keys(processes, tmp_path):
     names = [f'robot_{n + 1}' for n in range(COUNT)]
     write_keys(tmp_path / 'keys', deal(SWARM, [*names, GUEST], 1))
     guest_takes_part(processes, {'keys_folder': str(tmp_path / 'keys')})
 
 
-def test_a_closed_swarm_lets_nobody_in(processes):
+def test_closed_swarm_rejects_unlisted_robots(processes):
     robots = RobotProcesses(processes, 3)
     robots.start_all()
     with SwarmProbe(robots.names) as probe:
@@ -194,7 +194,7 @@ def fleet(processes) -> Iterator[Fleet]:
 
 
 @pytest.mark.alone
-def test_two_halves_of_a_swarm_find_each_other_again(fleet, figure):
+def test_membership_recovers_after_a_partition_heals(fleet, figure):
     everybody = fleet.names
     fleet.wait_until_ready(everybody)
     halves = everybody[:3], everybody[3:]

@@ -68,7 +68,7 @@ def block_multicast(hosts):
     ],
     ids=['localhost', 'interface', 'private', 'zenoh'],
 )
-def test_a_name_that_resolves_late_and_then_changes_needs_no_restart(processes, tmp_path, network):
+def test_late_or_changed_peer_hostname_needs_no_restart(processes, tmp_path, network):
     network = {**network, 'static_peers': ['other.lan']}
     # Only robot_1 ever resolves a name, so it must be the one that finds robot_2.
     names, no_names = HostsFile(tmp_path, 'first'), HostsFile(tmp_path, 'second')
@@ -107,7 +107,7 @@ def test_a_connected_zenoh_robot_connects_to_a_name_that_resolves_late(processes
         third.wait_for_output(QUORUM)
 
 
-def test_cyclone_starts_without_its_interface_and_finds_a_late_name(processes, tmp_path):
+def test_cyclone_starts_without_its_interface_and_resolves_a_peer_name_late(processes, tmp_path):
     pytest.importorskip('cyclonedds')
     files = [HostsFile(tmp_path, name) for name in 'ab']
     with on_hosts(processes, Namespaces(2)) as hosts:
@@ -133,7 +133,7 @@ def test_cyclone_starts_without_its_interface_and_finds_a_late_name(processes, t
 
 
 @pytest.mark.parametrize('link', ['shared', 'private'])
-def test_a_clone_is_ready_before_its_interface_and_then_joins(processes, tmp_path, link):
+def test_cloned_host_is_ready_before_its_interface_is_up_and_then_joins(processes, tmp_path, link):
     """Both hosts have the /etc/machine-id of this machine."""
     file = tmp_path / 'swarm.yaml'
     network = f'{{discovery: subnet, interface: {Namespaces.INTERFACE}, link: {link}}}'

@@ -52,7 +52,7 @@ def run(environment: dict[str, str], *arguments: str | Path, code: int = 0) -> s
     return (done.stderr if code else done.stdout).strip()
 
 
-def test_it_takes_one_line_elsewhere(package: dict[str, str]) -> None:
+def test_new_feature_needs_one_line_outside_its_directory(package: dict[str, str]) -> None:
     copy = Path(package['PYTHONPATH'].partition(os.pathsep)[0]) / PACKAGE.name
     changes = subprocess.run(
         ['diff', '-r', '-x', '__pycache__', '-x', 'tally', PACKAGE, copy],
@@ -62,18 +62,20 @@ def test_it_takes_one_line_elsewhere(package: dict[str, str]) -> None:
     assert [line for line in changes if line.startswith(('<', '>', 'Only'))] == [">     'tally',"]
 
 
-def test_it_is_replicated_once_and_through_snapshots(package: dict[str, str]) -> None:
+def test_new_feature_replicates_once_and_through_snapshots(package: dict[str, str]) -> None:
     assert run({**os.environ, **package}, NEW / 'in_simulation.py').split() == ['12'] * 3
 
 
-def test_its_setting_is_checked(package: dict[str, str], tmp_path: Path) -> None:
+def test_new_feature_setting_is_validated(package: dict[str, str], tmp_path: Path) -> None:
     file = tmp_path / 'swarm.yaml'
     file.write_text(FILE.replace('tally_amount_max: 5', 'tally_amount_max: 0'))
     error = run({**os.environ, **package}, *SWARM, 'check', file, code=2)
     assert 'tally_amount_max' in error and '1000000' in error
 
 
-def test_robots_serve_its_verb_and_its_client(processes, package, tmp_path: Path) -> None:
+def test_new_feature_verb_and_client_work_on_real_robots(
+    processes, package, tmp_path: Path
+) -> None:
     environment = {**processes.environment, **package}
     file = tmp_path / 'swarm.yaml'
     file.write_text(FILE)

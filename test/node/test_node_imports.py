@@ -48,7 +48,7 @@ def loaded_by_node(processes: ProcessGroup, module: str, **parameters: object) -
     return loaded(processes, NODE, f'swarm_consensus.{module}', '--ros-args', *given)
 
 
-def test_consensus_node(processes: ProcessGroup) -> None:
+def test_consensus_node_imports_no_unused_modules(processes: ProcessGroup) -> None:
     modules = loaded_by_node(
         processes, 'core.node.consensus_node', swarm='test', robot='robot_1', robots=['robot_1']
     )
@@ -56,7 +56,7 @@ def test_consensus_node(processes: ProcessGroup) -> None:
     assert not modules & {*UNUSED, 'onnxruntime'}
 
 
-def test_inference_node_with_a_camera(processes: ProcessGroup, tmp_path) -> None:
+def test_camera_inference_node_imports_no_unused_modules(processes: ProcessGroup, tmp_path) -> None:
     model = mean_colour_model(tmp_path / 'model.onnx', (1, 3, 8, 8))
     modules = loaded_by_node(
         processes,
@@ -70,7 +70,7 @@ def test_inference_node_with_a_camera(processes: ProcessGroup, tmp_path) -> None
     assert not modules & {*UNUSED, 'sqlite3', 'sensor_msgs.msg._imu', 'swarm_consensus.srv._stop'}
 
 
-def test_the_relay_of_the_private_link(processes: ProcessGroup) -> None:
+def test_private_link_relay_imports_no_unused_modules(processes: ProcessGroup) -> None:
     modules = loaded(processes, RELAY)
     robot = (
         'core.runtime_types.config',

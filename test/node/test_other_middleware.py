@@ -29,7 +29,7 @@ OFTEN = (
     '<CycloneDDS><Domain><Discovery><SPDPInterval>0.3 s</SPDPInterval></Discovery></Domain>'
     '</CycloneDDS>'
 )
-WHY = 'it speaks Cyclone DDS, .* set RMW_IMPLEMENTATION=rmw_cyclonedds_cpp'
+WHY = 'it uses Cyclone DDS, .* set RMW_IMPLEMENTATION=rmw_cyclonedds_cpp'
 
 
 @dataclass
@@ -59,7 +59,7 @@ def member(ros_environment, monkeypatch) -> Iterator[DdsMember]:
     del writer
 
 
-def test_a_robot_that_is_heard_and_cannot_be_asked_is_told_from_none(member) -> None:
+def test_client_distinguishes_middleware_mismatch_from_a_missing_robot(member) -> None:
     async def main() -> None:
         async with SwarmClient.connect(robot='robot_9', timeout=10.0):
             pytest.fail('connected')
@@ -80,7 +80,7 @@ def service(member) -> Iterator[None]:
     del ends
 
 
-def test_a_request_that_gets_lost_says_why(service) -> None:
+def test_request_timeout_names_the_middleware_mismatch(service) -> None:
     async def main() -> Reading:
         async with SwarmClient.connect(robot='robot_9') as client:
             return await client.read('mode', timeout=0.5)
@@ -90,12 +90,12 @@ def test_a_request_that_gets_lost_says_why(service) -> None:
     assert re.search(f'no answer within 0.5 s: {WHY}', reading.reason)
 
 
-def test_who_watches_decisions_is_told_why_none_come(service, capfd) -> None:
+def test_decision_watch_warns_once_about_middleware_mismatch(service, capfd) -> None:
     async def main() -> None:
         async with SwarmClient.connect(robot='robot_9') as client:
             client.decisions()
             await asyncio.sleep(PATIENCE_S + 1.0)
 
     asyncio.run(main())
-    said = f'robot_9 cannot be asked which decisions are in force: {WHY}'
+    said = f'robot_9 cannot be queried for its current decisions: {WHY}'
     assert len(re.findall(said, capfd.readouterr().err)) == 1

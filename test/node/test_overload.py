@@ -9,7 +9,7 @@ from swarm_consensus.core.transport.frame import TrafficClass
 
 
 @pytest.mark.alone
-def test_elections_and_the_log_go_on_and_all_is_accounted_for(processes, figure):
+def test_overload_keeps_raft_working_and_traffic_within_the_byte_budget(processes, figure):
     with Overload(processes) as swarm:
         loaded = swarm.measure(loaded=True, proposals=60, kills=1)
         figure(f'overloaded: {loaded}')

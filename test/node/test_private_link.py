@@ -68,7 +68,7 @@ def names_in(packets: bytearray) -> set[str]:
     return {name.decode() for name in re.findall(rb'\0(r[tqr]/[\w/]{4,})\0', bytes(packets))}
 
 
-def test_only_frames_leave_a_robot_and_only_its_own_programs_reach_it(
+def test_private_link_exposes_only_frames_and_keeps_the_ros_graph_local(
     processes, tmp_path, repository
 ):
     with on_hosts(processes, Namespaces(3)) as hosts, captured(hosts, 0) as packets:
@@ -106,14 +106,14 @@ def test_only_frames_leave_a_robot_and_only_its_own_programs_reach_it(
         assert not re.search('WARN|ERROR|Traceback', robots[0].output.partition(QUORUM)[2])
 
 
-def test_the_same_capture_finds_the_names_on_the_shared_link(processes, tmp_path):
+def test_shared_link_exposes_topic_names_in_a_packet_capture(processes, tmp_path):
     with on_hosts(processes, Namespaces(2)) as hosts, captured(hosts, 0) as packets:
         for robot in [start_robot(processes, hosts, n, tmp_path, 2) for n in (0, 1)]:
             robot.wait_for_output(QUORUM)
         assert {'rt/robot_1/swarm_status', 'rq/robot_1/proposeRequest'} <= names_in(packets)
 
 
-def test_the_graph_may_use_an_internal_interface_but_not_the_radio(processes, tmp_path, repository):
+def test_ros_graph_may_use_an_internal_interface_but_not_the_radio(processes, tmp_path, repository):
     with on_hosts(processes, Namespaces(2)) as hosts:
         # Host 1 is the second computer of robot_1. The interface `wire` stands in for the radio.
         hosts.wire(0, '10.78.0.1')
@@ -150,7 +150,7 @@ def test_the_graph_may_use_an_internal_interface_but_not_the_radio(processes, tm
     ],
     ids=['shared', 'domain', 'zenoh'],
 )
-def test_a_robot_on_another_link_is_named(processes, tmp_path, network, named):
+def test_robot_with_another_link_type_is_reported(processes, tmp_path, network, named):
     own = {'link': 'private', 'domain_id': 7, 'link_domain_id': 9}
     with on_hosts(processes, Namespaces(2)) as hosts:
         other = start_robot(processes, hosts, 1, tmp_path, 2, domain_id=7, **network)

@@ -24,7 +24,7 @@ PARAMETERS = {
 
 
 @pytest.mark.parametrize('way', ['suspended', 'killed'])
-def test_a_robot_left_alone_says_no_quorum_and_recovers(processes, way):
+def test_isolated_robot_reports_no_quorum_and_recovers(processes, way):
     robots = RobotProcesses(processes, 3, PARAMETERS)
     robots.start_all()
     with SwarmProbe(robots.names) as probe:
@@ -67,7 +67,7 @@ def fleet(processes) -> Iterator[Fleet]:
             yield fleet
 
 
-def test_a_swarm_cut_in_two_goes_on_where_the_majority_is_and_heals(fleet):
+def test_majority_partition_keeps_deciding_and_minority_catches_up(fleet):
     everybody = fleet.names
     leader = fleet.wait_until_ready(everybody)
     fleet.at('robot_1', quorum_checks.propose, 'map', 'm1')

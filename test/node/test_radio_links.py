@@ -35,9 +35,7 @@ WORLD = {
 }
 
 
-def test_a_robot_behind_a_wall_is_parted_from_the_swarm_until_it_is_back(
-    processes: ProcessGroup,
-) -> None:
+def test_robot_behind_a_wall_is_partitioned_until_back_in_range(processes: ProcessGroup) -> None:
     robots = RobotProcesses(processes, 3, PARAMETERS)
     here, away = robots.names[:2], robots.names[2]
     robots.start_all()
@@ -101,9 +99,7 @@ def test_a_robot_behind_a_wall_is_parted_from_the_swarm_until_it_is_back(
         probe.wait_for_equal_logs()
 
 
-def test_a_robot_of_a_simulation_that_is_not_there_says_what_it_waits_for(
-    processes: ProcessGroup,
-) -> None:
+def test_robot_without_its_simulation_logs_the_missing_topics(processes: ProcessGroup) -> None:
     robot = RobotProcesses(processes, 1, PARAMETERS).start('robot_1')
     line = robot.wait_for_output('this robot is waiting for a simulation')
     assert 'no messages on /clock (use_sim_time) and /radio_links (radio)' in line

@@ -53,7 +53,7 @@ def read(robot: str, subject: str) -> Reading:
     return asyncio.run(main()).raise_for_status()
 
 
-def test_it_proposes_through_any_robot_and_learns_the_outcome(
+def test_raw_dds_member_proposes_through_any_robot_and_gets_the_result(
     swarm: SwarmProcesses, processes: ProcessGroup
 ) -> None:
     for number, robot in enumerate(swarm.robots, start=1):
@@ -67,7 +67,9 @@ def test_it_proposes_through_any_robot_and_learns_the_outcome(
     assert decision.proposer == 'robot_3' and decision.value.decode() == 'grün'
 
 
-def test_its_request_is_applied_once(swarm: SwarmProcesses, processes: ProcessGroup) -> None:
+def test_raw_dds_member_request_is_applied_once(
+    swarm: SwarmProcesses, processes: ProcessGroup
+) -> None:
     for choice in ('first', 'second'):
         proposing = member(
             *(processes, 'propose', '/robot_2', 'once', choice, '--request-id', 'the same')
@@ -77,19 +79,21 @@ def test_its_request_is_applied_once(swarm: SwarmProcesses, processes: ProcessGr
     assert read('robot_2', 'once').decision.revision == 1
 
 
-def test_it_is_refused_with_the_reason(swarm: SwarmProcesses, processes: ProcessGroup) -> None:
+def test_raw_dds_member_prints_the_refusal_reason(
+    swarm: SwarmProcesses, processes: ProcessGroup
+) -> None:
     proposing = member(processes, 'propose', '/robot_1', 'sign', 'halt')
     assert proposing.wait() == 1
     assert 'REFUSED' in proposing.output and "'halt' is not a label" in proposing.output
 
 
-def test_it_hears_that_nobody_answers(processes: ProcessGroup) -> None:
+def test_raw_dds_member_times_out_on_a_missing_robot(processes: ProcessGroup) -> None:
     proposing = member(processes, 'propose', '/nobody', 'mode', 'x', '--timeout', '1')
     assert proposing.wait() == 1
     assert 'no answer from /nobody within 1 s' in proposing.output
 
 
-def test_it_observes_beliefs_and_decisions_of_all_robots(
+def test_raw_dds_member_receives_beliefs_and_decisions_of_all_robots(
     swarm: SwarmProcesses, processes: ProcessGroup
 ) -> None:
     watching = member(processes, 'watch', '--seconds', '240')
@@ -115,7 +119,7 @@ def test_it_observes_beliefs_and_decisions_of_all_robots(
     assert read('robot_1', 'sign/1').decision.status is Status.DECIDED
 
 
-def test_one_who_comes_late_sees_what_was_decided(
+def test_late_raw_dds_member_receives_past_decisions(
     swarm: SwarmProcesses, processes: ProcessGroup
 ) -> None:
     assert member(processes, 'propose', '/robot_1', 'early', 'yes').wait() == 0

@@ -33,7 +33,7 @@ def swarm_replay(*words: object) -> tuple[int, str, str]:
     return run_swarm('replay', *map(str, words))
 
 
-def test_a_run_in_which_the_leader_is_killed_gives_the_same_decisions_again(processes, tmp_path):
+def test_replay_of_a_run_with_a_leader_kill_reproduces_its_decisions(processes, tmp_path):
     folder = tmp_path / 'recordings'
     swarm = RobotProcesses(processes, 3, {'record': str(folder), 'voters_max': 3})
     swarm.start_all()
@@ -80,13 +80,13 @@ def test_a_run_in_which_the_leader_is_killed_gives_the_same_decisions_again(proc
     files = [path for robot in swarm.names for path in recordings(folder, robot)]
     code, out, error = swarm_replay(*files)
     assert (code, error) == (0, '')
-    assert out.count('the same again, to the last frame') == 4
+    assert out.count('the replay is identical, to the last frame') == 4
     assert out.count(', cut off') == 1 and "goal = 'home', DECIDED, committed at" in out
     code, out, error = swarm_replay(tmp_path / 'none.mcap', files[0])
-    assert code == 2 and 'none.mcap' in error and 'the same again' in out
+    assert code == 2 and 'none.mcap' in error and 'the replay is identical' in out
 
 
-def test_a_mission_whose_worker_is_killed_is_run_again_and_its_activities_are_not(
+def test_replay_of_a_mission_with_a_worker_kill_does_not_rerun_activities(
     processes, tmp_path, monkeypatch
 ):
     folder, target = tmp_path / 'recordings', tmp_path / 'target'
@@ -136,7 +136,7 @@ def test_a_mission_whose_worker_is_killed_is_run_again_and_its_activities_are_no
         ({'record': '/proc/none'}, 'No such file or directory'),
     ],
 )
-def test_what_cannot_be_recorded_is_said_at_the_start(processes, tmp_path, parameters, why):
+def test_invalid_recording_settings_fail_at_startup(processes, tmp_path, parameters, why):
     swarm = RobotProcesses(processes, 1, {'record': str(tmp_path)} | parameters)
     process = swarm.start('robot_1')
     process.wait_for_output(why)

@@ -135,7 +135,7 @@ def test_a_swarm_is_recovered_and_its_old_voters_are_fenced(processes, tmp_path,
     assert 'this robot stops' not in fleet[first].output
 
 
-def test_voters_of_an_older_release_are_ignored_and_named(processes, repository, tmp_path):
+def test_recovery_ignores_and_reports_voters_of_an_older_release(processes, repository, tmp_path):
     release = sources_of(SECOND_RELEASE, repository, tmp_path / 'release')
     robots = RobotProcesses(processes, 3, {'swarm': 'lost'})
     first, *old = robots.names

@@ -54,7 +54,7 @@ asyncio.run(main(sys.argv[1], int(sys.argv[2]), float(sys.argv[3])))
 @pytest.mark.parametrize(
     ('release', 'old_format'), [(FIRST_RELEASE, 1), (SECOND_RELEASE, 12), (THIRD_RELEASE, 17)]
 )
-def test_robots_are_updated_one_by_one_and_go_back(
+def test_rolling_upgrade_and_downgrade_lose_no_proposal(
     processes, repository, tmp_path, figure, release, old_format
 ):
     """No proposal is lost, and the new format is used only once all robots are updated."""
@@ -134,7 +134,7 @@ def test_a_robot_of_format_12_is_stopped_replayed_and_updated(processes, reposit
     swarm['robot_2'].wait_for_output(f'all robots support format {NEWEST_FORMAT}')
 
 
-def test_clients_robots_and_data_of_the_third_release_mix_with_this_one(
+def test_third_release_clients_robots_and_data_work_with_this_release(
     processes, repository, tmp_path
 ):
     old = sources_of(THIRD_RELEASE, repository, tmp_path / 'old')

@@ -12,7 +12,7 @@ from swarm_consensus.client import Status, SwarmClient
 from swarm_consensus.views.live.listener import Listener
 
 
-def test_old_decisions_are_shown_but_are_no_events(processes):
+def test_decisions_restored_from_a_snapshot_are_readable_but_emit_no_events(processes):
     port = free_ports()
     agreed = {
         'subjects': ['lane'],

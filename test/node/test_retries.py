@@ -74,7 +74,7 @@ def changes(swarm, leases=(0, 0), steps=''):
     }
 
 
-def test_every_method_of_the_client_is_a_read_or_is_tested_with_retries():
+def test_every_client_write_method_has_a_retry_test():
     changing = {
         f'{owner}.{name}'
         for _, owner, group in GROUPS
@@ -147,7 +147,7 @@ async def change_all(robot, steps, sent):
         assert sum('signal' in each.kind.lower() for each in history) == 1
 
 
-def test_each_change_is_applied_once_by_a_robot_that_pauses(processes, tmp_path, monkeypatch):
+def test_retried_writes_are_applied_once_by_a_paused_robot(processes, tmp_path, monkeypatch):
     model = str(linear_model(tmp_path / 'model.onnx', [1, 4], np.ones((4, 2), np.float32)))
     parameters = {
         **PARAMETERS,
@@ -214,7 +214,7 @@ def use_in_child(swarm):
 
 
 @pytest.mark.filterwarnings('ignore:.*fork.*:DeprecationWarning')
-def test_client_that_a_forked_child_inherits_raises_and_stays_usable_in_the_parent(processes):
+def test_client_raises_in_a_forked_child_and_stays_usable_in_the_parent(processes):
     async def main():
         async with SwarmClient.connect('robot_1', timeout=WAIT_S) as swarm:
             (await swarm.put('parent', 'x', **WAIT)).raise_for_status()

@@ -142,7 +142,7 @@ def get(served: Served, path: str) -> tuple[int, Any, bytes]:
         return response.status, response.headers, response.read()
 
 
-def test_through_a_station_the_image_needs_the_right_look(tmp_path):
+def test_camera_image_through_a_station_needs_the_look_permission(tmp_path):
     with shared_processes(tmp_path) as group, NodeProbe('/r1') as probe:
         text = (
             'swarm: one\nrobots: [r1]\n'

@@ -56,20 +56,20 @@ def zeroed(data: bytes, frame: Frame) -> bytes:
     return bytes(data)
 
 
-def test_bytes_are_those_of_the_generated_code():
+def test_frame_serializer_matches_the_generated_code():
     for frame in frames():
         expected = serialize_message(frame_to_message(*frame))
         assert frame_to_serialized(*frame) == zeroed(expected, frame)
 
 
-def test_what_the_generated_code_makes_is_read():
+def test_frame_deserializer_reads_output_of_the_generated_code():
     for frame in frames():
         data = serialize_message(frame_to_message(*frame))
         assert frame_from_serialized(data) == FrameArrived(*frame)
 
 
 @pytest.mark.parametrize('seed', range(20))
-def test_whatever_comes_is_a_frame_or_unreadable(seed):
+def test_frame_deserializer_never_raises_on_arbitrary_bytes(seed):
     random = Random(seed)
     whole = frame_to_serialized(*random.choice(list(frames())))
     for _ in range(50):
@@ -81,7 +81,7 @@ def test_whatever_comes_is_a_frame_or_unreadable(seed):
         assert isinstance(found, (FrameArrived, FrameUnreadable)), f'seed {seed}'
 
 
-def test_the_other_order_of_bytes_is_read():
+def test_frame_deserializer_reads_big_endian_data():
     data = bytes((0, 0, 0, 0, 1, 2)) + bytes(6) + (7).to_bytes(8, 'big')
     data += (2).to_bytes(4, 'big') + b'a\0' + bytes(2) + (1).to_bytes(4, 'big') + bytes(4)
     data += b''.join(number.to_bytes(8, 'big') for number in (3, 4, 5))
@@ -91,7 +91,7 @@ def test_the_other_order_of_bytes_is_read():
 
 
 @pytest.mark.parametrize('signature', [b'', bytes(64)])
-def test_a_frame_that_is_cut_off_is_unreadable(signature):
+def test_truncated_frame_is_unreadable(signature):
     header = FrameHeader(1, 1, 2, 'robot_1', '', 3, 4, 5)
     whole = frame_to_serialized(header, bytes(50), signature)
     for end in range(len(whole)):
@@ -99,7 +99,7 @@ def test_a_frame_that_is_cut_off_is_unreadable(signature):
     assert frame_from_serialized(whole + bytes(4)) == FrameUnreadable(len(whole) + 4)
 
 
-def test_a_length_that_the_message_does_not_have_is_unreadable():
+def test_frame_with_an_invalid_length_field_is_unreadable():
     header = FrameHeader(1, 1, 2, 'robot_1', '', 3, 4, 5)
     whole = frame_to_serialized(header, bytes(50), bytes(64))
     at = len(whole) - 64 - 4
@@ -134,7 +134,7 @@ def beliefs(random):
             yield message
 
 
-def test_beliefs_that_the_generated_code_makes_are_read():
+def test_belief_deserializer_reads_output_of_the_generated_code():
     for message in beliefs(Random(1)):
         stamp = message.header.stamp
         assert belief_from_serialized(serialize_message(message), NOW_NS) == BeliefSeen(
@@ -146,7 +146,7 @@ def test_beliefs_that_the_generated_code_makes_are_read():
 
 
 @pytest.mark.parametrize('seed', range(20))
-def test_whatever_comes_is_a_belief_or_unreadable(seed):
+def test_belief_deserializer_never_raises_on_arbitrary_bytes(seed):
     random = Random(seed)
     whole = serialize_message(random.choice(list(beliefs(random))))
     for _ in range(50):
@@ -158,7 +158,7 @@ def test_whatever_comes_is_a_belief_or_unreadable(seed):
         assert isinstance(found, (BeliefSeen, BeliefUnreadable)), f'seed {seed}'
 
 
-def test_a_belief_that_is_cut_off_or_claims_more_than_it_has_is_unreadable():
+def test_truncated_belief_or_invalid_length_is_unreadable():
     message = Belief(robot='r', subject='s', labels=['a', 'b'], log_likelihood=[0.0, -1.0])
     whole = serialize_message(message)
     assert isinstance(belief_from_serialized(whole, NOW_NS), BeliefSeen)
@@ -171,7 +171,7 @@ def test_a_belief_that_is_cut_off_or_claims_more_than_it_has_is_unreadable():
     assert belief_from_serialized(whole + bytes(4), NOW_NS) == BeliefUnreadable()
 
 
-def test_a_belief_in_the_other_order_of_bytes_is_read():
+def test_belief_deserializer_reads_big_endian_data():
     data = bytes(4) + (900).to_bytes(4, 'big') + (5).to_bytes(4, 'big')
     data += bytes(4) * 2 + (2).to_bytes(4, 'big') + b's\0' + bytes(2) + bytes(4)
     data += bytes(-(len(data) - 4) % 8) + (7).to_bytes(8, 'big') + (1).to_bytes(4, 'big')

@@ -56,7 +56,7 @@ def receive_until(manager: socket.socket, wanted: str) -> list[str]:
     return received
 
 
-def test_a_robot_gets_ready_alone_unless_it_cannot_run(
+def test_service_notifies_readiness_without_peers_but_not_if_misconfigured(
     processes: ProcessGroup, tmp_path: Path, manager: socket.socket
 ) -> None:
     service = start(processes, tmp_path, manager, 'a')

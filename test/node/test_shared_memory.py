@@ -43,7 +43,7 @@ rclpy.spin(node)
 OWN_MEMORY = ['unshare', '--mount', 'sh', '-c', 'mount -t tmpfs x /dev/shm && exec "$@"', 'sh']
 
 
-def test_images_arrive_again_after_a_logout_and_the_next_crash(processes, tmp_path):
+def test_images_arrive_after_shared_memory_cleanup_and_a_later_crash(processes, tmp_path):
     if os.environ.get('RMW_IMPLEMENTATION', 'rmw_fastrtps_cpp') != 'rmw_fastrtps_cpp':
         pytest.skip('only Fast DDS uses shared memory')
     if subprocess.run([*OWN_MEMORY, 'true'], capture_output=True).returncode:

@@ -90,7 +90,7 @@ def up(processes: ProcessGroup, file: Path, *arguments: str) -> Process:
     return processes.start([*command, '--stop-timeout', str(WAIT_S)], name='swarm up')
 
 
-def test_both_nodes_keep_their_names_parameters_logs_and_restarts(
+def test_nodes_in_one_process_keep_their_names_parameters_logs_and_restarts(
     processes: ProcessGroup, file: Path, camera: Camera
 ) -> None:
     swarm = up(processes, file)
@@ -110,7 +110,7 @@ def test_both_nodes_keep_their_names_parameters_logs_and_restarts(
     assert swarm.output.count('_node ended (exit code 0)') == 2
 
 
-def test_an_invalid_model_is_reported_and_consensus_node_goes_on(
+def test_invalid_model_is_reported_and_consensus_node_keeps_running(
     processes: ProcessGroup, file: Path
 ) -> None:
     file.with_name('model.onnx').write_text('no model')

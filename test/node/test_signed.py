@@ -61,7 +61,7 @@ def decides(probe, robots, number):
     assert answer.status == DECIDED, answer.reason
 
 
-def test_forged_frames_are_counted_and_stop_nobody(processes, repository, keys):
+def test_forged_frames_are_counted_and_do_not_disrupt_the_swarm(processes, repository, keys):
     robots = RobotProcesses(
         processes,
         3,
@@ -101,7 +101,7 @@ def test_forged_frames_are_counted_and_stop_nobody(processes, repository, keys):
     assert not any('Traceback' in robots[name].output for name in robots.names)
 
 
-def test_a_robot_comes_back_while_its_frames_are_forged(processes, repository, keys):
+def test_robot_restarts_despite_forged_frames_in_its_name(processes, repository, keys):
     """Forged frames that claim a robot's name without its key do not block its restart."""
     robots = RobotProcesses(processes, 3, {'keys_folder': str(keys)})
     robots.start_all()
@@ -123,7 +123,7 @@ def test_a_robot_comes_back_while_its_frames_are_forged(processes, repository, k
         check_sums(probe)
 
 
-def test_a_robot_without_keys_is_not_heard(processes, keys):
+def test_robot_without_keys_is_ignored_by_a_signed_swarm(processes, keys):
     robots = RobotProcesses(processes, 3)
     for robot in ROBOTS[:2]:
         robots.start(robot, {'keys_folder': str(keys)})
@@ -152,7 +152,7 @@ def test_a_robot_without_keys_is_not_heard(processes, keys):
         (lambda keys: write_keys(keys, deal(SWARM, ROBOTS[:2], 0), replace=True), 'key of robot_3'),
     ],
 )
-def test_keys_that_cannot_be_used_are_said_and_end_the_node(processes, keys, spoil, said):
+def test_unusable_keys_make_the_node_exit_with_an_error(processes, keys, spoil, said):
     spoil(keys)
     robots = RobotProcesses(processes, 3, {'keys_folder': str(keys)})
     node = robots.start('robot_1')

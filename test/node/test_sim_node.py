@@ -37,7 +37,7 @@ def start(processes: ProcessGroup, **parameters: Any) -> Process:
     return start_world(processes, values)
 
 
-def test_it_has_the_topics_of_the_bridge_and_robots_that_drive_and_see(
+def test_sim_node_offers_gazebo_bridge_topics_and_simulates_motion_and_cameras(
     processes: ProcessGroup, repository: Path
 ) -> None:
     start(processes, real_time_factor=4.0)
@@ -101,7 +101,7 @@ def test_it_has_the_topics_of_the_bridge_and_robots_that_drive_and_see(
         }
 
 
-def test_it_publishes_the_floor_plan_poses_and_routes(processes: ProcessGroup) -> None:
+def test_sim_node_publishes_floor_plan_poses_and_routes(processes: ProcessGroup) -> None:
     start(processes, map_frame='map', navigator='cmd_vel', camera_rate=0.0)
     with NodeProbe('/') as probe:
         floors = probe.collect(OccupancyGrid, '/floor_plan', latched_qos(1))
@@ -126,7 +126,7 @@ def test_it_publishes_the_floor_plan_poses_and_routes(processes: ProcessGroup) -
         assert route[-1] == (9.0, 1.0) and max(y for _, y in route) > 2.2
 
 
-def test_who_comes_late_is_told_where_the_sensors_are(processes: ProcessGroup) -> None:
+def test_late_subscriber_receives_static_sensor_transforms(processes: ProcessGroup) -> None:
     start(processes, camera_rate=0.0)
     with NodeProbe('/') as probe:
         clock = probe.collect(Clock, '/clock', qos_profile_sensor_data)
@@ -146,7 +146,7 @@ def test_who_comes_late_is_told_where_the_sensors_are(processes: ProcessGroup) -
         ]
 
 
-def test_time_stands_still_while_it_is_inactive_and_goes_as_fast_as_it_is_told(
+def test_sim_time_pauses_while_inactive_and_follows_the_speed_parameter(
     processes: ProcessGroup,
 ) -> None:
     start(processes, camera_rate=0.0, real_time_factor=2.0)
@@ -190,9 +190,7 @@ def test_time_stands_still_while_it_is_inactive_and_goes_as_fast_as_it_is_told(
         probe.wait_for(lambda: any(each.clock.sec < before for each in clock[heard:]))
 
 
-def test_it_says_what_to_do_where_mujoco_is_missing(
-    processes: ProcessGroup, tmp_path: Path
-) -> None:
+def test_missing_mujoco_gives_an_install_hint(processes: ProcessGroup, tmp_path: Path) -> None:
     (tmp_path / 'mujoco.py').write_text("raise ImportError('no', name='mujoco')\n")
     environment = dict(processes.environment or {})
     path = [str(tmp_path), environment.get('PYTHONPATH', '')]
@@ -204,7 +202,7 @@ def test_it_says_what_to_do_where_mujoco_is_missing(
     assert 'Traceback' not in process.output
 
 
-def test_wrong_parameters_are_said_and_no_restart_is_asked_for(processes: ProcessGroup) -> None:
+def test_invalid_sim_parameters_exit_with_a_configuration_error(processes: ProcessGroup) -> None:
     process = start(processes, starts=[1.0, 1.0, 0.0, 4.45, 1.0, 0.0], camera_rate=0.0)
     assert process.wait() == EXIT_CONFIGURATION
     assert 'b begins at 4.45, 1, within 0.2 m of a wall' in process.output

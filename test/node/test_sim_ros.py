@@ -55,7 +55,7 @@ def swarm_file(tmp_path: Path) -> Path:
     return path
 
 
-def test_the_robots_of_a_file_decide_in_the_world_until_they_are_told_to_end(
+def test_simulated_robots_decide_and_shut_down_cleanly(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:
     process = sim(processes, str(swarm_file), '--ros', '--factor', '2')
@@ -85,15 +85,15 @@ def test_the_robots_of_a_file_decide_in_the_world_until_they_are_told_to_end(
     ('arguments', 'why'),
     [
         (['--ros'], '--ros starts the robots of a swarm.yaml: name it'),
-        (['FILE', '--ros', '--loss', '0.1'], '--loss goes without --ros'),
-        (['FILE', '--ros', '--split'], '--split goes without --ros'),
-        (['--tasks'], '--tasks goes with --ros'),
-        (['FILE', '--factor', '2'], '--factor goes with --ros'),
+        (['FILE', '--ros', '--loss', '0.1'], '--loss cannot be combined with --ros'),
+        (['FILE', '--ros', '--split'], '--split cannot be combined with --ros'),
+        (['--tasks'], '--tasks requires --ros'),
+        (['FILE', '--factor', '2'], '--factor requires --ros'),
         (['FILE', '--ros', '--factor', '-1'], 'real_time_factor is -1'),
         (['FILE', '--ros', '--robots', '2'], 'starts has 9 numbers'),
     ],
 )
-def test_what_cannot_be_is_refused_before_anything_is_started(
+def test_invalid_sim_arguments_are_rejected_before_startup(
     swarm_file: Path, arguments: list[str], why: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     from swarm_consensus.cli.main import main

@@ -83,7 +83,9 @@ def visited(thing: Thing, done: list[TaskState]) -> bool:
     )
 
 
-def test_robots_find_things_and_drive_to_each(processes: ProcessGroup, tmp_path: Path) -> None:
+def test_simulated_robots_detect_objects_and_drive_to_each(
+    processes: ProcessGroup, tmp_path: Path
+) -> None:
     (tmp_path / 'depot.yaml').write_text(FILE)
     command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'sim']
     process = processes.start(

@@ -19,7 +19,7 @@ FACTOR = 3.0
 PARAMETERS = {'use_sim_time': True, 'election_ticks': 60, 'name_probe': 0.3}
 
 
-def test_robots_decide_by_the_time_of_a_world_and_elect_nobody_while_it_stands(
+def test_robots_follow_sim_time_and_hold_no_election_while_it_is_paused(
     processes: ProcessGroup,
 ) -> None:
     robots = RobotProcesses(processes, 3, PARAMETERS)

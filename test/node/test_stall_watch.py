@@ -62,7 +62,7 @@ def program(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize('kind', ['restartable', 'with state', 'managed', 'deactivated'])
-def test_a_node_begins_anew_after_a_stall_unless_it_would_lose_something(processes, program, kind):
+def test_node_restarts_after_a_stall_unless_it_would_lose_state(processes, program, kind):
     node = processes.start([sys.executable, '-m', program(SAMPLE), kind], 'sample')
     node.wait_for_output('now spinning')
     node.suspend()

@@ -29,7 +29,7 @@ def node_of(robot: str) -> str:
 
 
 @pytest.mark.parametrize('count', [3, 5])
-def test_robots_that_disagree_commit_one_decision_and_hold_equal_logs(processes, count):
+def test_disagreeing_robots_commit_one_decision_and_have_equal_logs(processes, count):
     parameters = {'subject.animal.quorum': 'all', 'subject.animal.deadline': 2 * WAIT_S}
     robots = RobotProcesses(processes, count, parameters)
     robots.start_all()
@@ -62,7 +62,7 @@ def test_robots_that_disagree_commit_one_decision_and_hold_equal_logs(processes,
 # -- topics ---------------------------------------------------------------------------------------
 
 
-def test_what_robots_log_is_on_rosout_also_for_who_comes_late(swarm, probe):
+def test_late_rosout_subscriber_receives_robot_logs(swarm, probe):
     latched = QoSProfile(depth=1000, durability=DurabilityPolicy.TRANSIENT_LOCAL)
     swarm['robot_1'].wait_for_output('in contact with a quorum')
     logged = probe.collect(Log, '/rosout', latched)
@@ -103,7 +103,7 @@ def test_swarm_status_names_the_leader_the_members_and_the_quorum(swarm, probe):
 # -- parameters -----------------------------------------------------------------------------------
 
 
-def test_the_weight_of_a_robot_can_be_tuned_while_it_runs(processes):
+def test_robot_weight_can_be_changed_at_runtime(processes):
     robots = RobotProcesses(processes, 3, {'subject.animal.quorum': 'all'})
     robots.start_all()
     with SwarmProbe(robots.names) as probe:
@@ -122,7 +122,7 @@ def test_the_weight_of_a_robot_can_be_tuned_while_it_runs(processes):
         assert decide('animal/2') == 'dog'
 
 
-def test_the_comparing_of_evidence_can_be_tuned_while_it_runs(processes):
+def test_belief_resend_period_can_be_changed_at_runtime(processes):
     # Evidence from a single robot decides nothing here, so the subject stays open.
     robots = RobotProcesses(processes, 3, {'belief_resend': 60.0, 'subject.animal.deadline': 600.0,
                                            'subject.animal.evidence_age_max': 0.0})  # fmt: skip
@@ -164,7 +164,7 @@ def test_diagnostics_warn_while_there_is_no_quorum(swarm, probe):
     probe.wait_for(lambda: probe.diagnostics['robot_1'].level == ok)
 
 
-def test_a_robot_falls_silent_when_deactivated_and_takes_part_again(swarm, probe):
+def test_deactivated_robot_stops_sending_and_rejoins_on_activation(swarm, probe):
     probe.wait_until_ready()
     node = node_of('robot_3')
     frames = probe.collect(Frame, '/swarm/frames/control', FRAMES)
@@ -202,7 +202,7 @@ def test_a_robot_falls_silent_when_deactivated_and_takes_part_again(swarm, probe
     probe.wait_for_equal_logs()
 
 
-def test_a_robot_can_be_cleaned_up_changed_and_configured_again(swarm, probe):
+def test_robot_can_be_cleaned_up_and_reconfigured(swarm, probe):
     probe.wait_until_ready()
     node = node_of('robot_3')
     assert probe.change_state(node, Transition.TRANSITION_DEACTIVATE)
@@ -224,7 +224,7 @@ def test_a_robot_can_be_cleaned_up_changed_and_configured_again(swarm, probe):
     assert len(probe.published('robot_3', 'goal/robot_3')) == 1
 
 
-def test_a_robot_that_was_shut_down_by_its_service_ends_with_code_0(swarm, probe):
+def test_lifecycle_shutdown_exits_with_code_0(swarm, probe):
     probe.wait_until_ready()
     node = node_of('robot_2')
     assert probe.change_state(node, Transition.TRANSITION_ACTIVE_SHUTDOWN)

@@ -73,7 +73,7 @@ def until(holds: Callable[[], bool]) -> bool:
     return True
 
 
-def test_swarm_gets_ready_restarts_what_is_killed_and_ends_on_ctrl_c(
+def test_up_gets_ready_restarts_killed_nodes_and_exits_on_ctrl_c(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:
     swarm = up(processes, swarm_file)
@@ -125,7 +125,7 @@ def test_by_default_robots_use_no_shared_memory_and_stay_on_their_host(
     assert swarm.interrupt() == 0
 
 
-def test_prefix_names_the_node_and_the_log_needs_no_name_of_its_own(
+def test_log_line_names_the_node_only_once_in_its_prefix(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:
     swarm = up(processes, swarm_file)
@@ -137,7 +137,7 @@ def test_prefix_names_the_node_and_the_log_needs_no_name_of_its_own(
     )
 
 
-def test_only_short_lived_children_load_ros_and_the_settings(
+def test_up_loads_ros_and_settings_only_in_short_lived_child_processes(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:
     # With `-m`, the test would fork it from a process that has imported them.
@@ -148,7 +148,7 @@ def test_only_short_lived_children_load_ros_and_the_settings(
     assert until(lambda: children(swarm.pid) == set(pids(swarm)))
 
 
-def test_sigterm_ends_it_just_as_well(processes: ProcessGroup, swarm_file: Path) -> None:
+def test_up_exits_cleanly_on_sigterm(processes: ProcessGroup, swarm_file: Path) -> None:
     swarm = up(processes, swarm_file, '--ready-timeout', '0')
     assert until(lambda: len(pids(swarm)) == 3)
     os.kill(swarm.pid, signal.SIGTERM)
@@ -164,7 +164,7 @@ def test_no_node_outlives_a_killed_swarm_up(processes: ProcessGroup, swarm_file:
     assert until(lambda: not any(alive(pid) for pid in pids(swarm)))
 
 
-def test_one_robot_of_the_file_runs_here_and_says_that_it_is_alone(
+def test_up_runs_one_selected_robot_and_reports_no_leader_yet(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:
     swarm = up(processes, swarm_file, '--robots', 'beta', '--ready-timeout', '12')
@@ -174,7 +174,7 @@ def test_one_robot_of_the_file_runs_here_and_says_that_it_is_alone(
     assert 'alpha/' not in swarm.output
 
 
-def test_without_respawn_the_dead_stay_dead_and_the_end_says_so(
+def test_up_without_respawn_exits_with_an_error_when_all_nodes_are_dead(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:
     swarm = up(processes, swarm_file, '--robots', 'beta', '--no-respawn', '--ready-timeout', '0')
@@ -185,7 +185,7 @@ def test_without_respawn_the_dead_stay_dead_and_the_end_says_so(
     assert 'nothing is left to run' in swarm.output
 
 
-def test_node_with_a_wrong_configuration_is_given_up_and_the_others_go_on(
+def test_up_abandons_a_misconfigured_node_and_keeps_the_others_running(
     processes: ProcessGroup, swarm_file: Path, tmp_path: Path
 ) -> None:
     (tmp_path / 'model.onnx').write_text('no model')
@@ -202,7 +202,7 @@ def test_node_with_a_wrong_configuration_is_given_up_and_the_others_go_on(
     assert swarm.output.count('consensus_node ended (exit code 0)') == 1
 
 
-def test_wrong_file_is_refused_before_anything_starts(
+def test_up_rejects_an_invalid_swarm_file_before_starting_nodes(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:
     swarm_file.write_text(FILE.replace('transport', 'trasport'))
@@ -213,7 +213,7 @@ def test_wrong_file_is_refused_before_anything_starts(
     )
 
 
-def test_domain_of_the_file_goes_before_that_of_the_environment(
+def test_domain_id_in_the_swarm_file_overrides_the_environment(
     processes: ProcessGroup, swarm_file: Path, domain_id: int
 ) -> None:
     """The listener of `swarm up` must follow its nodes into the domain of the file."""

@@ -42,7 +42,7 @@ def until(listener: Listener, wanted: Callable[[SwarmView], object]) -> SwarmVie
     return snapshot
 
 
-def test_the_picture_follows_the_swarm_through_a_kill(swarm, probe):
+def test_top_snapshot_tracks_the_swarm_through_a_leader_kill(swarm, probe):
     """The snapshot tracks beliefs, a decision, a task, and the leader's death and return."""
     with Listener() as listener:
         seen = until(listener, lambda s: s.parts == (tuple(swarm.names),) and s.leader)
@@ -94,9 +94,7 @@ def test_the_picture_follows_the_swarm_through_a_kill(swarm, probe):
         assert [line.subject for line in seen.decisions] == ['animal']
 
 
-def test_who_looks_on_turns_from_a_swarm_that_has_ended_to_one_that_runs(
-    ros_environment, monkeypatch
-):
+def test_listener_switches_from_a_stopped_swarm_to_a_running_one(ros_environment, monkeypatch):
     """A listener not bound to a swarm switches to a running one and shows its decisions."""
     monkeypatch.setattr(swarm_observer, 'ENDED_S', 2.0)
     robot = Swarm(1)
@@ -129,7 +127,7 @@ def top(*words: str) -> tuple[int, str, str]:
     return run_swarm('top', *words)
 
 
-def test_the_command_prints_what_there_is(swarm, probe):
+def test_top_prints_the_status_of_a_running_swarm(swarm, probe):
     leader = probe.leader()
     probe.proposed(probe.propose('robot_2', 'goal', 'dock'))
     out = ''
@@ -154,14 +152,14 @@ def test_the_command_prints_what_there_is(swarm, probe):
     assert found == (1, '', f'{nobody}; there are: test_swarm\n')
 
 
-def test_where_nobody_is_it_says_so_and_a_senseless_period_is_refused(ros_environment):
+def test_top_reports_no_robots_and_rejects_an_invalid_period(ros_environment):
     code, out, error = top()
     assert (code, out) == (1, '') and error.startswith('no robot is heard on a swarm_status topic')
     assert 'ROS_AUTOMATIC_DISCOVERY_RANGE is' in error and '`swarm doctor`' in error
     assert top('--period', '0') == (2, '', '--period is 0 s, give 0.05 to 60\n')
 
 
-def test_in_a_terminal_it_takes_keys_and_restores_the_terminal(swarm, probe):
+def test_interactive_top_handles_keys_and_restores_the_terminal(swarm, probe):
     leader = probe.leader()
     for ending, code in ((b'q', 0), (signal.SIGINT, 130), (signal.SIGTERM, 143)):
         run_in_terminal(leader, ending, code)

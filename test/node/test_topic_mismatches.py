@@ -86,7 +86,7 @@ def test_a_matched_subscription_is_remapped_once(probe: NodeProbe, node: Managed
     probe.wait_for_subscriber(publisher)
 
 
-def test_only_a_lasting_mismatch_is_logged_and_only_once(
+def test_only_a_persistent_mismatch_is_logged_and_only_once(
     node: ManagedNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     found = [['adapts'], [], ['adapts', 'lasts'], ['lasts'], ['lasts']]
@@ -99,7 +99,9 @@ def test_only_a_lasting_mismatch_is_logged_and_only_once(
     node.get_logger().warning.assert_called_once_with('lasts')
 
 
-def test_slow_queries_take_turns_within_the_budget(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_slow_graph_queries_run_round_robin_within_the_time_budget(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     query, node, cpu_s = Mock(return_value=[]), Mock(), itertools.count(0.0, 4.1 * BUDGET_S)
     monkeypatch.setattr(topic_mismatches, 'mismatches', query)
     monkeypatch.setattr(topic_mismatches, 'time', SimpleNamespace(thread_time=cpu_s.__next__))

@@ -24,7 +24,7 @@ def ask_all(probe, robot):
     return reasons
 
 
-def test_two_robots_of_one_name_refuse_all_requests_until_one_is_gone(processes, figure):
+def test_robots_with_a_duplicate_name_refuse_requests_until_one_exits(processes, figure):
     ours = RobotProcesses(processes, 1)
     ours.start_all()
     with SwarmProbe(ours.names) as probe:

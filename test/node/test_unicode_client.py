@@ -242,7 +242,7 @@ CASES = {
 }
 
 
-def test_no_method_with_a_text_argument_is_left_out():
+def test_every_client_method_with_a_text_argument_is_covered():
     assert CASES.keys() == METHODS.keys()
     features = [methods for methods, _ in attribute_classes().values()]
     offered = {
@@ -359,7 +359,7 @@ def test_text_is_stored_unchanged_or_refused(robot, seed, figure):
 
 
 @pytest.mark.parametrize('argument', ['robot', 'namespace'])
-def test_an_invalid_name_to_connect_to_is_refused(robot, argument):
+def test_connect_rejects_an_invalid_robot_name(robot, argument):
     async def connect(text: str) -> None:
         async with SwarmClient.connect(**{argument: text}):
             pass

@@ -66,6 +66,7 @@ COMMANDS: dict[str, dict[str, str]] = {
     'monitoring': {'file': 'swarm.yaml', 'output': NEW},
     'objects': {},
     'params': {},
+    'propose': {'subject': NEW, 'choice': 'c'},
     'recall': {},
     'record': {'output': NEW, 'seconds': '0.01'},
     'recover': {'file': 'missing.yaml'},
@@ -96,6 +97,7 @@ COMMANDS: dict[str, dict[str, str]] = {
 # Ctrl-C, or looks up a host.
 ONLY_INVALID = {
     'dashboard': {'swarm', 'host'},
+    'decide': {'subject'},
     'demo': {'output'},
     'doctor': {'swarm_file'},
     'echo': {'swarm', 'sender'},
@@ -205,7 +207,7 @@ def robot(tmp_path_factory):
         yield process
 
 
-def test_no_verb_is_left_out(arguments):
+def test_every_verb_has_a_unicode_test_case(arguments):
     assert COMMANDS.keys() == arguments.keys()
 
 
@@ -244,7 +246,7 @@ def directory(tmp_path, monkeypatch):
 
 @pytest.mark.seeds
 @pytest.mark.parametrize('seed', range(BASE, BASE + TIMES))
-def test_a_sample_of_texts_is_stored_or_refused(robot, arguments, directory, seed):
+def test_verbs_store_or_reject_sample_unicode_texts(robot, arguments, directory, seed):
     """Every argument gets invalid text, and the commands that store text get valid text."""
     random = Random(seed)
     for command, actions in arguments.items():
@@ -258,7 +260,7 @@ def test_a_sample_of_texts_is_stored_or_refused(robot, arguments, directory, see
 @pytest.mark.seeds
 @pytest.mark.parametrize('command', COMMANDS)
 @pytest.mark.parametrize('seed', range(BASE, BASE + TIMES))
-def test_every_text_is_stored_or_refused(robot, arguments, directory, seed, command):
+def test_verbs_store_or_reject_every_unicode_text(robot, arguments, directory, seed, command):
     for action in arguments[command]:
         for text in texts_for(command, action, seed):
             print(f'{action.dest}={text!a}')
@@ -266,6 +268,6 @@ def test_every_text_is_stored_or_refused(robot, arguments, directory, seed, comm
     assert robot.alive and 'Traceback' not in robot.output
 
 
-def test_the_robot_works_afterwards(robot):
+def test_robot_still_works_after_unicode_input(robot):
     ask('kv', 'put', 'afterwards', 'value')
     assert ask('kv', 'get', 'afterwards') == 'value'

@@ -73,7 +73,7 @@ class Screen:
         self._probe.wait_for(condition)
 
 
-def test_robots_appear_where_they_are_and_the_mark_of_the_leader_moves_when_it_dies(
+def test_markers_show_robot_positions_and_follow_a_leader_change(
     swarm, probe, processes, repository: Path, tmp_path: Path
 ):
     text = 'swarm: test_swarm\nrobots: 3\nsubjects: {animal: }\n'
@@ -161,9 +161,7 @@ def test_robots_appear_where_they_are_and_the_mark_of_the_leader_moves_when_it_d
     screen.wait_for(lambda: not screen.layer('headline'))
 
 
-def test_it_is_silent_while_it_is_inactive_and_shows_the_swarm_that_it_is_told(
-    swarm, probe, processes
-):
+def test_view_node_is_silent_while_inactive_and_shows_the_configured_swarm(swarm, probe, processes):
     start_view(processes, swarm='other', period=0.1)
     screen = Screen(probe)
     nobody = ['no robot is heard on a swarm_status topic yet']
@@ -190,7 +188,7 @@ def test_it_is_silent_while_it_is_inactive_and_shows_the_swarm_that_it_is_told(
         ({'size': 0.0}, 'size is 0 m, but must be between 0.01 and 1000 m'),
     ],
 )
-def test_what_cannot_be_drawn_so_is_said(processes, parameters: dict[str, Any], said: str):
+def test_view_node_rejects_invalid_parameters(processes, parameters: dict[str, Any], said: str):
     view = start_view(processes, **parameters)
     assert view.wait() == 2
     assert f'cannot start: {said}' in view.output.replace('wrong parameters:\n  ', '')

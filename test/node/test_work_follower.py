@@ -34,7 +34,7 @@ def with_client(action):
     asyncio.run(run())
 
 
-def test_all_pages_are_read_then_events_followed_and_a_reboot_loses_nothing(
+def test_follower_reads_all_pages_follows_events_and_survives_a_reboot(
     processes, tmp_path, monkeypatch
 ):
     robots = MissionRobots(processes, 1, PARAMETERS)

@@ -28,7 +28,7 @@ def take_picture(path: Path) -> None:
         Image.fromarray(physics.look('camera')).save(path)
 
 
-def test_three_robots_know_where_the_things_of_the_page_are(
+def test_detector_guide_leads_to_an_object_map_on_three_robots(
     repository: Path, processes: ProcessGroup, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     page = repository / 'docs' / 'your-detector.md'

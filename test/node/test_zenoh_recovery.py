@@ -36,7 +36,7 @@ def seconds_until(condition):
 
 
 @pytest.mark.parametrize('kind', NETWORKS)
-def test_members_hear_each_other_again_after_each_fault(kind, processes, tmp_path, figure):
+def test_zenoh_link_reconnects_after_each_network_fault(kind, processes, tmp_path, figure):
     network = dict(NETWORKS[kind])
     if 'certificates' in network:
         network['certificates'] = str(make_certificates(tmp_path, ROUTER))
@@ -92,7 +92,7 @@ def test_members_hear_each_other_again_after_each_fault(kind, processes, tmp_pat
             recover('a restart of the router')
 
 
-def test_two_groups_hear_each_other_again_after_a_cut(processes, figure):
+def test_zenoh_groups_reconnect_after_a_partition(processes, figure):
     """Each member still hears another, so none opens a new session."""
     with on_hosts(processes, Namespaces(4)) as hosts:
         members = []

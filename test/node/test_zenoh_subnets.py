@@ -44,7 +44,7 @@ class TwoSubnets(Namespaces):
                 ip('-n', name, 'route', 'add', ROUTER, 'via', '10.78.0.1')
 
 
-def test_decisions_cross_a_router_encrypted_and_strangers_stay_out(processes, tmp_path):
+def test_zenoh_traffic_crosses_a_router_encrypted_and_rejects_unknown_peers(processes, tmp_path):
     make_certificates(tmp_path, ROUTER)
     file = tmp_path / 'swarm.yaml'
     network = {'link': 'zenoh', 'routers': [ROUTER], 'certificates': 'tls'}
@@ -82,7 +82,7 @@ def test_decisions_cross_a_router_encrypted_and_strangers_stay_out(processes, tm
 
 
 @pytest.mark.parametrize('network', [{}, {'discovery': 'subnet', 'interface': 'wire'}])
-def test_localhost_and_another_interface_keep_the_link_off_the_radio(network, processes):
+def test_zenoh_link_bound_to_another_interface_sends_nothing_on_the_radio(network, processes):
     with on_hosts(processes, Namespaces(2)) as hosts:
         hosts.wire(0, '10.79.0.1')
 

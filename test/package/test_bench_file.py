@@ -24,7 +24,7 @@ def part(value):
     return {'commit': 'abc', 'rows': [{'name': 'a figure', 'value': value}]}
 
 
-def test_a_run_of_one_part_keeps_the_others(bench, tmp_path):
+def test_running_one_benchmark_keeps_the_results_of_the_others(bench, tmp_path):
     file = tmp_path / 'build' / 'bench.json'
     bench.keep(file, 'raft_disk', part(1))
     bench.keep(file, 'decision', part(2))
@@ -40,7 +40,7 @@ def test_a_run_of_one_part_keeps_the_others(bench, tmp_path):
 @pytest.mark.parametrize(
     'text', ['', '{', '[]', '{"benches": 1}', '{"benches": {"agreed": {"rows": []}}}']
 )
-def test_a_file_that_is_none_of_ours_is_put_aside(bench, tmp_path, capsys, text):
+def test_unrecognized_bench_file_is_renamed_as_a_backup(bench, tmp_path, capsys, text):
     file = tmp_path / 'bench.json'
     file.write_text(text)
     bench.keep(file, 'decision', part(2))
@@ -49,7 +49,7 @@ def test_a_file_that_is_none_of_ours_is_put_aside(bench, tmp_path, capsys, text)
     assert bench.earlier(file) == {'decision': part(2)}
 
 
-def test_the_commit_says_whether_files_differ_from_it(bench, tmp_path, monkeypatch):
+def test_recorded_commit_marks_a_dirty_working_tree(bench, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv('GIT_CEILING_DIRECTORIES', str(tmp_path.parent))
     assert bench.commit() == ''

@@ -144,7 +144,7 @@ def test_the_version_and_the_commit_are_installed(
     assert f'commit: {recorded.read_text().strip()}' in printed.splitlines()
 
 
-def test_nodes_in_cpp_and_ros2_bag_find_what_they_need(workspace: Path) -> None:
+def test_colcon_installs_cpp_type_support_and_headers(workspace: Path) -> None:
     """colcon installs the C++ type support and headers, which a wheel omits (setup.py)."""
     home = workspace / 'install' / 'swarm_consensus'
     assert (home / 'lib' / 'libswarm_consensus__rosidl_typesupport_cpp.so').exists()
@@ -152,7 +152,7 @@ def test_nodes_in_cpp_and_ros2_bag_find_what_they_need(workspace: Path) -> None:
 
 
 @pytest.mark.parametrize('name', EXECUTABLES)
-def test_ros2_run_finds_executables_that_say_how_they_are_used(
+def test_ros2_run_executables_print_usage(
     workspace: Path, environment: dict[str, str], name: str
 ) -> None:
     program = workspace / 'install' / 'swarm_consensus' / 'lib' / 'swarm_consensus' / name
@@ -160,7 +160,9 @@ def test_ros2_run_finds_executables_that_say_how_they_are_used(
     assert 'usage' in sourced(workspace, f'{program} --help', environment).lower()
 
 
-def test_colcon_test_would_run_our_tests(workspace: Path, environment: dict[str, str]) -> None:
+def test_colcon_test_is_configured_to_run_the_test_suite(
+    workspace: Path, environment: dict[str, str]
+) -> None:
     listed = sourced(workspace, 'ctest -N --test-dir build/swarm_consensus', environment)
     for folder in ('unit', 'node', 'launch'):
         tests = workspace / 'src' / 'swarm_consensus' / 'test' / folder

@@ -9,7 +9,7 @@ import re
 NOT_OF_THE_DOCTOR = {'dashboard-failed'}
 
 
-def test_a_test_of_the_doctor_names_each_code(repository: Path) -> None:
+def test_every_doctor_finding_code_has_a_test(repository: Path) -> None:
     manual = (repository / 'docs' / 'doctor.md').read_text()
     section = manual.partition('\n## Findings\n')[2].partition('\n## ')[0]
     cells = re.findall(r'^\| ([^|]+) \|', section, re.MULTILINE)

@@ -25,15 +25,15 @@ def evaluation_modules(monkeypatch, tmp_path):
         del sys.modules[name]
 
 
-def test_the_page_matches_its_data(bench):
+def test_performance_page_matches_its_data(bench):
     assert bench.page() == PAGE, 'run: make evaluation MEASURE=0'
 
 
-def test_each_part_is_a_benchmark(bench):
+def test_every_evaluation_part_has_a_benchmark_module(bench):
     assert set(bench.main.PARTS) <= set(bench.main.MODULES)
 
 
-def test_a_missed_goal_and_a_short_run_are_visible(bench):
+def test_performance_page_marks_a_missed_goal_and_a_short_run(bench):
     result = bench.results.of('decision')
     for row in result['rows']:
         row |= {'value': 777, 'goal': 16, 'holds': False}
@@ -43,7 +43,7 @@ def test_a_missed_goal_and_a_short_run_are_visible(bench):
     assert '**short run**' in page.partition('commit changed')[2].partition('Data of')[0]
 
 
-def test_failed_parts_are_named_and_lose_nothing(bench, monkeypatch):
+def test_failed_benchmarks_are_reported_and_keep_earlier_data(bench, monkeypatch):
     rows, ran = bench.results.rows('decision'), []
     monkeypatch.setenv('PATH', '')
     monkeypatch.setattr(bench.main, 'run', lambda command: ran.append(command[-1]) or 'exit code 1')
@@ -57,7 +57,7 @@ def test_failed_parts_are_named_and_lose_nothing(bench, monkeypatch):
     assert '`levels` failed (exit code 1).' in page
 
 
-def test_a_part_that_hangs_is_ended(bench):
+def test_hanging_benchmark_is_killed_on_timeout(bench):
     command = [sys.executable, '-c', 'import time; time.sleep(60)']
     bench.main.CLEAN_UP_S = 0.1
     assert bench.main.run(command, limit_s=0.1) == 'timeout after 0.1 s'

@@ -21,11 +21,11 @@ def test_no_input_of_the_corpus_breaks_a_decoder() -> None:
     assert done.returncode == 0, done.stderr
 
 
-def test_the_corpus_is_small() -> None:
+def test_fuzz_corpus_stays_below_its_size_limit() -> None:
     assert sum(path.stat().st_size for path in (TOOLS / 'fuzz' / 'corpus').iterdir()) < 200_000
 
 
-def test_an_input_reaches_no_file_or_module_that_it_names(tmp_path: Path) -> None:
+def test_fuzz_input_cannot_access_files_or_import_modules(tmp_path: Path) -> None:
     (tmp_path / 'labels.txt').write_text('a\nb\n')
     (tmp_path / 'own_rule.py').write_text('print("imported")')
     program = f"""

@@ -26,28 +26,28 @@ def assert_refused(result):
     assert 'Traceback' not in result.stderr
 
 
-def test_cmake(tmp_path):
+def test_cmake_rejects_humble(tmp_path):
     assert_refused(run('cmake', '-S', ROOT, '-B', tmp_path, ROS_DISTRO='humble'))
 
 
 @pytest.mark.parametrize('variable', ['ROS_DISTRO', 'SWARM_CONSENSUS_ROS'])
-def test_pip(variable):
+def test_pip_rejects_humble(variable):
     assert_refused(run(sys.executable, '-c', BACKEND, **{variable: 'humble'}))
 
 
-def test_pip_with_the_python_of_humble():
+def test_pip_rejects_the_python_version_of_humble():
     old = 'import sys, requirements; sys.version_info = (3, 10, 12); requirements.distribution()'
     result = run(sys.executable, '-c', old)
     assert result.returncode and 'docs/humble.md' in result.stderr
 
 
-def test_wheels_can_be_chosen_beside_humble():
+def test_jazzy_wheels_can_be_selected_on_a_humble_host():
     script = ROOT / 'build_support' / 'requirements.py'
     chosen = {'ROS_DISTRO': 'humble', 'SWARM_CONSENSUS_ROS': 'jazzy'}
     assert 'ros-jazzy-rclpy' in run(sys.executable, script, 'runtime', **chosen).stdout
 
 
-def test_make(tmp_path):
+def test_make_warns_when_humble_is_sourced(tmp_path):
     shutil.copy(ROOT / 'Makefile', tmp_path)
     assert_refused(run('make', 'help', 'ROS=humble', cwd=tmp_path))
     sourced = run('make', 'help', cwd=tmp_path, ROS_DISTRO='humble')
@@ -55,7 +55,7 @@ def test_make(tmp_path):
     assert not run('make', 'help', cwd=tmp_path, ROS_DISTRO='jazzy').stderr
 
 
-def test_the_first_step_of_the_containerfile():
+def test_containerfile_rejects_humble_in_its_first_step():
     step = (ROOT / 'Containerfile').read_text().partition('\nRUN ')[2].splitlines()[0]
     assert_refused(run('sh', '-c', step, ROS_DISTRO='humble'))
     assert run('sh', '-c', step, ROS_DISTRO='jazzy').returncode == 0

@@ -153,14 +153,16 @@ def test_the_version_and_the_commit_are_installed(
     assert lines[1] == f'commit: {recorded.read_text().strip()}'
 
 
-def test_nothing_of_use_only_for_building_is_installed(prefix: Path) -> None:
+def test_build_artifacts_are_not_installed(prefix: Path) -> None:
     (record,) = prefix.glob('lib/python3*/site-packages/swarm_consensus-*.dist-info/RECORD')
     names = [line.split(',')[0] for line in record.read_text().splitlines()]
     assert any(name.endswith('.so') for name in names)
     assert not [name for name in names if '__pycache__' in name or name.endswith('.c')]
 
 
-def test_messages_cross_between_two_participants(prefix: Path, environment: dict[str, str]) -> None:
+def test_installed_messages_pass_between_two_dds_participants(
+    prefix: Path, environment: dict[str, str]
+) -> None:
     program = (
         'import rclpy, time\n'
         'from swarm_consensus.msg import Decision\n'
@@ -178,7 +180,7 @@ def test_messages_cross_between_two_participants(prefix: Path, environment: dict
     assert python(prefix, environment, program).split() == ['sign', '7', 'a', 'b']
 
 
-def test_share_files_are_there(prefix: Path, source: Path) -> None:
+def test_share_files_are_installed(prefix: Path, source: Path) -> None:
     share = prefix / 'share' / 'swarm_consensus'
     assert (share / 'package.xml').exists()
     index = prefix / 'share' / 'ament_index' / 'resource_index'
@@ -194,7 +196,7 @@ def test_share_files_are_there(prefix: Path, source: Path) -> None:
 
 @pytest.mark.parametrize('name', EXECUTABLES)
 @pytest.mark.parametrize('place', ['bin', 'lib/swarm_consensus'])
-def test_executables_start_and_say_how_they_are_used(
+def test_installed_executables_print_usage(
     prefix: Path, environment: dict[str, str], place: str, name: str
 ) -> None:
     program = prefix / place / name

@@ -59,7 +59,7 @@ def fields(text: str, package: str) -> list[str]:
 
 
 @pytest.mark.parametrize('name', NAMES)
-def test_a_list_agrees_with_the_official_package(lists: ModuleType, name: str) -> None:
+def test_generated_message_fields_match_the_official_package(lists: ModuleType, name: str) -> None:
     installed = share(name)
     if 'swarm_consensus' in parse_package(str(installed / 'package.xml')).maintainers[0].name:
         pytest.skip(f'{name} is not installed, only what was generated from the list')
@@ -76,6 +76,6 @@ def test_type_hashes_are_the_official_ones(message: str) -> None:
     assert hashes[message] == f'RIHS01_{OFFICIAL_HASHES[message]}'
 
 
-def test_ros_installs_what_is_generated_elsewhere() -> None:
+def test_generated_interface_packages_are_exec_dependencies() -> None:
     package = parse_package(str(ROOT / 'package.xml'))
     assert set(NAMES) <= {each.name for each in package.exec_depends}

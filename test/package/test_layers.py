@@ -34,15 +34,15 @@ ROS = frozenset(
     }
 )
 
-# The packages that each package may import besides itself and the core.
+# The packages that each package may import besides itself and the core: only earlier ones.
 PACKAGES = {
     'core': '',
-    'features': 'inference client cli',
-    'inference': 'features',
-    'simulation': 'features inference',
-    'views': 'features client',
+    'inference': '',
+    'features': 'inference',
     'client': 'features',
     'missions': 'features',
+    'simulation': 'features inference',
+    'views': 'features client',
     'examples': 'features inference simulation client missions',
     'operations': 'features inference views client',
     'cli': 'features inference simulation views client examples operations',
@@ -72,7 +72,7 @@ UPWARD_IMPORTS = {
 CORE_WITH_FEATURES = frozenset({'core.state.commands', 'core.state.image', 'core.state.replicated'})
 CORE_LIBRARIES = frozenset('cryptography mcap msgspec nacl numpy yaml zenoh zstandard'.split())
 
-PROTOCOL = re.compile(r'core\.raft\b|.*\.protocol\b')
+PROTOCOL = re.compile(r'core\.raft\b|inference\.parameters\b|.*\.protocol\b')
 # Values and pure functions that a protocol may import besides other protocols.
 PURE = re.compile(
     r'core\.(base|decisions|state\.replicated_type|runtime_types\.feature_values)\b'
@@ -196,6 +196,10 @@ def test_every_module_imports_only_what_its_role_allows() -> None:
         ('features/stop/runtime', 'from swarm_consensus.msg import Frame'),
         ('features/stop/runtime', 'def late():\n    import swarm_consensus.core.ros.convert'),
         ('features/stop', 'from swarm_consensus.simulation import world'),
+        ('features/stop/cli', 'from swarm_consensus.client import SwarmClient'),
+        ('features/stop/cli', 'from swarm_consensus.cli._support import verbs'),
+        ('features/stop/cli', 'from swarm_consensus.views import text'),
+        ('inference', 'from swarm_consensus.features.models.protocol import merge'),
         ('core/runtime', 'from swarm_consensus.features.stop import messages'),
         ('core/node', 'from swarm_consensus.features import recall'),
         ('core/node', 'from swarm_consensus.cli import main'),
@@ -207,8 +211,17 @@ def test_every_module_imports_only_what_its_role_allows() -> None:
         ('views', 'from swarm_consensus.composition import topics'),
     ],
 )
-def test_the_check_sees_an_import_that_is_not_allowed(directory: str, line: str) -> None:
+def test_layer_check_detects_a_forbidden_import(directory: str, line: str) -> None:
     assert violations(line, SOURCE / directory / 'module.py')
+
+
+def test_packages_import_only_earlier_ones_in_the_order_of_the_architecture() -> None:
+    order = list(PACKAGES)
+    for index, allowed in enumerate(PACKAGES.values()):
+        assert set(allowed.split()) <= set(order[:index]), order[index]
+    table = (ROOT / 'ARCHITECTURE.md').read_text().partition('| directory of `swarm_consensus/`')[2]
+    names = ''.join(row.split('|')[1] for row in table.partition('\n\n')[0].splitlines()[1:])
+    assert re.findall(r'`(\w+)/`', names) == order
 
 
 def test_directories_of_the_core_import_only_lower_ones() -> None:
@@ -254,7 +267,7 @@ def test_no_directory_has_more_than_30_modules() -> None:
     assert [str(directory) for directory, count in counts.items() if count > 30] == []
 
 
-def test_stubs_define_no_class() -> None:
+def test_compatibility_stubs_define_no_classes() -> None:
     for path in (SOURCE / STUBS).rglob('*.py'):
         assert not re.search(r'^class ', path.read_text(), re.MULTILINE), path
 
@@ -295,7 +308,7 @@ def circle(texts: dict[Path, str]) -> list[str]:
     return []
 
 
-def test_no_modules_import_each_other_in_a_circle() -> None:
+def test_modules_have_no_import_cycles() -> None:
     found = circle(sources())
     assert not found, ' <- '.join(found)
 
@@ -311,7 +324,7 @@ def test_no_modules_import_each_other_in_a_circle() -> None:
         'def late():\n    from swarm_consensus.core.runtime.b import x',
     ],
 )
-def test_the_check_sees_a_circle(line: str) -> None:
+def test_cycle_check_detects_an_import_cycle(line: str) -> None:
     a, b = SOURCE / 'core' / 'runtime' / 'a.py', SOURCE / 'core' / 'runtime' / 'b.py'
     back = 'from swarm_consensus.core.runtime.a import y'
     assert set(circle({a: line, b: back})) == {name_of(a), name_of(b)}
@@ -322,7 +335,7 @@ def test_no_module_lies_outside_the_packages() -> None:
     assert [path.name for path in SOURCE.glob('*.py')] == ['__init__.py']
 
 
-def test_the_package_itself_is_empty_because_generated_interfaces_share_it() -> None:
+def test_top_level_init_file_is_empty() -> None:
     assert (SOURCE / '__init__.py').read_bytes() == b''
 
 
@@ -357,7 +370,7 @@ def world_access(text: str) -> list[str]:
     return found
 
 
-def test_protocols_use_no_global_random_and_no_file() -> None:
+def test_protocols_use_no_global_random_or_file_io() -> None:
     found = [
         f'{path.relative_to(ROOT)}:{use}'
         for path, text in sources().items()
@@ -371,11 +384,11 @@ def test_protocols_use_no_global_random_and_no_file() -> None:
     'line',
     ['import random\nrandom.shuffle(x)', 'from random import choice', 'open("x")', 'Random()'],
 )
-def test_the_check_sees_the_world(line: str) -> None:
+def test_purity_check_detects_io_and_global_random(line: str) -> None:
     assert world_access(line)
 
 
-def test_all_other_modules_import_where_ros_is_absent() -> None:
+def test_non_ros_modules_import_without_ros() -> None:
     names = [name_of(path) for path in sources() if not WITH_ROS.match(inner(path))]
     program = f"""
 import importlib, sys

@@ -93,7 +93,7 @@ def endpoint(repository: Path) -> Iterator[ChatEndpoint]:
             server.wait()
 
 
-def test_at_least_19_of_20_answers_are_used(endpoint: ChatEndpoint, figure) -> None:
+def test_judge_parses_at_least_19_of_20_llama_cpp_answers(endpoint: ChatEndpoint, figure) -> None:
     # The judge reads these fields for each request, so each answer gets its own seed.
     fields: dict[str, int] = {}
     judge = Judge(LabelQuestion('Is the door open?', ['open', 'closed']), 1, fields, endpoint.post)

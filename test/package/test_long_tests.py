@@ -8,7 +8,7 @@ import pytest
 from swarm_testing.long_tests import entries, pattern
 
 
-def test_each_entry_names_a_test(repository: Path) -> None:
+def test_each_long_test_entry_names_an_existing_test(repository: Path) -> None:
     for entry in entries():
         file, _, test = entry.partition('::')
         name = test.partition('[')[0]
@@ -29,6 +29,6 @@ def test_each_entry_names_a_test(repository: Path) -> None:
         ('c.py::test_any[kept-x]', False),
     ],
 )
-def test_an_entry_is_a_file_a_test_or_a_case(test: str, is_long: bool) -> None:
+def test_long_test_entry_matches_a_file_test_or_parameter_case(test: str, is_long: bool) -> None:
     listed = ['a.py', 'b.py::test_all', 'b.py::test_one[1]', 'c.py::*[built*]']
     assert bool(pattern(listed).match(test)) is is_long

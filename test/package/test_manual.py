@@ -93,17 +93,17 @@ def resolves(page: Path, target: str) -> bool:
 
 
 @pytest.mark.parametrize('page', PAGES, ids=name_of)
-def test_links_lead_somewhere(page: Path) -> None:
+def test_manual_links_resolve(page: Path) -> None:
     targets = [each for each in LINK.findall(prose(page)) if '://' not in each]
     assert [each for each in targets if not resolves(page, each)] == []
 
 
-def test_the_readme_leads_to_every_page() -> None:
+def test_readme_links_to_every_manual_page() -> None:
     linked = {(ROOT / each.partition('#')[0]) for each in LINK.findall(prose(PAGES[0]))}
     assert [name_of(page) for page in MANUAL if page not in linked] == []
 
 
-def test_pages_that_the_source_names_are_there() -> None:
+def test_manual_pages_referenced_in_source_exist() -> None:
     places = [ROOT / 'CHANGELOG.rst']
     for folder in ('swarm_consensus', 'msg', 'srv', 'action', 'config', 'launch', 'bench'):
         places += [each for each in (ROOT / folder).rglob('*') if each.suffix not in {'', '.pyc'}]
@@ -141,7 +141,7 @@ def actions_of(parser: argparse.ArgumentParser) -> set[str]:
 
 
 @pytest.mark.parametrize('page', PAGES, ids=name_of)
-def test_commands_are_understood(page: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_documented_commands_parse(page: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Every `swarm` command in a code block has a valid verb, options and arguments."""
     monkeypatch.setattr('swarm_consensus.cli._support.swarm_file.run_with_file', lambda *_: 0)
     for line in '\n'.join(examples(page, 'sh')).splitlines():
@@ -169,13 +169,13 @@ def test_commands_and_options_in_the_text_exist(page: Path) -> None:
     assert named - known <= OPTIONS_OF_OTHERS
 
 
-def test_every_verb_is_described() -> None:
+def test_every_verb_is_documented() -> None:
     rows = re.findall(r'^\| `swarm ([\w-]+)', (ROOT / 'docs' / 'commands.md').read_text(), re.M)
     assert set(rows) == set(verbs())
 
 
 @pytest.mark.parametrize('page', PAGES, ids=name_of)
-def test_make_launch_and_run_find_what_is_named(page: Path) -> None:
+def test_documented_make_targets_launch_files_and_executables_exist(page: Path) -> None:
     code = '\n'.join([*examples(page, 'sh'), *spans(page)])
     targets = set(re.findall(r'^([a-z-]+):', (ROOT / 'Makefile').read_text(), re.MULTILINE))
     assert set(re.findall(r'\bmake ([a-z][a-z-]*)', code)) <= targets
@@ -200,7 +200,7 @@ def test_make_launch_and_run_find_what_is_named(page: Path) -> None:
 
 
 @pytest.mark.parametrize('page', PAGES, ids=name_of)
-def test_messages_that_are_published_by_hand_have_these_fields(page: Path) -> None:
+def test_documented_topic_pub_commands_use_valid_message_fields(page: Path) -> None:
     text = '\n'.join(examples(page, 'sh'))
     for package, name, _, content in re.findall(
         r"topic pub .* (\w+)/msg/(\w+) (['\"])(.+)\3", text
@@ -219,7 +219,7 @@ def fill(message: object, fields: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize('page', PAGES, ids=name_of)
-def test_files_in_the_text_are_there(page: Path) -> None:
+def test_files_named_in_the_manual_exist(page: Path) -> None:
     folders = '|'.join(('bench', 'config', 'launch', 'swarm_consensus', 'test', 'worlds'))
     named = {each for each in spans(page) if re.fullmatch(rf'(?:{folders})/[\w./-]+', each)}
     # Interface names, store keys and hash prefixes also look like paths.
@@ -236,7 +236,7 @@ def words_of_the_source() -> set[str]:
     return found
 
 
-def test_names_in_the_text_are_those_of_the_source() -> None:
+def test_identifiers_in_the_manual_exist_in_the_source() -> None:
     """Parameter, field and counter names in the manual exist in the source."""
     known = words_of_the_source() | NAMES_OF_OTHERS | MADE_UP | benches()
     wrong = {
@@ -250,7 +250,7 @@ def test_names_in_the_text_are_those_of_the_source() -> None:
 
 
 @pytest.mark.parametrize('page', PAGES, ids=name_of)
-def test_python_examples_compile_and_call_what_is_there(page: Path) -> None:
+def test_python_examples_compile_and_call_existing_methods(page: Path) -> None:
     for text in examples(page, 'python'):
         compile(text, name_of(page), 'exec', ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
         for node in ast.walk(ast.parse(text)):
@@ -275,7 +275,7 @@ def private_names(text: str) -> set[str]:
 
 
 @pytest.mark.parametrize('path', USER_PAGES + EXAMPLE_PROGRAMS, ids=name_of)
-def test_only_public_modules_are_imported(path: Path) -> None:
+def test_examples_import_only_public_modules(path: Path) -> None:
     assert private_names(path.read_text()) == set()
 
 
@@ -288,7 +288,7 @@ def test_only_public_modules_are_imported(path: Path) -> None:
         "activities: ['swarm_consensus.features.missions.node:drive']",
     ],
 )
-def test_a_private_module_is_noticed(line: str) -> None:
+def test_import_check_detects_a_private_module(line: str) -> None:
     assert len(private_names(line)) == 1
 
 
@@ -317,7 +317,7 @@ def check_examples(given: list[dict[str, Any]], text: str, folder: Path) -> None
 
 
 @pytest.mark.parametrize('page', PAGES, ids=name_of)
-def test_yaml_examples_are_right(page: Path, tmp_path: Path) -> None:
+def test_yaml_examples_are_valid(page: Path, tmp_path: Path) -> None:
     """Each YAML example is a valid swarm.yaml or a valid fragment of one."""
     for text in examples(page, 'yaml'):
         given = yaml.safe_load(text)

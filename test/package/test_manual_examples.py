@@ -21,7 +21,7 @@ def run(text: str, **given: Any) -> dict[str, Any]:
     return names
 
 
-def test_the_mission_delivers_whichever_robot_runs_it(repository: Path) -> None:
+def test_documented_delivery_mission_completes_on_any_robot(repository: Path) -> None:
     code = examples(repository / 'docs' / 'missions.md', 'python')[0]
     order = {'shelf': 'B4', 'item': '7', 'dock': '2'}
     play = Play(run(code)['deliver'], order, crash=True)
@@ -34,7 +34,7 @@ def test_the_mission_delivers_whichever_robot_runs_it(repository: Path) -> None:
     assert isinstance(play.history[-1].event, MissionCompleted)
 
 
-def test_a_swarm_runs_in_a_program(
+def test_documented_in_process_swarm_example_runs(
     repository: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -45,7 +45,7 @@ def test_a_swarm_runs_in_a_program(
 
 
 @pytest.mark.skipif(bool(physics.missing()), reason=physics.missing() or 'MuJoCo is there')
-def test_a_robot_drives_and_looks_in_a_program(repository: Path) -> None:
+def test_documented_embedded_simulation_example_moves_a_robot(repository: Path) -> None:
     names = run(examples(repository / 'docs' / 'simulation.md', 'python')[1])
     x, y = names['physics'].pose('robot_1')[:2]
     start = names['arena'].starts['robot_1']

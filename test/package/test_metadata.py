@@ -67,7 +67,7 @@ def test_package_xml_is_valid_and_without_warnings() -> None:
     assert package.get_build_type() == 'ament_cmake'
 
 
-def test_the_source_archive_has_all_that_the_set_up_runs() -> None:
+def test_source_archive_contains_all_setup_scripts() -> None:
     manifest = (ROOT / 'MANIFEST.in').read_text()
     line = re.search(r'^recursive-include build_support (.+)$', manifest, re.MULTILINE)
     assert line is not None
@@ -77,7 +77,7 @@ def test_the_source_archive_has_all_that_the_set_up_runs() -> None:
     assert taken == there
 
 
-def test_what_is_advised_to_install_works_outside_the_checkout(requirements: ModuleType) -> None:
+def test_install_hints_work_outside_the_checkout(requirements: ModuleType) -> None:
     """Install hints name plain requirements, not extras of `.` or of a colcon-built package."""
     known = names(requirements.runtime('kilted') + sum(requirements.extras('kilted').values(), []))
     for path in (ROOT / 'swarm_consensus').rglob('*.py'):
@@ -85,12 +85,12 @@ def test_what_is_advised_to_install_works_outside_the_checkout(requirements: Mod
             assert advice.split() and names(advice.split()) <= known, f'{path}: {advice}'
 
 
-def test_the_licence_is_the_one_that_is_named(package: Package) -> None:
+def test_licence_file_matches_package_xml(package: Package) -> None:
     assert package.licenses == ['Apache-2.0']
     assert 'Apache License' in (ROOT / 'LICENSE').read_text()
 
 
-def test_every_message_is_generated_and_no_other() -> None:
+def test_cmake_lists_exactly_the_existing_messages() -> None:
     """CMakeLists.txt lists every message; services and actions need no listing."""
     text = (ROOT / 'CMakeLists.txt').read_text()
     listed = set(re.findall(r'^\s+(msg/\w+\.\w+)$', text, re.MULTILINE))
@@ -204,7 +204,7 @@ def test_every_import_of_the_package_is_a_dependency_for_rosdep_or_in_the_pip_li
     assert not missing
 
 
-def test_the_pip_list_for_ros_asks_for_what_the_wheel_asks_for(requirements: ModuleType) -> None:
+def test_ros_pip_requirements_match_the_wheel_requirements(requirements: ModuleType) -> None:
     pip_list = (ROOT / 'requirements-ros.txt').read_text().splitlines()
     listed = {line for line in pip_list if line and not line.startswith('#')}
     # Keep the system numpy of Ubuntu 24.04, which other ROS 2 packages rely on.
@@ -243,7 +243,7 @@ def test_no_requirement_replaces_an_accelerated_onnxruntime(
 
 
 @pytest.mark.parametrize('folder', ['test', 'bench'])
-def test_what_tests_and_figures_import_is_set_up_for_them(
+def test_imports_of_tests_and_figures_are_declared_requirements(
     requirements: ModuleType, folder: str
 ) -> None:
     ros = 'kilted'
@@ -297,7 +297,7 @@ def test_wheels_of_one_distribution_never_mix_with_another(
             assert any(part.operator == '<' for part in each.specifier), each
 
 
-def test_make_knows_every_target_that_the_readme_names() -> None:
+def test_make_targets_in_the_readme_exist() -> None:
     readme = ROOT / 'README.md'
     targets = set(re.findall(r'^([a-z-]+):', (ROOT / 'Makefile').read_text(), re.MULTILINE))
     named = set(re.findall(r'\bmake ([a-z-]+)', '\n'.join(code_of(readme.read_text()))))

@@ -43,7 +43,9 @@ def python(tmp_path_factory: pytest.TempPathFactory) -> Path:
         ('devicetype=CPU', CPU, ': Invalid OpenVINO EP option: devicetype'),
     ],
 )
-def test_options_reach_the_provider(python, repository, tmp_path, option, provider, reason):
+def test_openvino_options_are_applied_or_cause_a_reported_fallback(
+    python, repository, tmp_path, option, provider, reason
+):
     """A missing device and a misspelled option both cause a reported fallback."""
     values = {
         'input': 'tensor',
@@ -63,6 +65,6 @@ def test_options_reach_the_provider(python, repository, tmp_path, option, provid
     np.testing.assert_allclose(answer, WEIGHTS.sum(axis=0), atol=0.05)
 
 
-def test_the_requirements_keep_this_build(python, repository):
+def test_requirements_do_not_replace_onnxruntime_openvino(python, repository):
     lines = run(python, repository / 'build_support' / 'requirements.py', 'runtime').splitlines()
     assert [line.split()[0] for line in lines if 'onnxruntime' in line] == ['onnxruntime-openvino']

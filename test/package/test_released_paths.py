@@ -24,5 +24,5 @@ PATHS = """
 
 
 @pytest.mark.parametrize('path', PATHS)
-def test_a_released_path_resolves(path):
+def test_released_import_paths_resolve(path):
     assert resolve_name(f'swarm_consensus.{path}') is not None

@@ -62,7 +62,7 @@ def session_niceness() -> tuple[str, bool]:
         (['--beside=-k bad', '-k good'], 1, ['good at own', 'bad at low']),
     ],
 )
-def test_a_run_beside_others_gives_way_and_every_failure_counts(
+def test_background_run_has_lower_priority_and_any_failure_fails_the_run(
     tmp_path: Path, runs: list[str], code: int, said: list[str]
 ) -> None:
     (tmp_path / 'test_it.py').write_text(TESTS)
@@ -82,7 +82,7 @@ def test_a_run_beside_others_gives_way_and_every_failure_counts(
 
 
 @pytest.mark.parametrize('number', [signal.SIGINT, signal.SIGTERM])
-def test_every_run_cleans_up_on_ctrl_c_and_on_its_end(
+def test_test_runner_cleans_up_on_ctrl_c_and_on_exit(
     tmp_path: Path, number: signal.Signals
 ) -> None:
     (tmp_path / 'test_it.py').write_text(LASTING)

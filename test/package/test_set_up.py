@@ -40,7 +40,7 @@ def only_these_programs(tmp_path: Path):
     return make
 
 
-def test_a_python_that_suits_is_found(only_these_programs) -> None:
+def test_setup_finds_a_supported_python(only_these_programs) -> None:
     path = only_these_programs(
         python3='echo "Python 3.9.2"; exit 1', **{'python3.12': f'exec {sys.executable} "$@"'}
     )
@@ -49,7 +49,7 @@ def test_a_python_that_suits_is_found(only_these_programs) -> None:
     assert found.stdout.strip() == f'{path}/python3.12'
 
 
-def test_without_a_python_that_suits_it_says_which_one_it_wants(only_these_programs) -> None:
+def test_setup_without_a_supported_python_names_the_required_version(only_these_programs) -> None:
     path = only_these_programs(python3='echo "Python 3.9.2"; exit 1')
     found = run('/bin/sh', SUPPORT / 'find_python.sh', PATH=path)
     assert found.returncode == 1
@@ -58,7 +58,7 @@ def test_without_a_python_that_suits_it_says_which_one_it_wants(only_these_progr
     assert 'make PYTHON=' in found.stderr
 
 
-def test_a_python_that_was_named_is_the_only_one_considered(only_these_programs) -> None:
+def test_setup_uses_only_the_explicitly_given_python(only_these_programs) -> None:
     path = only_these_programs(
         python3=f'exec {sys.executable} "$@"', old='echo "Python 3.8.1"; exit 1'
     )
@@ -107,13 +107,13 @@ def test_a_changed_launch_file_is_copied_and_nothing_is_compiled(
     assert 'No C++ compiler' in result.stderr
 
 
-def test_an_unknown_distribution_is_refused_with_the_ones_there_are() -> None:
+def test_unknown_ros_distribution_error_lists_the_supported_ones() -> None:
     result = run(sys.executable, SUPPORT / 'requirements.py', 'build', SWARM_CONSENSUS_ROS='noetic')
     assert result.returncode == 1
     assert "'noetic'" in result.stderr and 'kilted, jazzy' in result.stderr
 
 
-def test_pip_under_a_sourced_ros_says_colcon() -> None:
+def test_pip_install_with_sourced_ros_recommends_colcon() -> None:
     sourced = {'ROS_DISTRO': 'kilted', 'AMENT_PREFIX_PATH': '/opt/ros/kilted'}
     result = run(sys.executable, SUPPORT / 'requirements.py', 'runtime', **sourced)
     assert result.returncode == 1
@@ -142,7 +142,7 @@ def test_pip_under_a_sourced_ros_says_colcon() -> None:
         ('fatal error: Python.h: No such file or directory', 'python3-dev'),
     ],
 )
-def test_a_failed_step_is_explained(output: str, advice: str, tmp_path: Path) -> None:
+def test_failed_setup_step_prints_advice(output: str, advice: str, tmp_path: Path) -> None:
     program = (
         'import pathlib, sys, set_up\n'
         'log = set_up.Log(pathlib.Path(sys.argv[1]), set_up.Progress(1))\n'

@@ -40,7 +40,7 @@ def resolve(uv: Path, lines: str, processor: str, python: str) -> set[str]:
 
 @pytest.mark.parametrize('python', PYTHONS)
 @pytest.mark.parametrize('processor', ['x86_64', 'aarch64'])
-def test_a_robot_compiles_no_requirement(uv: Path, processor: str, python: str) -> None:
+def test_robot_requirements_resolve_to_binary_wheels(uv: Path, processor: str, python: str) -> None:
     # The README installs onnxruntime with a separate command.
     lines = (ROOT / 'requirements-ros.txt').read_text() + 'onnxruntime\n'
     found = resolve(uv, lines, processor, python)
@@ -49,6 +49,6 @@ def test_a_robot_compiles_no_requirement(uv: Path, processor: str, python: str) 
 
 
 @pytest.mark.parametrize('python', PYTHONS)
-def test_a_machine_without_ros_compiles_no_requirement(uv: Path, python: str) -> None:
+def test_requirements_without_ros_resolve_to_binary_wheels(uv: Path, python: str) -> None:
     lines = run(sys.executable, ROOT / 'build_support' / 'requirements.py', 'runtime')
     assert 'ros-rclpy' in resolve(uv, lines, 'x86_64', python)

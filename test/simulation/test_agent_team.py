@@ -55,7 +55,7 @@ class Hall(MissionSwarm):
         return asyncio.run(agent_script.model(given['turns'], given['tools']))._asdict()
 
 
-def test_who_replaces_a_lost_robot_knows_how_far_it_was() -> None:
+def test_replacement_agent_receives_the_task_history_of_a_lost_robot() -> None:
     hall = Hall()
     hall.begin('r1', 'boxes', 'team', {'goal': 'Bring a robot to each red box.'})
 

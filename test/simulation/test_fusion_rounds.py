@@ -11,7 +11,9 @@ from swarm_testing.simulations.fusion.graphs import GRAPHS
 @pytest.mark.parametrize(
     ('loss', 'moving'), [(0.0, False), (0.1, False), (0.3, False), (0.0, True)]
 )
-def test_every_robot_averages_to_what_a_centre_has(graph: str, loss: float, moving: bool) -> None:
+def test_averaging_converges_to_the_centralized_result(
+    graph: str, loss: float, moving: bool
+) -> None:
     """Averaging converges within the graph's spectral bound, with a margin for faults."""
     found = average(Case(graph, 20, loss, moving, seed=3, rounds_max=3000))
     assert found.rounds is not None, (graph, loss, moving)
@@ -24,7 +26,7 @@ def test_every_robot_averages_to_what_a_centre_has(graph: str, loss: float, movi
 @pytest.mark.parametrize(
     ('loss', 'moving'), [(0.0, False), (0.1, False), (0.3, False), (0.0, True)]
 )
-def test_every_item_reaches_every_robot(graph: str, loss: float, moving: bool) -> None:
+def test_relaying_delivers_every_item_to_every_robot(graph: str, loss: float, moving: bool) -> None:
     """Without faults, relaying takes about the graph diameter in rounds, plus random delays."""
     found = relay(Case(graph, 20, loss, moving, seed=3, rounds_max=1000))
     assert found.rounds is not None, (graph, loss, moving)
@@ -35,7 +37,7 @@ def test_every_item_reaches_every_robot(graph: str, loss: float, moving: bool) -
         assert found.rounds <= 400, found
 
 
-def test_rounds_hardly_grow_and_bytes_do_not_where_the_graph_mixes_fast() -> None:
+def test_rounds_and_bytes_barely_grow_with_swarm_size_on_a_full_graph() -> None:
     """On a full graph, four times as many robots barely increase rounds and bytes."""
     small, large = (average(Case('full', robots, seed=1)) for robots in (40, 160))
     assert small.rounds is not None and large.rounds is not None
@@ -51,7 +53,7 @@ def test_on_a_ring_rounds_grow_with_the_square_of_the_robots() -> None:
     assert 3.0 <= large.theory / small.theory <= 5.5
 
 
-def test_one_seed_is_one_run() -> None:
+def test_fusion_simulation_is_deterministic() -> None:
     """Two runs of one seed give identical results."""
     case = Case('geometric', 15, 0.2, seed=5)
     assert average(case) == average(case)

@@ -138,13 +138,13 @@ BAD: dict[str, History] = {
 
 
 @pytest.mark.parametrize('name', GOOD)
-def test_a_good_history_has_an_order(name: str) -> None:
+def test_checker_accepts_linearizable_histories(name: str) -> None:
     verdict = check(RegisterModel(), GOOD[name])
     assert verdict.linearizable, verdict
 
 
 @pytest.mark.parametrize('name', BAD)
-def test_a_bad_history_has_none(name: str) -> None:
+def test_checker_rejects_non_linearizable_histories(name: str) -> None:
     verdict = check(RegisterModel(), BAD[name])
     assert not verdict.linearizable, verdict.order
     assert verdict.stuck, 'it says where no operation fits'
@@ -204,7 +204,7 @@ def random_history(random: Random) -> History:
     return history
 
 
-def test_it_agrees_with_the_slow_obvious_twin() -> None:
+def test_checker_agrees_with_brute_force_search() -> None:
     verdicts = {True: 0, False: 0}
     for seed in range(4_000):
         history = random_history(Random(seed))
@@ -215,7 +215,7 @@ def test_it_agrees_with_the_slow_obvious_twin() -> None:
     assert min(verdicts.values()) > 1_000, verdicts
 
 
-def test_a_long_history_with_many_at_once_is_decided_soon() -> None:
+def test_long_concurrent_history_is_checked_in_bounded_steps() -> None:
     """The search stays bounded for 1000 operations of eight clients, a tenth unknown."""
     random = Random(1)
     state: Register = UNDECIDED
@@ -234,7 +234,7 @@ def test_a_long_history_with_many_at_once_is_decided_soon() -> None:
     assert not check(RegisterModel(), [*history, read(1, 2, (7, 'none'))], 200_000).linearizable
 
 
-def test_many_writes_of_unknown_outcome_are_decided_soon() -> None:
+def test_many_timed_out_writes_are_checked_in_bounded_steps() -> None:
     """Thirty concurrent writes time out, and a third of them take effect."""
     history = [write(f'u{n}', n, n, expected=ANY if n % 3 else 2) for n in range(1, 31)]
     history += [read(40, 41, (0, '')), read(42, 43, (10, 'u7')), read(44, 45, (14, 'u5'))]
@@ -243,7 +243,7 @@ def test_many_writes_of_unknown_outcome_are_decided_soon() -> None:
     assert not check(RegisterModel(), blur(history), steps_max=200_000).linearizable
 
 
-def test_a_search_without_end_is_an_error_and_no_verdict() -> None:
+def test_checker_raises_when_the_step_limit_is_exceeded() -> None:
     history = [write(f'c{n}', 1, 100, (n + 1, f'c{n}')) for n in range(12)]
     history += [read(101, 102, (40, 'c0'))]
     with pytest.raises(SearchTooLong):

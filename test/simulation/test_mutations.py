@@ -58,7 +58,9 @@ def catch(first: int) -> tuple[int, str]:
 
 
 @pytest.mark.parametrize('mutation', mutations.MUTATIONS, ids=lambda each: each.__name__)
-def test_a_mistake_is_caught(mutation: object, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_simulation_detects_each_injected_bug(
+    mutation: object, monkeypatch: pytest.MonkeyPatch
+) -> None:
     mutation(monkeypatch)
     seed, found = catch(CAUGHT_AT[mutation.__name__])
     print(f'seed {seed}: {found}')

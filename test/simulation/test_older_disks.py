@@ -33,7 +33,7 @@ def test_nothing_acknowledged_is_lost_and_reads_stay_linearizable(seed: int) -> 
     Storm(seed, plan=plan_of(seed)).run()
 
 
-def test_disks_are_put_back() -> None:
+def test_storm_actually_restores_older_disk_copies() -> None:
     trace = Trace(1_000_000)
     Storm(0, trace, plan_of(0)).run()
     assert sum('gets an older copy' in line for line in trace.lines) >= 2

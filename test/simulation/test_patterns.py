@@ -89,7 +89,7 @@ class Team(MissionSwarm):
         return unpack(last.result, 'the result')
 
 
-def test_all_of_an_area_is_searched_though_a_robot_is_lost() -> None:
+def test_area_search_completes_despite_a_lost_robot() -> None:
     team = Team()
     area = {'x': [0, 10], 'y': [0, 6], 'width': 2}
     team.begin('r1', 'hall', 'search', area)
@@ -101,12 +101,12 @@ def test_all_of_an_area_is_searched_though_a_robot_is_lost() -> None:
     assert len(team.seen) == 15
 
 
-def test_an_area_without_a_size_is_refused() -> None:
+def test_area_search_rejects_a_nonpositive_lane_width() -> None:
     with pytest.raises(ValueError, match='width greater than 0'):
         lanes({'x': [0, 10], 'y': [0, 6], 'width': 0})
 
 
-def test_a_patrol_goes_on_while_robots_charge() -> None:
+def test_patrol_continues_while_robots_charge() -> None:
     team = Team()
     route = [[0, 0], [8, 0], [8, 8]]
     team.begin('r1', 'night', 'patrol', {'route': route, 'legs': 30})
@@ -115,7 +115,7 @@ def test_a_patrol_goes_on_while_robots_charge() -> None:
     assert min(team.charge.values()) > 0.0 and LOW > 2 * LEG_COSTS
 
 
-def test_a_robot_that_is_lost_on_patrol_is_relieved() -> None:
+def test_patrol_continues_after_a_robot_is_lost() -> None:
     team = Team()
     team.begin('r1', 'night', 'patrol', {'route': [[0, 0], [8, 0]], 'legs': 12})
     team.run_until(lambda: len(team.places) == 1)
@@ -123,7 +123,7 @@ def test_a_robot_that_is_lost_on_patrol_is_relieved() -> None:
     assert team.result('night') >= 2
 
 
-def test_robots_gather_and_the_one_that_is_lost_is_replaced() -> None:
+def test_rendezvous_replaces_a_lost_robot() -> None:
     team = Team()
     team.begin('r1', 'meeting', 'gather', {'at': [5, 5], 'robots': 3, 'radius': 1})
 

@@ -32,11 +32,11 @@ def weathered(seed: int) -> StormReport | None:
 
 
 @seeds(SEEDS)
-def test_a_storm_breaks_nothing(seed: int) -> None:
+def test_invariants_hold_under_random_faults(seed: int) -> None:
     weathered(seed)
 
 
-def test_storms_are_storms() -> None:
+def test_storms_actually_inject_faults() -> None:
     """The drawn faults really occur, so the invariants do not hold trivially."""
     reports: list[StormReport] = []
     for seed in range(SEEDS):
@@ -61,7 +61,7 @@ def test_storms_are_storms() -> None:
         assert outcomes[name] > 50, (name, outcomes)
 
 
-def test_two_runs_of_a_seed_are_equal_to_the_last_byte() -> None:
+def test_storm_run_is_deterministic_across_processes() -> None:
     """A seed gives the same digest in processes with different string hashing."""
     program = (
         'from swarm_consensus.simulation.storm import run_seed\n'

@@ -68,14 +68,14 @@ def probe(ros_environment: dict[str, str]) -> Iterator[NodeProbe]:
 # -- the swarm -------------------------------------------------------------------------------------
 
 
-def test_a_healthy_swarm_has_no_finding(fleet: Fleet) -> None:
+def test_doctor_reports_nothing_for_a_healthy_swarm(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2, 3)
     fleet.wait()
     until(healthy(3), fleet.file, ignore=())
 
 
-def test_on_a_robot_without_a_station_its_live_peers_are_not_absent(fleet: Fleet) -> None:
+def test_doctor_without_a_station_does_not_report_live_peers_as_absent(fleet: Fleet) -> None:
     with reserve_domain_id() as link, reserve_domain_id() as graph:
         network = f'link: private, link_domain_id: {link}'
         fleet.write(2, SUBJECTS + 'keys: {folder: keys}\n', network)
@@ -90,7 +90,7 @@ def test_on_a_robot_without_a_station_its_live_peers_are_not_absent(fleet: Fleet
         assert fleet.only('robot-absent').robots == ('robot_2',)
 
 
-def test_voters_that_cannot_lose_one_more_and_then_do(fleet: Fleet) -> None:
+def test_doctor_escalates_from_warning_to_error_as_voters_are_lost(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2, 3)
     fleet.wait()
@@ -102,7 +102,7 @@ def test_voters_that_cannot_lose_one_more_and_then_do(fleet: Fleet) -> None:
     assert (found.robots, found.severity) == (('robot_2', 'robot_3'), Severity.ERROR)
 
 
-def test_a_lagging_robot(fleet: Fleet) -> None:
+def test_doctor_reports_a_lagging_robot(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2)
     fleet.wait()
@@ -114,7 +114,7 @@ def test_a_lagging_robot(fleet: Fleet) -> None:
     assert fleet.only('no-progress').robots == ('robot_3',)
 
 
-def test_a_fleet_too_large_for_its_budget(fleet: Fleet) -> None:
+def test_doctor_reports_a_fleet_too_large_for_its_byte_budget(fleet: Fleet) -> None:
     fleet.write(3, SUBJECTS + 'consensus: {radio_bytes_per_second: 10000}\n')
     fleet.start(1, 2, 3)
     fleet.wait()
@@ -125,7 +125,7 @@ def test_a_fleet_too_large_for_its_budget(fleet: Fleet) -> None:
 # -- settings, models and versions -----------------------------------------------------------------
 
 
-def test_settings_that_differ(fleet: Fleet) -> None:
+def test_doctor_reports_differing_settings(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2)
     fleet.write(3, SUBJECTS.replace(']}', '], confidence: 0.51}'))
@@ -135,7 +135,7 @@ def test_settings_that_differ(fleet: Fleet) -> None:
     assert 'confidence' in found.text and 'robot_3' in f'{found.robots} {found.text}'
 
 
-def test_models_that_differ(fleet: Fleet, probe: NodeProbe) -> None:
+def test_doctor_reports_differing_models(fleet: Fleet, probe: NodeProbe) -> None:
     fleet.write(2, SUBJECTS + CAMERA.replace('camera/image', '/camera'))
     for number in (1, 2):
         fleet.model(number)
@@ -146,7 +146,7 @@ def test_models_that_differ(fleet: Fleet, probe: NodeProbe) -> None:
     meanwhile(probe, lambda: camera.publish(image(probe)), lambda: fleet.only('models-differ'))
 
 
-def test_versions_that_differ(fleet: Fleet) -> None:
+def test_doctor_reports_differing_versions(fleet: Fleet) -> None:
     fleet.write(2)
     fleet.start(1)
     fleet.start(2, patch=OTHER_VERSION)
@@ -154,7 +154,7 @@ def test_versions_that_differ(fleet: Fleet) -> None:
     assert 'the version of robot_2 (0.0.1' in fleet.only('versions-differ').text
 
 
-def test_an_earlier_release_is_not_passed_as_healthy(fleet: Fleet, repository: Path) -> None:
+def test_doctor_lists_checks_skipped_for_an_older_release(fleet: Fleet, repository: Path) -> None:
     fleet.write(2)
     fleet.start(1)
     fleet.start(2, environment=sources_of(SECOND_RELEASE, repository, fleet.directory / 'old'))
@@ -168,7 +168,7 @@ def test_an_earlier_release_is_not_passed_as_healthy(fleet: Fleet, repository: P
 
 
 @pytest.mark.parametrize('link', ['shared', 'private', 'zenoh'])
-def test_clocks_apart(fleet: Fleet, link: str) -> None:
+def test_doctor_reports_clock_skew(fleet: Fleet, link: str) -> None:
     with reserve_domain_id() as domain:
         other = f'link: {link}, link_domain_id: {domain}'
         fleet.write(2, network='transport: udp' if link == 'shared' else other)
@@ -179,7 +179,9 @@ def test_clocks_apart(fleet: Fleet, link: str) -> None:
     assert found.robots == ('robot_2',) and 's ahead of the others' in found.text
 
 
-def test_simulated_time_is_no_clock_apart(fleet: Fleet, probe: NodeProbe) -> None:
+def test_doctor_does_not_report_simulated_time_as_clock_skew(
+    fleet: Fleet, probe: NodeProbe
+) -> None:
     fleet.write(1)
     fleet.start(1, use_sim_time=True)
     clock, start_ns = probe.publisher(Clock, '/clock'), time.monotonic_ns()
@@ -193,7 +195,7 @@ def test_simulated_time_is_no_clock_apart(fleet: Fleet, probe: NodeProbe) -> Non
     assert 'use_sim_time' in fleet.only('robot-absent').fix
 
 
-def test_a_slow_disk(fleet: Fleet) -> None:
+def test_doctor_reports_a_slow_disk(fleet: Fleet) -> None:
     fleet.write(1)
     fleet.start(1, patch=WRITES.format('time.sleep(0.3)'))
     fleet.wait()
@@ -204,7 +206,7 @@ def test_a_slow_disk(fleet: Fleet) -> None:
     fleet.only('disk-slow')
 
 
-def test_a_full_disk_explains_that_its_robot_lags(fleet: Fleet) -> None:
+def test_doctor_reports_a_full_disk_as_the_cause_of_lag(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2)
     fleet.wait()
@@ -230,7 +232,7 @@ def test_a_full_disk_explains_that_its_robot_lags(fleet: Fleet) -> None:
     assert fleet.only('disk-full').severity is Severity.ERROR
 
 
-def test_a_temporary_disk(fleet: Fleet) -> None:
+def test_doctor_reports_storage_on_tmpfs(fleet: Fleet) -> None:
     fleet.write(1)
     fleet.start(1, mount=f'-t tmpfs -o size=1g tmpfs {fleet.storage}')
     fleet.wait()
@@ -241,7 +243,7 @@ def test_a_temporary_disk(fleet: Fleet) -> None:
 @pytest.mark.parametrize(
     ('limit', 'code'), [('wmem_max', 'send-buffer-small'), ('rmem_max', 'receive-buffer-small')]
 )
-def test_small_kernel_buffers(fleet: Fleet, limit: str, code: str) -> None:
+def test_doctor_reports_small_kernel_socket_buffers(fleet: Fleet, limit: str, code: str) -> None:
     fleet.write(2, network='static_peers: [127.0.0.1]')
     sysctl = fleet.directory / 'net'
     for name in ('core/wmem_max', 'core/rmem_max', 'ipv4/neigh/default/unres_qlen_bytes'):
@@ -325,7 +327,7 @@ def only_everywhere(
     ],
     ids=['publisher', 'type', 'qos', 'silent'],
 )
-def test_a_camera_topic(
+def test_doctor_reports_camera_topic_faults(
     fleet: Fleet, probe: NodeProbe, code: str, kind: type, topic: str, words: Sequence[str]
 ) -> None:
     fleet.model()
@@ -340,7 +342,7 @@ def test_a_camera_topic(
     assert found.robots == ('robot_1',) and found.text.startswith('/robot_1/camera/image: ')
 
 
-def test_a_camera_topic_through_a_station(fleet: Fleet) -> None:
+def test_doctor_reports_a_camera_topic_fault_through_a_station(fleet: Fleet) -> None:
     with reserve_domain_id() as link, reserve_domain_id() as graph:
         fleet.model()
         fleet.write(1, SUBJECTS + CAMERA, f'link: private, link_domain_id: {link}')
@@ -350,7 +352,7 @@ def test_a_camera_topic_through_a_station(fleet: Fleet) -> None:
 
 
 @pytest.mark.parametrize('task', ['classification', 'detection'])
-def test_a_working_camera_and_then_a_node_that_has_ended(
+def test_doctor_reports_an_inference_node_that_has_exited(
     fleet: Fleet, probe: NodeProbe, processes: ProcessGroup, task: str
 ) -> None:
     if task == 'detection':
@@ -373,7 +375,9 @@ def test_a_working_camera_and_then_a_node_that_has_ended(
     eventually(lambda: shown() == (found,))
 
 
-def test_a_detector_that_cannot_read_its_images(fleet: Fleet, probe: NodeProbe) -> None:
+def test_doctor_reports_a_detector_that_cannot_decode_images(
+    fleet: Fleet, probe: NodeProbe
+) -> None:
     write_detector(fleet)
     fleet.start(1)
     camera, broken = probe.publisher(Image, 'camera/image'), image(probe)
@@ -382,7 +386,7 @@ def test_a_detector_that_cannot_read_its_images(fleet: Fleet, probe: NodeProbe) 
     assert found.robots == ('robot_1',) and 'unheard_of' in found.text
 
 
-def test_a_camera_whose_clock_is_behind(fleet: Fleet, probe: NodeProbe) -> None:
+def test_doctor_reports_a_camera_with_a_lagging_clock(fleet: Fleet, probe: NodeProbe) -> None:
     fleet.model()
     fleet.write(1, SUBJECTS.replace(']}', '], evidence_age_max: 2 s}') + CAMERA)
     fleet.start(1)
@@ -397,7 +401,7 @@ def test_a_camera_whose_clock_is_behind(fleet: Fleet, probe: NodeProbe) -> None:
     assert found.robots == ('robot_1',)
 
 
-def test_another_node_reports_a_problem(fleet: Fleet, probe: NodeProbe) -> None:
+def test_doctor_reports_diagnostics_of_another_node(fleet: Fleet, probe: NodeProbe) -> None:
     fleet.write(1)
     fleet.start(1)
     status = DiagnosticStatus(name='/robot_1/lidar: motor', message='too hot')
@@ -412,7 +416,7 @@ def test_another_node_reports_a_problem(fleet: Fleet, probe: NodeProbe) -> None:
     meanwhile(probe, lambda: diagnostics.publish(DiagnosticArray(status=[status])), examine)
 
 
-def test_a_missing_transform(fleet: Fleet, probe: NodeProbe) -> None:
+def test_doctor_reports_a_missing_transform(fleet: Fleet, probe: NodeProbe) -> None:
     fleet.write(1, SUBJECTS + 'consensus: {tracks: true, tracks_frame: map}\n')
     fleet.start(1)
     step = TransformStamped(child_frame_id='camera_link')

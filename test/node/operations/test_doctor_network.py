@@ -122,7 +122,7 @@ def field(processes, tmp_path):
     ],
     ids=[*LINKS, 'zenoh_peers'],
 )
-def test_a_healthy_swarm_has_no_finding_behind_firewalls_with_the_listed_ports(field, network):
+def test_doctor_reports_nothing_when_firewalls_open_the_documented_ports(field, network):
     field.network |= network
     ports = ports_to_open(load_swarm(field.file()).network)
     allowed = [f'{x.protocol} dport {x.first}-{x.last} accept' for x in ports]
@@ -133,7 +133,7 @@ def test_a_healthy_swarm_has_no_finding_behind_firewalls_with_the_listed_ports(f
 
 
 @pytest.mark.parametrize('link', LINKS)
-def test_multicast_does_not_pass(field, link):
+def test_doctor_reports_blocked_multicast(field, link):
     field.network['link'] = link
     for hook in ('input', 'output'):
         field.filter(SECOND, hook, 'ip daddr 224.0.0.0/4 drop')
@@ -154,7 +154,7 @@ def test_multicast_does_not_pass(field, link):
     ],
     ids=LINKS,
 )
-def test_a_robot_has_a_firewall(field, link, rule, ports):
+def test_doctor_reports_a_firewall_on_a_robot(field, link, rule, ports):
     field.network['link'] = link
     field.filter(SECOND, 'input', rule)
     field.start(FIRST, SECOND)
@@ -163,7 +163,7 @@ def test_a_robot_has_a_firewall(field, link, rule, ports):
 
 
 @pytest.mark.parametrize('opened', [[], ['udp dport 17900-18149 accept']], ids=['closed', 'domain'])
-def test_the_laptop_has_a_firewall(field, opened):
+def test_doctor_reports_a_firewall_on_the_laptop(field, opened):
     field.filter(LAPTOP, 'input', 'ct state established,related accept', *opened, 'drop')
     field.start(FIRST, SECOND)
     found = field.finding('firewall', heard=())
@@ -171,7 +171,7 @@ def test_the_laptop_has_a_firewall(field, opened):
 
 
 @pytest.mark.parametrize('link', ['shared', 'zenoh'])
-def test_a_robot_is_in_another_domain(field, link):
+def test_doctor_reports_a_robot_in_another_dds_domain(field, link):
     field.network['link'] = link
     field.start(FIRST)
     field.start(SECOND, domain_id=43)
@@ -180,20 +180,20 @@ def test_a_robot_is_in_another_domain(field, link):
 
 
 @pytest.mark.parametrize(('ours', 'theirs'), [('shared', 'private'), ('private', 'zenoh')])
-def test_a_robot_is_on_another_link(field, ours, theirs):
+def test_doctor_reports_a_robot_with_another_link_type(field, ours, theirs):
     field.network['link'] = ours
     field.start(FIRST)
     field.start(SECOND, link=theirs)
     assert f'`link: {theirs}`' in field.finding('other-link').text
 
 
-def test_a_robot_has_another_discovery_range(field):
+def test_doctor_reports_a_robot_with_another_discovery_range(field):
     field.start(FIRST)
     field.start(SECOND, discovery='localhost')
     assert field.finding('discovery-range').robots == ('robot_2',)
 
 
-def test_without_the_file_it_only_listens_and_names_the_range_or_the_domain(field):
+def test_doctor_without_a_swarm_file_passively_detects_range_or_domain_mismatch(field):
     field.start(FIRST)
     field.filter(LAPTOP, 'output', 'meta l4proto { udp, tcp } counter')
     found = field.finding('discovery-range', heard=(), words=[], ROS_DOMAIN_ID='42')
@@ -204,34 +204,34 @@ def test_without_the_file_it_only_listens_and_names_the_range_or_the_domain(fiel
     assert 'packets 0 ' in subprocess.check_output(listing, text=True)
 
 
-def test_packets_pass_only_from_a_robot(field):
+def test_doctor_reports_one_way_traffic_from_a_robot(field):
     lose(field.hosts, SECOND, 100)
     field.start(FIRST, SECOND)
     assert field.finding('one-way').robots == ('robot_2',)
 
 
-def test_frames_pass_in_one_direction_between_two_robots(field):
+def test_doctor_reports_one_way_traffic_between_two_robots(field):
     field.start(FIRST, SECOND, until='in contact with a quorum')
     # The odd ports carry the data of DDS. Discovery goes on, so the first robot stays matched.
     field.filter(SECOND, 'input', f'ip saddr {PEERS[0]} udp dport & 1 == 1 drop')
     assert 'robot_1 and robot_2' in field.finding('one-way', BOTH).text
 
 
-def test_two_robots_are_heard_but_do_not_hear_each_other(field):
+def test_doctor_reports_a_partition_between_two_reachable_robots(field):
     for host, other in ((FIRST, SECOND), (SECOND, FIRST)):
         field.filter(host, 'input', f'ip saddr {PEERS[other]} drop')
     field.start(FIRST, SECOND)
     assert 'robot_1 | robot_2' in field.finding('partitioned', BOTH).text
 
 
-def test_a_robot_has_a_smaller_mtu(field):
+def test_doctor_reports_an_mtu_mismatch(field):
     ip('-n', field.hosts.names[SECOND], 'link', 'set', 'radio', 'mtu', '1280')
     field.start(FIRST, SECOND)
     assert field.finding('mtu-mismatch').robots == ('robot_2',)
 
 
 @pytest.mark.parametrize('named', [True, False], ids=['probed', 'measured_by_robots'])
-def test_a_robot_loses_packets(field, named):
+def test_doctor_reports_packet_loss(field, named):
     field.start(FIRST, SECOND, until='in contact with a quorum')
     if named:
         lose(field.hosts, SECOND, 45)
@@ -241,13 +241,13 @@ def test_a_robot_loses_packets(field, named):
     assert 'robot_2' in field.finding('packet-loss', ONLY_FIRST if named else BOTH).robots
 
 
-def test_a_host_is_off(field):
+def test_doctor_reports_an_unreachable_host(field):
     field.hosts.cut_off([SECOND])
     field.start(FIRST)
     assert 'is off or not on this network' in field.finding('host-unreachable').text
 
 
-def test_nothing_runs_on_a_static_peer(field):
+def test_doctor_reports_a_static_peer_with_no_running_node(field):
     """The announcements of DDS to the closed ports use up most ICMP errors of that host."""
     field.network['static_peers'], field.named = PEERS, {}
     field.start(FIRST)
@@ -255,7 +255,7 @@ def test_nothing_runs_on_a_static_peer(field):
     assert found.robots == ('robot_2',) and PEERS[1] in found.text
 
 
-def test_a_host_that_the_file_does_not_name_gives_only_a_clue(field):
+def test_doctor_gives_only_a_hint_for_a_host_missing_from_the_swarm_file(field):
     field.named = {}
     field.filter(SECOND, 'input', 'drop')
     field.start(FIRST, SECOND)
@@ -264,12 +264,12 @@ def test_a_host_that_the_file_does_not_name_gives_only_a_clue(field):
     assert found.text.count('announces') == 1
 
 
-def test_the_laptop_has_no_address(field):
+def test_doctor_reports_that_the_laptop_has_no_ip_address(field):
     field.hosts.take_address(LAPTOP)
     field.finding('no-network', heard=())
 
 
-def test_a_router_is_not_started_and_then_behind_a_firewall(field):
+def test_doctor_reports_a_stopped_or_firewalled_zenoh_router(field):
     field.network |= {'link': 'zenoh', 'routers': [PEERS[0]]}
     assert 'refuses TCP 7447' in field.finding('nothing-listens', heard=()).text
     with field.hosts.entered(FIRST):

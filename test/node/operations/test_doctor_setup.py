@@ -87,7 +87,7 @@ def link_domain() -> Iterator[int]:
 @pytest.mark.parametrize(
     'content', [None, 'swarm: ward\nrobots: 1\nsubjcts: {}\n'], ids=['missing', 'typo']
 )
-def test_an_invalid_file_gives_json(fleet: Fleet, content: str | None) -> None:
+def test_doctor_reports_an_invalid_swarm_file_as_json(fleet: Fleet, content: str | None) -> None:
     if content:
         fleet.file.write_text(content)
     result = doctor(fleet.file, ignore=['file-invalid'])
@@ -97,14 +97,14 @@ def test_an_invalid_file_gives_json(fleet: Fleet, content: str | None) -> None:
     assert swarm('doctor', str(fleet.file)) == (1, '', f'{found.text}\n')
 
 
-def test_a_setting_without_effect(fleet: Fleet) -> None:
+def test_doctor_reports_a_setting_without_effect(fleet: Fleet) -> None:
     fleet.write(1, SUBJECTS + 'metrics: {address: 127.0.0.1}\n')
     fleet.start(1)
     fleet.wait()
     assert 'metrics.address has no effect' in fleet.only('setting-doubtful').text
 
 
-def test_keys_on_a_shared_graph(fleet: Fleet) -> None:
+def test_doctor_reports_open_services_when_keys_use_a_shared_graph(fleet: Fleet) -> None:
     fleet.write(1, SUBJECTS + 'keys: {folder: keys}\n')
     assert swarm('keys', str(fleet.file))[0] == 0
     fleet.start(1)
@@ -112,7 +112,7 @@ def test_keys_on_a_shared_graph(fleet: Fleet) -> None:
     assert 'link: private' in fleet.only('services-open').fix
 
 
-def test_a_shell_with_another_middleware(fleet: Fleet) -> None:
+def test_doctor_reports_a_shell_with_another_middleware(fleet: Fleet) -> None:
     fleet.write(1, network='transport: udp, middleware: rmw_fastrtps_cpp')
     fleet.start(1)
     fleet.wait()
@@ -121,7 +121,7 @@ def test_a_shell_with_another_middleware(fleet: Fleet) -> None:
     assert result.heard == ('robot_1',) and '=rmw_fastrtps_cpp' in result.findings[0].fix
 
 
-def test_the_router_of_rmw_zenoh(fleet: Fleet) -> None:
+def test_doctor_reports_the_rmw_zenoh_router(fleet: Fleet) -> None:
     fleet.write(1)
     fleet.start(1)
     fleet.wait()
@@ -130,7 +130,7 @@ def test_the_router_of_rmw_zenoh(fleet: Fleet) -> None:
     assert result.heard == ('robot_1',) and '7447' in result.findings[0].text
 
 
-def test_too_many_nodes_explain_a_robot_that_is_not_heard(fleet: Fleet) -> None:
+def test_doctor_reports_too_many_nodes_as_the_cause_of_a_missing_robot(fleet: Fleet) -> None:
     last = LOCALHOST_PARTICIPANTS_MAX + 1
     fleet.write(last, SUBJECTS + 'consensus: {voters_max: 1}\n', network='')
     fleet.start(1)
@@ -148,7 +148,7 @@ def test_too_many_nodes_explain_a_robot_that_is_not_heard(fleet: Fleet) -> None:
 # -- links and names -------------------------------------------------------------------------------
 
 
-def test_a_link_that_is_down_explains_why_its_robot_is_not_heard(
+def test_doctor_reports_a_down_link_as_the_cause_of_a_missing_robot(
     fleet: Fleet, link_domain: int
 ) -> None:
     fleet.write(2, network=f'link: private, link_domain_id: {link_domain}')
@@ -158,7 +158,7 @@ def test_a_link_that_is_down_explains_why_its_robot_is_not_heard(
     assert found.robots == ('robot_2',) and 'the DDS link is down' in found.text
 
 
-def test_an_expired_certificate_explains_why_its_robot_is_not_heard(
+def test_doctor_reports_an_expired_certificate_as_the_cause_of_a_missing_robot(
     fleet: Fleet, link_domain: int
 ) -> None:
     expire(make_certificates(fleet.directory), 'robot_2')
@@ -170,7 +170,7 @@ def test_an_expired_certificate_explains_why_its_robot_is_not_heard(
     assert found.robots == ('robot_2',) and 'robot_2.pem is valid from 2000' in found.text
 
 
-def test_two_swarms_with_the_same_names(
+def test_doctor_reports_duplicate_robot_names_across_two_swarms(
     fleet: Fleet, processes: ProcessGroup, tmp_path: Path
 ) -> None:
     (tmp_path / 'other').mkdir()
@@ -187,7 +187,7 @@ def test_two_swarms_with_the_same_names(
     assert found.text.startswith("robot 'robot_1' of swarm 'ward'") and "'yard'" in found.text
 
 
-def test_a_robot_that_sends_too_much(fleet: Fleet) -> None:
+def test_doctor_reports_a_robot_that_exceeds_the_send_rate(fleet: Fleet) -> None:
     fleet.write(2)
     fleet.start(1)
     fleet.start(2, patch=BURSTS)
@@ -199,7 +199,7 @@ def test_a_robot_that_sends_too_much(fleet: Fleet) -> None:
 # -- the swarm -------------------------------------------------------------------------------------
 
 
-def test_only_two_of_three_robots_vote(fleet: Fleet) -> None:
+def test_doctor_reports_that_only_two_of_three_robots_are_voters(fleet: Fleet) -> None:
     fleet.write(3, SUBJECTS + 'consensus: {voters_max: 0}\n')
     fleet.start(1, 2, 3)
     fleet.wait()
@@ -208,7 +208,7 @@ def test_only_two_of_three_robots_vote(fleet: Fleet) -> None:
     assert 'two voters' in fleet.only('no-spare-voter').text
 
 
-def test_more_beliefs_than_the_budget_carries(fleet: Fleet, probe: NodeProbe) -> None:
+def test_doctor_reports_beliefs_that_exceed_the_byte_budget(fleet: Fleet, probe: NodeProbe) -> None:
     subjects = f'subjects: {{sign: {{labels: {list(LABELS)}}}}}\n'
     fleet.write(2, subjects + 'consensus: {bytes_per_second: 20000}\n')
     fleet.start(1, 2)
@@ -225,7 +225,7 @@ def test_more_beliefs_than_the_budget_carries(fleet: Fleet, probe: NodeProbe) ->
             two.publish(belief)
 
     found = meanwhile(probe, publish, lambda: fleet.only('budget-exceeded'))
-    assert 'bytes_per_second is too little: belief' in found.text
+    assert 'bytes_per_second is too low: belief' in found.text
 
 
 def on_duty(fleet: Fleet, probe: NodeProbe, *numbers: int) -> Callable[[], object]:
@@ -237,14 +237,16 @@ def on_duty(fleet: Fleet, probe: NodeProbe, *numbers: int) -> Callable[[], objec
     return lambda: [each.publish(WorkerState(on_duty=True, speed=1.0)) for each in workers]
 
 
-def test_a_scoring_function_that_fails(fleet: Fleet, probe: NodeProbe) -> None:
+def test_doctor_reports_a_failing_task_scoring_function(fleet: Fleet, probe: NodeProbe) -> None:
     fleet.write(1, SUBJECTS + 'consensus: {tasks_scoring: "operator:truediv"}\n')
     fleet.start(1)
     found = meanwhile(probe, on_duty(fleet, probe, 1), lambda: fleet.only('task-problem'))
     assert found.robots == ('robot_1',) and 'bids for nothing' in found.text
 
 
-def test_task_settings_that_differ_are_one_finding(fleet: Fleet, probe: NodeProbe) -> None:
+def test_doctor_reports_differing_task_settings_as_one_finding(
+    fleet: Fleet, probe: NodeProbe
+) -> None:
     for number in (1, 2):
         fleet.write(2, SUBJECTS + f'consensus: {{tasks_discount: 0.{number}}}\n')
         fleet.start(number)
@@ -259,7 +261,7 @@ def test_task_settings_that_differ_are_one_finding(fleet: Fleet, probe: NodeProb
 # -- nodes -----------------------------------------------------------------------------------------
 
 
-def test_the_port_of_the_metrics_is_taken(fleet: Fleet) -> None:
+def test_doctor_reports_that_the_metrics_port_is_in_use(fleet: Fleet) -> None:
     with socket.create_server(('127.0.0.1', 0)) as server:
         port = server.getsockname()[1]
         fleet.write(1, SUBJECTS + f'metrics: {{first_port: {port}}}\n')
@@ -270,7 +272,7 @@ def test_the_port_of_the_metrics_is_taken(fleet: Fleet) -> None:
     until(healthy(1), fleet.file)
 
 
-def test_a_driver_reports_a_problem(fleet: Fleet, probe: NodeProbe) -> None:
+def test_doctor_reports_diagnostics_of_a_driver(fleet: Fleet, probe: NodeProbe) -> None:
     fleet.write(1)
     fleet.start(1)
     fleet.wait()

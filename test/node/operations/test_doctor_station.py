@@ -36,7 +36,9 @@ def link() -> Iterator[str]:
         yield f'link: private, link_domain_id: {domain}'
 
 
-def test_a_refused_key_explains_only_the_robots_that_refuse_it(fleet: Fleet, link: str) -> None:
+def test_doctor_attributes_a_refused_key_only_to_robots_that_refuse_it(
+    fleet: Fleet, link: str
+) -> None:
     robots = ['robot_1', 'robot_2']
     fleet.write(2, SUBJECTS + write_keys_section(fleet.directory, 'ward', robots), link)
     fleet.start(1)
@@ -48,7 +50,9 @@ def test_a_refused_key_explains_only_the_robots_that_refuse_it(fleet: Fleet, lin
     assert 'the key of "bob" is not admitted' in refused.text and '--admit' in refused.fix
 
 
-def test_a_robot_that_the_file_of_the_station_lacks(fleet: Fleet, link: str) -> None:
+def test_doctor_reports_a_robot_missing_from_the_station_swarm_file(
+    fleet: Fleet, link: str
+) -> None:
     fleet.write(3, network=link)
     fleet.start(1, 2, 3)
     fleet.wait()
@@ -60,7 +64,7 @@ def test_a_robot_that_the_file_of_the_station_lacks(fleet: Fleet, link: str) -> 
     assert fleet.only('robot-absent').robots == ('robot_3',)
 
 
-def test_without_a_station_it_does_not_know_whether_robots_run(fleet: Fleet, link: str) -> None:
+def test_doctor_without_a_station_reports_robot_state_as_unknown(fleet: Fleet, link: str) -> None:
     keys = write_keys_section(fleet.directory, 'ward', ['robot_1'], {OPERATOR: 'operator'})
     fleet.write(1, SUBJECTS + keys, link)
     (fleet.directory / 'keys' / f'{OPERATOR}.key').unlink()
@@ -68,7 +72,9 @@ def test_without_a_station_it_does_not_know_whether_robots_run(fleet: Fleet, lin
     assert found.code == 'robot-absent' and 'unknown whether robots run' in found.text
 
 
-def test_a_shell_whose_cyclone_dds_misses_loopback(fleet: Fleet, link: str) -> None:
+def test_doctor_reports_a_cyclone_dds_configuration_without_loopback(
+    fleet: Fleet, link: str
+) -> None:
     fleet.write(1, network=link)
     fleet.start(1)
     fleet.wait()

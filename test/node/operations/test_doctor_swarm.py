@@ -55,14 +55,14 @@ def deal_keys(fleet: Fleet) -> None:
 # -- the log ---------------------------------------------------------------------------------------
 
 
-def test_voters_that_elect_no_leader(fleet: Fleet) -> None:
+def test_doctor_reports_voters_that_elect_no_leader(fleet: Fleet) -> None:
     fleet.write(2, SUBJECTS + NO_ELECTION)
     fleet.start(1, 2)
     found = only('no-quorum', lambda x: len(x.robots) == 2 and '2 of 2 robots heard' in x.text)
     assert found.severity is Severity.ERROR and 'election_ticks' in found.fix
 
 
-def test_a_lost_log(fleet: Fleet) -> None:
+def test_doctor_reports_a_lost_log_as_the_cause_of_quorum_loss(fleet: Fleet) -> None:
     fleet.write(1)
     fleet.start(1)
     fleet.wait()
@@ -75,7 +75,7 @@ def test_a_lost_log(fleet: Fleet) -> None:
     assert 'as a result, no quorum' in found.text and 'swarm recover' in found.fix
 
 
-def test_two_swarms_of_one_name(fleet: Fleet) -> None:
+def test_doctor_reports_split_brain_of_two_swarms_with_one_name(fleet: Fleet) -> None:
     for number in (1, 2):
         fleet.write(f'[robot_{number}]')
         fleet.start(number)
@@ -98,7 +98,7 @@ def test_two_swarms_of_one_name(fleet: Fleet) -> None:
     assert 'robot_1 against robot_2' in only('logs-differ').text
 
 
-def test_a_disk_is_restored_from_an_older_copy(fleet: Fleet) -> None:
+def test_doctor_reports_a_disk_restored_from_an_older_copy(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2, 3)
     for number in (1, 2, 3):
@@ -119,7 +119,7 @@ def test_a_disk_is_restored_from_an_older_copy(fleet: Fleet) -> None:
     only('logs-differ', lambda x: 'rejoin: true' in x.fix)
 
 
-def test_a_robot_that_does_not_know_the_format(fleet: Fleet) -> None:
+def test_doctor_reports_a_release_too_old_for_the_wire_format(fleet: Fleet) -> None:
     fleet.write(2)
     fleet.start(1, 2, patch=IMPATIENT)
     node(fleet, 2).wait_for_output(FORMAT_IN_USE)
@@ -133,7 +133,7 @@ def test_a_robot_that_does_not_know_the_format(fleet: Fleet) -> None:
 # -- members and keys ------------------------------------------------------------------------------
 
 
-def test_a_new_robot_is_missing_in_a_file_and_then_in_the_log(fleet: Fleet) -> None:
+def test_doctor_reports_a_new_robot_missing_from_a_file_or_the_membership(fleet: Fleet) -> None:
     fleet.write(1)
     fleet.start(1)
     fleet.wait()
@@ -146,7 +146,7 @@ def test_a_new_robot_is_missing_in_a_file_and_then_in_the_log(fleet: Fleet) -> N
     only('members-differ', lambda x: '--add robot_2' in x.text)
 
 
-def test_the_file_of_one_robot_names_more_robots(fleet: Fleet) -> None:
+def test_doctor_reports_a_swarm_file_that_lists_extra_robots(fleet: Fleet) -> None:
     fleet.write(2)
     fleet.start(1, 2)
     node(fleet, 1).wait_for_output(FORMAT_IN_USE)
@@ -161,7 +161,7 @@ def test_the_file_of_one_robot_names_more_robots(fleet: Fleet) -> None:
     only('members-differ', lambda x: 'the settings of robot_2 differ' in x.text)
 
 
-def test_a_revoked_key(fleet: Fleet) -> None:
+def test_doctor_reports_a_revoked_key(fleet: Fleet) -> None:
     fleet.write(2, SUBJECTS + write_keys_section(fleet.directory, 'ward', names(2)))
     fleet.start(1, 2)
     node(fleet, 1).wait_for_output(FORMAT_IN_USE)
@@ -172,7 +172,7 @@ def test_a_revoked_key(fleet: Fleet) -> None:
     assert found.robots == ('robot_2',) and 'revoked' in found.text
 
 
-def test_a_robot_that_lies(fleet: Fleet, repository: Path) -> None:
+def test_doctor_reports_a_byzantine_robot(fleet: Fleet, repository: Path) -> None:
     deal_keys(fleet)
     fleet.start(1, 2, 3)
     support = str(repository / 'test/support')
@@ -207,7 +207,7 @@ def recover_robot_1(fleet: Fleet) -> None:
     fleet.start(1)
 
 
-def test_an_old_voter_returns_after_a_recovery(fleet: Fleet) -> None:
+def test_doctor_reports_an_old_voter_that_returns_after_recovery(fleet: Fleet) -> None:
     fleet.write(2)
     fleet.start(1, 2)
     node(fleet, 1).wait_for_output(FORMAT_IN_USE)
@@ -218,7 +218,9 @@ def test_an_old_voter_returns_after_a_recovery(fleet: Fleet) -> None:
     assert found.robots == ('robot_2',) and '--join' in found.fix
 
 
-def test_an_old_voter_of_an_earlier_release_returns(fleet: Fleet, repository: Path) -> None:
+def test_doctor_reports_a_returning_old_voter_of_an_earlier_release(
+    fleet: Fleet, repository: Path
+) -> None:
     release = sources_of(SECOND_RELEASE, repository, fleet.directory / 'old')
     fleet.write(2)
     fleet.start(1)
@@ -230,7 +232,7 @@ def test_an_old_voter_of_an_earlier_release_returns(fleet: Fleet, repository: Pa
     assert only('other-generation').robots == ('robot_2',)
 
 
-def test_the_word_of_one_robot_does_not_confirm_a_recovery(fleet: Fleet) -> None:
+def test_doctor_reports_a_recovery_claimed_by_one_robot_as_unconfirmed(fleet: Fleet) -> None:
     deal_keys(fleet)
     fleet.start(1, 2, 3, 4)
     node(fleet, 1).wait_for_output(FORMAT_IN_USE)

@@ -74,7 +74,7 @@ def report(file: Path, *words: str) -> dict[str, str]:
     return files
 
 
-def test_a_swarm_that_is_down(file: Path) -> None:
+def test_report_of_a_stopped_swarm_lists_what_is_missing(file: Path) -> None:
     files = report(file, '--timeout', '1', '--log', str(file.parent / 'gone.log'))
     assert 'not included: the status: no robot is heard' in files['README.txt']
     assert 'gone.log: No such file' in files['README.txt']
@@ -86,12 +86,14 @@ def test_a_swarm_that_is_down(file: Path) -> None:
     assert json.loads(files['findings.json'])['findings']
 
 
-def test_an_archive_is_not_overwritten(file: Path) -> None:
+def test_report_does_not_overwrite_an_existing_archive(file: Path) -> None:
     code, _, errors = swarm('report', '-o', str(file))
     assert code == 1 and 'exists already' in errors and file.read_text() == FILE
 
 
-def test_a_running_swarm(file: Path, processes: ProcessGroup) -> None:
+def test_report_of_a_running_swarm_has_status_and_logs_but_no_secrets(
+    file: Path, processes: ProcessGroup
+) -> None:
     up = [sys.executable, '-m', 'swarm_consensus.cli.main', 'up', str(file), '--robots', 'robot_1']
     processes.start(up).wait_for_output('in contact with a quorum')
     words = ('--robot', 'robot_1', '--timeout', str(WAIT_S))

@@ -58,7 +58,7 @@ def refused(reason, *commands):
     assert not Path('state/swarm_consensus').exists()
 
 
-def test_under_sudo_a_storage_is_written_only_for_a_robot_of_root(restore, monkeypatch):
+def test_sudo_writes_storage_only_for_a_robot_that_runs_as_root(restore, monkeypatch):
     monkeypatch.setenv('SUDO_USER', 'nobody')
     refused('--as-root', restore, JOIN)
     refused('for root', ('service', 'install', 's.yaml', '--user', '--print'))
@@ -75,7 +75,7 @@ def test_sudo_does_not_start_an_empty_copy_of_the_users_robot(tmp_path, monkeypa
     refused('without sudo', ('up', 's.yaml'))
 
 
-def test_the_unit_decides_the_account_and_the_state_directory(restore, tmp_path, monkeypatch):
+def test_systemd_unit_determines_account_and_state_directory(restore, tmp_path, monkeypatch):
     install = ('service', 'install', 's.yaml', '--output', 'system', '--force')
     assert swarm(*install, '--run-as', 'nobody')[0] == 0
     refused('sudo -u nobody', restore, JOIN, ('up', 's.yaml'))
@@ -88,7 +88,7 @@ def test_the_unit_decides_the_account_and_the_state_directory(restore, tmp_path,
     assert swarm(*restore)[0] == 0
 
 
-def test_root_stays_out_of_the_storage_of_another_account(restore, monkeypatch):
+def test_root_cannot_write_storage_owned_by_another_account(restore, monkeypatch):
     Path('s.yaml').write_text('swarm: zoo\nrobots: 1\nstorage: {folder: home}\n')
     with monkeypatch.context() as patch:
         patch.setenv('SUDO_USER', 'nobody')
@@ -107,7 +107,7 @@ def test_root_stays_out_of_the_storage_of_another_account(restore, monkeypatch):
     assert owners('home') == {NOBODY.pw_uid}
 
 
-def test_root_makes_keys_for_the_owner_of_the_directory():
+def test_keys_created_by_root_belong_to_the_directory_owner():
     file = 'home/new/fleet/swarm.yaml'
     for words in (
         ('init', file, '--network'),

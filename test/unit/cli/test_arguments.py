@@ -24,7 +24,7 @@ from swarm_consensus.cli.main import main, verb_modules
         ('record -o run.mcap --seconds "2 hours"', {'seconds': 7200.0}),
     ],
 )
-def test_a_verb_gets_what_was_meant(
+def test_negative_coordinates_and_units_are_parsed(
     line: str, expected: dict[str, object], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     words = shlex.split(line)
@@ -38,7 +38,7 @@ def test_a_verb_gets_what_was_meant(
 @pytest.mark.parametrize(
     ('text', 'hint'), [('1:30', 'may be 1h30min or 1min30s'), ('1,5', 'write it like 1.5')]
 )
-def test_an_unclear_duration_gets_a_hint(
+def test_invalid_duration_gives_a_hint(
     text: str, hint: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with pytest.raises(SystemExit):
@@ -50,7 +50,7 @@ def test_an_unclear_duration_gets_a_hint(
     ('line', 'name'),
     [('check ~/x', 'file'), ('echo ~/x', 'file'), ('record --output=~/x', 'output')],
 )
-def test_paths_may_begin_with_the_home_directory(line, name, monkeypatch):
+def test_path_arguments_expand_tilde(line, name, monkeypatch):
     monkeypatch.setenv('HOME', '/home/me')
     words, given = line.split(), []
     verb = importlib.import_module(verb_modules()[words[0]])

@@ -58,7 +58,7 @@ def exported(text):
         ('link: private, graph_interface: "{}"', 'eth0,eth1'),
     ],
 )
-def test_an_invalid_value_is_refused_but_the_file_still_loads(check, setting, value):
+def test_check_rejects_an_invalid_network_value_that_still_loads(check, setting, value):
     code, errors = check(setting.format(value))
     assert code == 2 and f'"{value}" is invalid' in errors
     assert load_swarm('swarm.yaml').name == 'field'
@@ -86,7 +86,7 @@ def test_a_missing_interface_is_a_warning_since_it_may_come_late(check, network)
     assert code == 0 and '77", which this machine does not have' in errors
 
 
-def test_a_middleware_is_missing_until_it_is_installed(tmp_path):
+def test_check_warns_about_a_middleware_that_is_not_installed(tmp_path):
     shell = {'RMW_IMPLEMENTATION': 'rmw_other_cpp', 'AMENT_PREFIX_PATH': str(tmp_path)}
     (warning,) = machine_warnings(NetworkSettings(), shell)
     assert 'rmw_other_cpp is not installed' in warning
@@ -97,7 +97,9 @@ def test_a_middleware_is_missing_until_it_is_installed(tmp_path):
     assert not [*machine_warnings(NetworkSettings(), shell)]
 
 
-def test_init_and_check_give_the_setting_that_ends_the_warning(check, capsys, monkeypatch):
+def test_init_and_check_print_the_cyclone_setting_that_clears_the_warning(
+    check, capsys, monkeypatch
+):
     assert main(['init', 'new', '--network']) == 0
     setting = exported(capsys.readouterr().out)
     assert exported(check(f'link: private, {CYCLONE}')[1]) == setting == cyclone.loopback()
@@ -118,26 +120,26 @@ def test_init_and_check_give_the_setting_that_ends_the_warning(check, capsys, mo
         ({'link': 'private', 'middleware': 'rmw_fastrtps_cpp'}, '', False),
     ],
 )
-def test_which_shells_miss_nodes_on_cyclone_dds(network, uri, warns):
+def test_cyclone_warning_depends_on_cyclonedds_uri(network, uri, warns):
     settings = NetworkSettings(**{'middleware': cyclone.RMW, **network})
     assert bool([*cyclone_findings(settings, {'CYCLONEDDS_URI': uri})]) == warns
 
 
-def test_a_missing_publisher_may_be_a_driver_without_the_setting():
+def test_missing_publisher_finding_suggests_the_cyclone_loopback_setting():
     missing = Finding('topic-no-publisher', 'no publisher', 'start the driver')
     network = NetworkSettings(link='private', middleware=cyclone.RMW)
     assert exported(with_cyclone_setting(missing, network).fix) == cyclone.loopback()
     assert with_cyclone_setting(missing, NetworkSettings(link='private')) == missing
 
 
-def test_a_client_on_cyclone_dds_gets_the_setting_until_it_has_it(monkeypatch):
+def test_client_shows_the_cyclone_loopback_hint_until_it_is_set(monkeypatch):
     assert discovery.loopback_hint() == ''
     monkeypatch.setattr(discovery, 'get_rmw_implementation_identifier', lambda: cyclone.RMW)
     monkeypatch.setenv('CYCLONEDDS_URI', exported(discovery.loopback_hint()))
     assert discovery.loopback_hint() == ''
 
 
-def test_the_advice_for_a_fourth_robot_works_and_keeps_the_other_keys(capsys):
+def test_advice_for_adding_a_robot_works_and_keeps_existing_keys(capsys):
     assert main(['init', '--network']) == 0
     keys = {path: path.read_bytes() for path in Path('keys').iterdir()}
     file = Path('swarm.yaml')

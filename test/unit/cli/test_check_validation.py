@@ -58,7 +58,7 @@ def swarm_file(directory: Path, section: str, robots: str = '3') -> str:
     return str(file)
 
 
-def test_the_line_is_that_of_the_robot_that_overrides_a_key(
+def test_error_points_to_the_line_of_the_per_robot_override(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     robots = '\n- a\n- {name: b, consensus: {election_ticks: 4}}'
@@ -90,7 +90,7 @@ def test_up_starts_no_node_if_one_would_refuse_its_settings(
         ),
     ],
 )
-def test_what_this_machine_lacks_is_a_warning(
+def test_missing_local_dependency_is_a_warning(
     section: str,
     warning: str,
     tmp_path: Path,
@@ -105,7 +105,7 @@ def test_what_this_machine_lacks_is_a_warning(
     assert warning in first
 
 
-def test_a_warning_hides_no_error(
+def test_check_reports_errors_alongside_warnings(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setitem(sys.modules, 'mcap', None)

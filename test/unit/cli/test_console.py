@@ -36,7 +36,7 @@ def records(stream: io.StringIO) -> list[tuple[str, ...]]:
     return [tuple(each.values()) for each in found]
 
 
-def test_a_traceback_is_one_record_among_other_output(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_traceback_becomes_a_single_json_record(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(console_module, '_RECORD_WAIT_S', WAIT_S)
     console = JsonConsole(stream := io.StringIO())
     console.line('a/x', '[INFO] started')
@@ -58,7 +58,7 @@ def test_a_traceback_is_one_record_among_other_output(monkeypatch: pytest.Monkey
     ]
 
 
-def test_a_record_does_not_wait_for_the_next_one() -> None:
+def test_json_record_is_flushed_without_waiting_for_the_next() -> None:
     JsonConsole(stream := io.StringIO()).line('a/x', '[WARN] alone')
     deadline = time.monotonic() + WAIT_S
     while not stream.getvalue().endswith('\n') and time.monotonic() < deadline:
@@ -67,7 +67,7 @@ def test_a_record_does_not_wait_for_the_next_one() -> None:
 
 
 @given(st.lists(st.text()))
-def test_any_output_is_printable_json(lines: list[str]) -> None:
+def test_arbitrary_node_output_becomes_printable_json(lines: list[str]) -> None:
     console = JsonConsole(stream := io.StringIO())
     for line in lines:
         console.line('a/x', line)
@@ -76,12 +76,14 @@ def test_any_output_is_printable_json(lines: list[str]) -> None:
     assert len(records(stream)) <= len(lines)
 
 
-def test_only_json_overrides_the_format_of_the_user(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_only_json_mode_overrides_the_user_log_format(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv(name := 'RCUTILS_CONSOLE_OUTPUT_FORMAT', '{message}')
     assert name in log_variables('json') and name not in log_variables('text')
 
 
-def test_the_file_keeps_the_newest_lines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_log_file_rotation_keeps_the_newest_lines(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv('ROS_LOG_DIR', str(tmp_path))
     monkeypatch.setattr(log_file, 'BYTES_MAX', 100)
     console = Console(['a/x'], io.StringIO(), file=LogFile('team', 'a'))

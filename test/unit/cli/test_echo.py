@@ -34,7 +34,7 @@ def header(traffic_class: int = TrafficClass.LOG, to: str = '') -> FrameHeader:
 
 
 @pytest.mark.parametrize('signature', [b'', bytes(64)], ids=['unsigned', 'signed'])
-def test_the_piece_that_completes_a_batch_shows_its_messages(signature: bytes) -> None:
+def test_echo_reassembles_fragments_and_shows_their_messages(signature: bytes) -> None:
     """Pieces for two robots are reassembled when interleaved and in reverse order."""
     beat = Heartbeat(3, 'robot_1', 17, 4)
     whole = MESSAGES.encode_batch([beat] * 50) + signature
@@ -50,12 +50,12 @@ def test_the_piece_that_completes_a_batch_shows_its_messages(signature: bytes) -
     assert for_a == for_b == [last, *[f'        {beat!r}'] * 50]
 
 
-def test_a_piece_of_an_oversized_batch_is_reported() -> None:
+def test_echo_reports_a_fragment_of_an_oversized_batch() -> None:
     batch = MESSAGES.encode_batch([BatchPiece(1, 0, 1 << 30, 256, 0, 0, bytes(256))])
     assert 'out of range' in describe(header(to='>a'), batch, b'', {})[-1]
 
 
-def test_messages_and_their_receivers_are_named() -> None:
+def test_echo_shows_messages_with_their_receivers() -> None:
     """A heartbeat for two robots is shown with both receivers."""
     batch = MESSAGES.encode_batch([Heartbeat(3, 'robot_1', 17, 4)], ('robot_2', 'robot_3'))
     first, second = describe(header(TrafficClass.ELECTION), batch)
@@ -65,7 +65,7 @@ def test_messages_and_their_receivers_are_named() -> None:
     )
 
 
-def test_entries_of_the_log_are_shown_by_what_they_decide() -> None:
+def test_echo_describes_every_kind_of_log_entry() -> None:
     """Every kind of entry is shown, including kinds from a newer release."""
     expected = {
         b'\xc1what': '5 bytes, not decodable',
@@ -98,7 +98,7 @@ def test_entries_of_the_log_are_shown_by_what_they_decide() -> None:
         assert f'; {number}@2 {text}' in line
 
 
-def test_a_message_of_a_newer_release_hides_no_other() -> None:
+def test_echo_decodes_known_messages_next_to_an_unknown_kind() -> None:
     """An unknown message is shown by kind and size, and the others are still decoded."""
     known = MESSAGES.encode(Heartbeat(3, 'robot_1', 17, 4))
     unknown = b'\x93\xcd\xff\xf0\x91\x01\x90'
@@ -107,7 +107,7 @@ def test_a_message_of_a_newer_release_hides_no_other() -> None:
     assert 'Heartbeat(term=3' in second
 
 
-def test_who_hears_nobody_is_told_where_it_listens(
+def test_echo_warns_with_topic_and_domain_when_no_frames_arrive(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """The warning about silence appears only if no robot is heard."""
@@ -119,7 +119,7 @@ def test_who_hears_nobody_is_told_where_it_listens(
         assert ('no robot is heard on /frames; ROS_DOMAIN_ID is 77' in said) == (not heard)
 
 
-def test_what_is_not_a_frame_of_ours_is_said_to_be_so() -> None:
+def test_echo_reports_an_invalid_frame() -> None:
     """An invalid frame is reported instead of raising an error."""
     first, second = describe(header(traffic_class=9), b'\xff\x00garbage')
     assert 'class 9?' in first

@@ -34,7 +34,7 @@ def test_an_error_escapes_an_argument(capsys: pytest.CaptureFixture[str]) -> Non
     assert 'missing\\x1b[2J\\x9b\\r\\u202e.mcap' in capsys.readouterr().err
 
 
-def test_our_own_colours_pass(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_own_colour_codes_are_not_escaped(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv('NO_COLOR', raising=False)
     monkeypatch.setattr(sys, 'stdout', terminal := Terminal())
     with escaped_output():
@@ -43,7 +43,7 @@ def test_our_own_colours_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     assert terminal.getvalue() == '\x1b[31ma\x1b[0m\n\x1b[1mswarm\x1b[0m | b\n'
 
 
-def test_the_cursor_codes_of_a_live_display_pass(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_live_display_cursor_codes_are_not_escaped(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv('TERM', 'xterm')
     monkeypatch.setattr(sys, 'stdout', terminal := Terminal())
     with escaped_output(), rich.live.Live(console=live_console(sys.stdout)) as live:
@@ -52,7 +52,7 @@ def test_the_cursor_codes_of_a_live_display_pass(monkeypatch: pytest.MonkeyPatch
     assert '\x1b[2Kb' in terminal.getvalue() and '\\x1b' not in terminal.getvalue()
 
 
-def test_a_line_of_a_node_keeps_only_its_log_colour(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_node_output_is_escaped_except_for_its_log_colour(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv('NO_COLOR', raising=False)
     terminal, pipe = Terminal(), io.StringIO()
     for stream in (terminal, pipe):
@@ -61,7 +61,9 @@ def test_a_line_of_a_node_keeps_only_its_log_colour(monkeypatch: pytest.MonkeyPa
     assert pipe.getvalue() == 'r/x   | [WARN] mode\\x1b[8m\\x1b[2J\n'
 
 
-def test_a_stored_value_is_unchanged_only_in_a_pipe(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_stored_value_is_escaped_on_a_terminal_but_raw_in_a_pipe(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     terminal, pipe = Terminal(), io.TextIOWrapper(data := io.BytesIO())
     for stream in (terminal, pipe):
         monkeypatch.setattr(sys, 'stdout', stream)

@@ -48,7 +48,7 @@ def files() -> set[str]:
         ['--robots', 'no, null', '--hosts', '10.77.0.1,10.77.0.2'],
     ],
 )
-def test_every_combination_passes_the_check(robots, model, nav2) -> None:
+def test_init_output_passes_check_for_every_option_combination(robots, model, nav2) -> None:
     assert main(['init', *robots, *model, *nav2]) == 0
     assert main(['check', 'swarm.yaml']) == 0
     assert len(Path('swarm.yaml').read_text().splitlines()) <= 35
@@ -56,7 +56,7 @@ def test_every_combination_passes_the_check(robots, model, nav2) -> None:
     assert (swarm.network.link == 'private') == bool(swarm.keys_folder) == bool(robots)
 
 
-def test_a_laptop_reads_the_file_without_the_model(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_generated_swarm_file_loads_without_the_model_file(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(init, '_LABELS_INLINE_MAX', 3)
     Path('labels.txt').write_text('a\nb\nc\nd\n')
     assert main(['init', '--network', '--model', 'objects.onnx']) == 0
@@ -95,13 +95,15 @@ def test_unanswered_questions_write_nothing(monkeypatch: pytest.MonkeyPatch) -> 
         (DETECTOR[:2], '--detector'),
     ],
 )
-def test_bad_input_is_explained(words, reason, capsys: pytest.CaptureFixture[str]) -> None:
+def test_init_rejects_invalid_input_with_a_reason(
+    words, reason, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert (main(['init', 'new', *words]), files()) == (2, set())
     assert reason in capsys.readouterr().err
 
 
 @pytest.mark.parametrize('name', ['swarm.yaml', 'keys'])
-def test_nothing_is_overwritten(name: str) -> None:
+def test_init_does_not_overwrite_existing_files(name: str) -> None:
     Path(name).write_text('mine')
     assert (main(['init', '--network']), files()) == (2, {name})
     assert Path(name).read_text() == 'mine'
@@ -109,7 +111,7 @@ def test_nothing_is_overwritten(name: str) -> None:
 
 @pytest.mark.parametrize('step', ['write_own_key', 'load_swarm'])
 @pytest.mark.parametrize('error', [OSError(errno.ENOSPC, 'full'), KeyboardInterrupt()])
-def test_a_failure_halfway_leaves_nothing(step, error, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_init_leaves_no_partial_files(step, error, monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(*_: object) -> None:
         raise error
 

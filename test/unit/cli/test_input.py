@@ -22,7 +22,7 @@ def sparse_file(directory: Path, size: int) -> Path:
     return path
 
 
-def test_a_value_file_is_refused_with_its_size(tmp_path: Path) -> None:
+def test_oversized_value_file_is_rejected_with_its_size(tmp_path: Path) -> None:
     arguments = argparse.Namespace(value=None, file=sparse_file(tmp_path, 500_000))
     assert kv.value_of(arguments) == bytes(500_000)
     sparse_file(tmp_path, 500_001)
@@ -30,7 +30,9 @@ def test_a_value_file_is_refused_with_its_size(tmp_path: Path) -> None:
         kv.value_of(arguments)
 
 
-def test_standard_input_is_not_read_to_its_end(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_oversized_stdin_is_rejected_without_reading_it_all(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     arguments = argparse.Namespace(value='-', file=None)
     monkeypatch.setattr(sys, 'stdin', io.TextIOWrapper(io.BytesIO(bytes(500_000))))
     assert kv.value_of(arguments) == bytes(500_000)

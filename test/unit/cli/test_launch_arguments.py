@@ -17,7 +17,7 @@ def swarm_of(robots='[a, b]', more='', name='s', **options):
     ('text', 'expected'),
     [('true', True), ('True', True), ('1', True), ('False', False), ('0', False), ('OFF', False)],
 )
-def test_flags_take_the_spellings_of_launch(text, expected):
+def test_flags_accept_launch_boolean_spellings(text, expected):
     assert arguments.flag({'use_sim_time': text}, 'use_sim_time') is expected
 
 
@@ -33,7 +33,7 @@ def test_invalid_values_name_the_argument():
         arguments.log_level({'log_level': 'loud'})
 
 
-def test_arguments_of_one_include_add_up():
+def test_selection_arguments_of_one_include_are_combined():
     selected = arguments.selection({'robots': 'a, b,', 'robot': 'a', 'guests': 'g'})
     assert selected == arguments.Selection(('a', 'b'), ('g',), ())
 
@@ -96,19 +96,19 @@ def test_pushed_namespace_suggests_distinct_namespaces_for_several_robots():
     assert 'gate' not in first
 
 
-def test_gate_with_topics_in_the_pushed_namespace_is_not_blamed():
+def test_namespace_warning_omits_a_gate_whose_topics_are_in_that_namespace():
     swarm = swarm_of('[a]', GATE + '\ntopics: {cmd_vel: /base/cmd_vel}')
     assert 'gate' not in pushed('/base', swarm)[0]
 
 
-def test_guest_is_not_told_to_edit_the_file():
+def test_namespace_warning_for_a_guest_suggests_no_file_edit():
     swarm = swarm_of(more='consensus: {membership: open}', guests=['g'])
     assert 'A guest always runs in /g' in pushed('/base', swarm, 'g')[0]
 
 
 @pytest.mark.parametrize('name', ['swarmfile', 'swarm-file', 'swarm_fiel', 'SWARM_FILE'])
 @pytest.mark.parametrize('simulated', [False, True])
-def test_misspelt_swarm_file_is_named(repository, name, simulated):
+def test_misspelt_swarm_file_argument_gives_a_warning(repository, name, simulated):
     example = load_swarm(repository / 'config' / 'swarm.yaml')
     given = {name: 'mine.yaml', 'swarm_file': str(example.file)}
     (warning,) = arguments.example_warnings(given, example, simulated=simulated)
@@ -116,14 +116,14 @@ def test_misspelt_swarm_file_is_named(repository, name, simulated):
     assert 'no velocity gate' in warning
 
 
-def test_example_swarm_is_silent_only_in_a_simulation():
+def test_example_swarm_gives_a_warning_except_in_simulation():
     given = {'params_file': 'nav2.yaml'}
     assert arguments.example_warnings(given, swarm_of(), simulated=True) == []
     (warning,) = arguments.example_warnings(given, swarm_of(), simulated=False)
     assert 'misspelling' not in warning
 
 
-def test_swarm_file_may_be_in_the_home_directory(tmp_path, monkeypatch):
+def test_swarm_file_path_expands_tilde(tmp_path, monkeypatch):
     monkeypatch.setenv('HOME', str(tmp_path))
     (tmp_path / 'swarm.yaml').write_text('swarm: s\nrobots: 1\nstorage: {folder: state}\n')
     assert load_swarm('~/swarm.yaml').storage_folder == str(tmp_path / 'state')

@@ -17,7 +17,7 @@ def lines_of(swarm: Swarm, robot: str) -> dict[str, str]:
     return {line.split()[0]: line.split(maxsplit=1)[1] for line in lines}
 
 
-def test_every_robot_is_shown_with_its_state_and_its_part() -> None:
+def test_members_shows_role_and_state_of_every_robot() -> None:
     swarm = Swarm(3, open_membership=True)
     swarm.elect()
     swarm.run(1.0)
@@ -35,14 +35,14 @@ def test_every_robot_is_shown_with_its_state_and_its_part() -> None:
     assert lines_of(swarm, 'r1')['r2'].startswith('voter, dead')
 
 
-def test_what_robots_see_is_shown_as_far_as_they_tell() -> None:
+def test_members_shows_the_perception_status_that_robots_report() -> None:
     swarm = Swarm(2)
     swarm.elect()
     lines = describe(swarm.status('r1').status, sees={'r1': 'yes', 'r2': 'no frame on /r2/image'})
     assert [line.partition('sees: ')[2] for line in lines[1:]] == ['yes', 'no frame on /r2/image']
 
 
-def test_keys_are_dealt_to_guests(tmp_path: Path) -> None:
+def test_keys_command_creates_guest_keys(tmp_path: Path) -> None:
     file = tmp_path / 'swarm.yaml'
     file.write_text(
         'swarm: team\nrobots: [a, b]\nsubjects: {mode: {}}\nconsensus: {membership: open}\n'

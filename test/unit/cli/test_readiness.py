@@ -8,7 +8,7 @@ from swarm_consensus.msg import SwarmStatus
 TOPICS = {name: f'/{name}/swarm_status' for name in ('a', 'b', 'c')}
 
 
-def test_robots_that_follow_nobody_are_named_where_the_others_follow_one() -> None:
+def test_readiness_names_leaderless_robots_when_others_have_a_leader() -> None:
     """
     A robot added to the file but not yet admitted is not reported as `the others run elsewhere`.
     """
@@ -23,7 +23,7 @@ def test_robots_that_follow_nobody_are_named_where_the_others_follow_one() -> No
     assert not standing_of(TOPICS, heard, ()).astray
 
 
-def test_guests_are_ready_when_they_hear_others() -> None:
+def test_guests_are_ready_once_they_have_peers() -> None:
     """Guests have no leader until they are admitted to the log."""
     alone = SwarmStatus(guest=True, alive=['a'])
     among = SwarmStatus(guest=True, alive=['a', 'b', 'r'])

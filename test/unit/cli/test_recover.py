@@ -93,7 +93,7 @@ def machine(tmp_path):
 def test_the_most_advanced_log_is_recovered_once_and_a_copy_is_kept(machine):
     longer, later = machine.store('r1', (1, 1, 1, 1)), machine.store('r2', (1, 2, 2))
     code, text, _ = machine.recover('--yes')
-    assert code == 0 and 'goes on from entry 3 of r2' in text, text
+    assert code == 0 and 'continues from entry 3 of r2' in text, text
     assert 'fenced if they return: r3, r4, r5' in text and 'The last 2 entries' in text
     assert 'no running robot was heard' in text
     after, state = machine.load('r2'), ReplicatedState()
@@ -139,7 +139,7 @@ def test_a_refusal_names_its_cause_and_changes_nothing(machine, words, error):
     assert sorted(os.listdir(machine.folder / 'zoo')) == ['r1', 'r2']
 
 
-def test_running_empty_and_damaged_robots_are_no_source(machine):
+def test_recover_does_not_use_running_empty_or_corrupt_robots_as_source(machine):
     machine.store('r1', ())
     assert 'r1 has no log' in machine.recover('--yes')[2]
     machine.store('r2')
@@ -153,14 +153,14 @@ def test_running_empty_and_damaged_robots_are_no_source(machine):
     assert code == 0 and 'unusable' in text and 'r2 has founded' in text
 
 
-def test_a_swarm_that_is_held_at_an_older_format_is_refused(tmp_path):
+def test_recover_refuses_a_swarm_pinned_to_an_older_format(tmp_path):
     machine = Machine(tmp_path, 'consensus: {format_max: 16}\n')
     machine.store('r1')
     assert 'remove `format_max`' in machine.recover('--yes')[2]
 
 
 @pytest.mark.parametrize('words', [(), ('--robot', 'r1', '--join', '7')])
-def test_it_asks_first(machine, monkeypatch, words):
+def test_recover_asks_for_confirmation(machine, monkeypatch, words):
     before = machine.store('r1')
     monkeypatch.setattr('sys.stdin', io.StringIO('yes\n'))
     code, _, error = machine.recover(*words)
@@ -175,7 +175,7 @@ def test_it_asks_first(machine, monkeypatch, words):
     assert machine.copies('r1') == [before]
 
 
-def test_a_robot_that_ran_during_the_question_is_not_recovered(machine, monkeypatch):
+def test_recover_aborts_if_the_robot_ran_during_the_prompt(machine, monkeypatch):
     machine.store('r1')
 
     class Slow(Terminal):
@@ -188,7 +188,7 @@ def test_a_robot_that_ran_during_the_question_is_not_recovered(machine, monkeypa
     assert not stored_generation(machine.load('r1').records).generation.number
 
 
-def test_a_fenced_robot_joins_with_its_agreements_but_without_shared_state_and_stops(machine):
+def test_joining_fenced_robot_keeps_agreements_and_drops_state_and_stop_records(machine):
     fence = GenerationRecord(Generation(70, origin=3), Standing.FENCED)
     before = machine.store('r1', records=(*RECORDS, fence.record()))
     assert '--join 70' in machine.recover('--yes')[2]
@@ -204,7 +204,7 @@ def test_a_fenced_robot_joins_with_its_agreements_but_without_shared_state_and_s
 
 
 @pytest.mark.parametrize('action', ['recover', 'join', 'follow'])
-def test_a_failure_at_any_step_loses_nothing_and_is_finished_by_the_next_run(tmp_path, action):
+def test_interrupted_recovery_loses_nothing_and_resumes_on_the_next_run(tmp_path, action):
     following = GenerationRecord(Generation(70), Standing.FOLLOWING).record()
 
     def act(machine):
@@ -247,7 +247,7 @@ def test_a_failure_at_any_step_loses_nothing_and_is_finished_by_the_next_run(tmp
 
 
 def test_the_documented_commands_are_valid(machine, repository):
-    text = (repository / 'docs' / 'recovery.md').read_text()
+    text = (repository / 'docs' / 'backup.md').read_text()
     commands = re.findall(r'^swarm recover swarm.yaml(.*?)(?:#.*)?$', text, re.MULTILINE)
     machine.store('r1')
     assert commands

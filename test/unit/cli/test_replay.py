@@ -22,12 +22,12 @@ DECIDED = Decision(
 )
 
 
-def test_what_is_the_same_and_what_is_not() -> None:
+def test_replay_summary_shows_matching_diverging_and_corrupt_runs() -> None:
     same = Replayed('a', 5, 10, 1.5, 3, (DECIDED,), False, None)
     assert describe(same) == [
         'a, boot 5: 10 calls in 1.5 s, cut off, 3 frames, 1 decisions',
         "  goal = 'dock', DECIDED, committed at 7",
-        '  the same again, to the last frame',
+        '  the replay is identical, to the last frame',
     ]
     other = Divergence(4, 0.25, 'tells', 'x' * 5_000, 'nothing more')
     lines = describe(Replayed('a', 5, 10, 1.5, 3, (DECIDED,), True, other), quiet=True)
@@ -43,12 +43,14 @@ def test_what_is_the_same_and_what_is_not() -> None:
                          (('recorded', 'a'), ('replayed', 'b'))]  # fmt: skip
     damaged = Replayed('a', 5, 10, 1.5, 3, (), False, None, 'x.mcap: damaged from byte 9 on')
     assert describe(damaged)[1:] == [
-        '  DAMAGED 1.500 s after the beginning; the same again up to there:',
+        '  DAMAGED 1.500 s after the beginning; the replay is identical up to there:',
         '    x.mcap: damaged from byte 9 on',
     ]
 
 
-def test_files_that_are_no_recordings(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_replay_rejects_files_that_are_not_recordings(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     file = tmp_path / 'x.mcap'
     file.write_bytes(b'x' * 100)
     empty = tmp_path / 'empty.mcap'
@@ -60,8 +62,8 @@ def test_files_that_are_no_recordings(tmp_path: Path, capsys: pytest.CaptureFixt
     writer.finish()
     assert main(['replay', str(file), str(empty), str(heard), str(tmp_path / 'none')]) == 2
     error = capsys.readouterr().err
-    assert f'{file}: no recording' in error and 'none' in error
-    assert f'{empty}: no recording: it is empty' in error
+    assert f'{file}: not a recording' in error and 'none' in error
+    assert f'{empty}: not a recording: it is empty' in error
     assert f'{heard}: this is a recording of topics' in error and f'`swarm feed {heard}`' in error
     # A directory argument replays every file in it.
     assert main(['replay', str(tmp_path)]) == 2
@@ -81,7 +83,7 @@ def test_a_replay_needs_no_ros(tmp_path: Path) -> None:
     assert done.returncode == 2 and 'No such file' in done.stderr, done.stderr
 
 
-def test_the_map_of_objects_is_the_one_that_the_robot_had() -> None:
+def test_replay_reconstructs_the_object_map() -> None:
     """Two robots' views of one crate are merged, and an invalid page is ignored."""
 
     def seen(robot: str, x_mm: int) -> ObjectPageNotification:
@@ -103,6 +105,6 @@ def test_the_map_of_objects_is_the_one_that_the_robot_had() -> None:
     pages = (seen('a', 1000), seen('b', 1040), ObjectPageNotification('b', 7, 2, b'none'))
     said = describe(Replayed('a', 5, 10, 1.5, 3, (), True, None, '', pages))
     assert said[1:3] == [
-        '  its map of objects in the end:',
+        '  its final object map:',
         '  object_4: crate at 1.02, 2.00, 0.00, seen by a, b',
     ]

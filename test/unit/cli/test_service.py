@@ -41,7 +41,7 @@ def verify(unit: Path, *options: str, level: str = 'info') -> str:
 
 @needs_systemd
 @pytest.mark.parametrize('name', ['plain', 'a b %h $HOME ${X} ; "q\' é\\', 'space '])
-def test_systemd_reads_odd_paths_as_they_are(name, tmp_path, monkeypatch) -> None:
+def test_systemd_parses_unit_paths_with_special_characters(name, tmp_path, monkeypatch) -> None:
     (folder := tmp_path / name).mkdir()
     (folder / 'swarm.yaml').write_text('swarm: team\nrobots: 1\nstorage: {folder: state}\n')
     (python := tmp_path / 'my $v %n').symlink_to(sys.executable)
@@ -69,7 +69,7 @@ def test_a_user_unit_goes_to_the_directory_of_the_user(capsys) -> None:
 
 
 @pytest.mark.parametrize(('uid', 'place'), [(0, 'system'), (65534, '.')])
-def test_only_root_writes_into_the_system(uid, place, monkeypatch, capsys) -> None:
+def test_only_root_installs_a_system_unit(uid, place, monkeypatch, capsys) -> None:
     monkeypatch.setattr(os, 'geteuid', lambda: uid)
     monkeypatch.setenv('SUDO_USER', 'nobody')
     assert main(INSTALL) == 0
@@ -77,7 +77,7 @@ def test_only_root_writes_into_the_system(uid, place, monkeypatch, capsys) -> No
     assert ('sudo install' in capsys.readouterr().out) == bool(uid)
 
 
-def test_a_unit_that_differs_is_replaced_only_by_force(capsys) -> None:
+def test_changed_unit_is_overwritten_only_with_force(capsys) -> None:
     words = [*INSTALL, '--output', '.']
     assert main(words) == main(words) == 0
     (unit := Path('swarm-team.service')).write_text('mine')

@@ -12,19 +12,19 @@ from swarm_consensus.simulation.adversary.checks import Validity
 from swarm_consensus.simulation.checks.invariants import LogMatching
 
 
-def test_a_seed_is_described_and_traced(capsys: pytest.CaptureFixture[str]) -> None:
+def test_simulate_prints_summary_and_trace_of_a_seed(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(['simulate', '--seed', '9', '--trace']) == 0
     said = capsys.readouterr().out
     assert 'seed 9: held.' in said
     assert 'all is healed' in said and 'AppendEntries' in said
 
 
-def test_several_seeds_are_counted(capsys: pytest.CaptureFixture[str]) -> None:
+def test_simulate_counts_results_of_several_seeds(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(['simulate', '--seeds', '3', '--base', '8', '--jobs', '2']) == 0
     assert '3 seeds from 8: 0 failed' in capsys.readouterr().out
 
 
-def test_a_failure_says_what_happened_and_how_to_replay_it(
+def test_simulate_failure_prints_trace_and_replay_command(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(LogMatching, 'wrote', lambda rule, robot, persist: rule.broken('made up'))
@@ -35,7 +35,7 @@ def test_a_failure_says_what_happened_and_how_to_replay_it(
     assert ' ms  r' in said
 
 
-def test_a_seed_of_the_agreement_is_described_and_traced(
+def test_simulate_agreed_prints_summary_and_trace_of_a_seed(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     assert main(['simulate', '--agreed', '--seed', '9', '--trace']) == 0
@@ -44,13 +44,15 @@ def test_a_seed_of_the_agreement_is_described_and_traced(
     assert 'Statement' in said and 'ends epoch 1' in said
 
 
-def test_several_seeds_of_the_agreement_are_counted(capsys: pytest.CaptureFixture[str]) -> None:
+def test_simulate_agreed_counts_results_of_several_seeds(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
     assert main(['simulate', '--agreed', '--seeds', '3', '--base', '8', '--jobs', '2']) == 0
     said = capsys.readouterr().out
     assert '3 seeds from 8: 0 failed' in said and 'epochs agreed' in said
 
 
-def test_a_failure_of_the_agreement_says_how_to_replay_it(
+def test_simulate_agreed_failure_prints_the_replay_command(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(
@@ -63,7 +65,7 @@ def test_a_failure_of_the_agreement_says_how_to_replay_it(
     assert 'step ' in said
 
 
-def test_a_killed_process_ends_the_run_and_is_said(
+def test_simulate_reports_a_killed_worker_process(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     storm = simulate._STORM

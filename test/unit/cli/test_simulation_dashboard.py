@@ -54,7 +54,7 @@ async def nothing(_mission: Mission, _argument: Any) -> object:
     return 'done'
 
 
-def test_the_page_gets_robots_places_tasks_missions_and_decisions_and_is_read_only() -> None:
+def test_simulation_dashboard_shows_swarm_state_and_is_read_only() -> None:
     registry = Registry({'nothing': nothing}, {})
     swarm = InProcessSwarm([RobotSettings(each.config, None, registry) for each in SETTINGS])
     scene = SimulationScene(poses={'robot_2': (1.0, 2.0, 0.5)}, workers=('robot_2',))
@@ -80,7 +80,7 @@ def test_the_page_gets_robots_places_tasks_missions_and_decisions_and_is_read_on
     assert any(len(line['known_by']) == 3 for line in view['decisions'])
 
 
-def test_a_crashed_robot_is_not_heard() -> None:
+def test_simulation_dashboard_shows_a_crashed_robot_as_unreachable() -> None:
     swarm = InProcessSwarm(SETTINGS)
     source = SimulationSource(swarm)
     swarm.run_until_led()
@@ -89,7 +89,7 @@ def test_a_crashed_robot_is_not_heard() -> None:
     assert [row.heard for row in source.look().robots] == [False, True, True]
 
 
-def test_the_flag_prints_an_address_and_leaves_the_result_as_it_is(
+def test_dashboard_flag_prints_a_url_and_does_not_change_the_result(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], taken_port: int
 ) -> None:
     file = tmp_path / 'swarm.yaml'
@@ -105,7 +105,7 @@ def test_the_flag_prints_an_address_and_leaves_the_result_as_it_is(
     assert '--factor is 0' in capsys.readouterr().err
 
 
-def test_the_address_has_the_token_of_the_child_and_its_arguments_do_not(taken_port: int) -> None:
+def test_dashboard_token_is_in_the_url_but_not_in_process_arguments(taken_port: int) -> None:
     command, address = dashboard_flag.dashboard_command('team')
     token = address.partition('#token=')[2]
     assert Access(command.environment[TOKEN_VARIABLE]).allows(f'Bearer {token}')

@@ -45,7 +45,7 @@ def test_help_lists_the_verbs(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 @pytest.mark.parametrize('arguments', [[], ['fly'], ['check']])
-def test_wrong_usage_is_exit_code_2(
+def test_usage_error_exits_with_code_2(
     arguments: list[str], capsys: pytest.CaptureFixture[str]
 ) -> None:
     with pytest.raises(SystemExit) as caught:
@@ -66,12 +66,12 @@ def test_verbs_without_nodes_need_no_ros(good: Path) -> None:
     assert done.returncode == 0, done.stderr
 
 
-def test_check_says_what_a_right_file_starts(
+def test_check_lists_the_nodes_of_a_valid_file(
     good: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(['check', str(good)]) == 0
     assert capsys.readouterr().out == (
-        'swarm.yaml is right: swarm team\n'
+        'swarm.yaml is valid: swarm team\n'
         '  /a: consensus_node\n'
         '  /b: consensus_node\n'
         '  decides sign among stop, go\n'
@@ -79,7 +79,7 @@ def test_check_says_what_a_right_file_starts(
     )
 
 
-def test_check_says_how_to_keep_apart_from_other_swarms_on_the_network(
+def test_check_suggests_a_domain_id_for_a_networked_swarm(
     good: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """The domain hint is omitted if the swarm has its own domain or runs on one machine."""
@@ -92,7 +92,7 @@ def test_check_says_how_to_keep_apart_from_other_swarms_on_the_network(
     assert 'domain' not in capsys.readouterr().out
 
 
-def test_check_says_which_middleware_asks_the_robots(
+def test_check_names_the_rmw_implementation_that_clients_need(
     good: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delenv('RMW_IMPLEMENTATION', raising=False)
@@ -109,7 +109,7 @@ def test_check_shows_the_nodes_of_one_robot(good: Path, capsys: pytest.CaptureFi
     assert '/a' not in said
 
 
-def test_check_of_a_wrong_file_says_all_and_counts(
+def test_check_lists_and_counts_all_errors_of_an_invalid_file(
     good: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     good.write_text(GOOD.replace('robots', 'robot').replace('labels', 'lables'))
@@ -148,7 +148,7 @@ def test_check_tries_each_model(seeing: Path, capsys: pytest.CaptureFixture[str]
     assert count == '1 problem'
 
 
-def test_check_imports_missions_and_finds_the_types_of_actions(
+def test_check_imports_missions_and_resolves_action_types(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Modules in the working directory are found too, as they are on robots."""
@@ -176,7 +176,7 @@ def test_check_imports_missions_and_finds_the_types_of_actions(
     assert '3 problems' in said
 
 
-def test_check_says_that_it_cannot_try_models_without_onnxruntime(
+def test_check_warns_that_models_are_untested_without_onnxruntime(
     seeing: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setitem(sys.modules, 'onnxruntime', None)
@@ -186,7 +186,7 @@ def test_check_says_that_it_cannot_try_models_without_onnxruntime(
     assert 'the models were not tried, as onnxruntime is missing' in capsys.readouterr().err
 
 
-def test_check_says_what_a_detector_is_and_sees(
+def test_check_describes_a_detector_and_its_detections(
     good: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """The detector's labels come from its model file, and the swarm has no subjects."""
@@ -216,7 +216,7 @@ def test_check_says_what_a_detector_is_and_sees(
     assert 'missing.png: No such file' in capsys.readouterr().err
 
 
-def test_check_names_a_missing_provider_and_a_guess(
+def test_check_warns_of_a_missing_provider_and_a_guessed_activation(
     good: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     good.write_text(
@@ -246,13 +246,13 @@ def signing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / 'swarm.yaml'
 
 
-def test_keys_makes_them_and_says_which_file_goes_where(
+def test_keys_generates_key_files_and_prints_where_to_copy_them(
     signing: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(['keys', str(signing)]) == 0
     assert capsys.readouterr().out == (
-        'keys of swarm team, for 4 robots; any 2 of them throw the coin together, and the one '
-        'robot that may lie cannot\n'
+        'keys of swarm team, for 4 robots; any 2 of them can compute the common coin together, '
+        'and the one robot that may lie cannot\n'
         '  keys/public.yaml  for every robot\n'
         '  keys/a.key        for a alone\n'
         '  keys/b.key        for b alone\n'
@@ -267,7 +267,7 @@ def test_keys_makes_them_and_says_which_file_goes_where(
     assert f'signs with the keys in {signing.parent}/keys\n' in capsys.readouterr().out
 
 
-def test_keys_are_not_replaced_without_being_told(
+def test_keys_are_overwritten_only_with_force(
     signing: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(['keys', str(signing)]) == 0
@@ -281,13 +281,13 @@ def test_keys_are_not_replaced_without_being_told(
     signing.write_text(WITH_KEYS.replace(', c, d', ', c'))
     assert main(['keys', str(signing), '--force']) == 0
     said = capsys.readouterr().out
-    assert 'every robot can throw the coin alone, as none may lie' in said
-    assert '  keys/d.key        is of an earlier dealing, and of no more use\n' in said
+    assert 'each robot can compute the common coin alone, as none may lie' in said
+    assert '  keys/d.key        belongs to an earlier key set and is obsolete\n' in said
     assert (signing.parent / 'keys' / 'public.yaml').read_text() != public
     assert main(['check', str(signing)]) == 0
 
 
-def test_keys_elsewhere_come_with_what_to_write_into_the_file(
+def test_keys_in_another_directory_print_the_setting_to_add(
     good: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(['keys', str(good)]) == 0
@@ -297,7 +297,7 @@ def test_keys_elsewhere_come_with_what_to_write_into_the_file(
     assert load_keys(tmp_path / 'deep' / 'er', 'team', 'b', 'ab').robot == 'b'
 
 
-def test_keys_are_for_as_many_liars_as_the_swarm_says(
+def test_keys_use_the_fault_tolerance_of_the_swarm_file(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = tmp_path / 'swarm.yaml'
@@ -307,10 +307,12 @@ def test_keys_are_for_as_many_liars_as_the_swarm_says(
         assert main(['keys', str(path), '--force']) == 0
         public = load_public(tmp_path / 'keys', 'team', ())
         assert public.faults_max == faults_max and len(public.robots) == 7
-        assert f'any {faults_max + 1} of them throw the coin' in capsys.readouterr().out
+        assert (
+            f'any {faults_max + 1} of them can compute the common coin' in capsys.readouterr().out
+        )
 
 
-def test_keys_of_a_wrong_file_or_for_no_place_are_refused(
+def test_keys_rejects_an_invalid_swarm_file_or_output_path(
     good: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(['keys', str(tmp_path / 'none.yaml')]) == 2
@@ -319,15 +321,13 @@ def test_keys_of_a_wrong_file_or_for_no_place_are_refused(
     assert 'cannot be written' in capsys.readouterr().err
 
 
-def test_keys_need_no_model_on_this_computer(good: Path) -> None:
+def test_keys_command_does_not_need_the_model_file(good: Path) -> None:
     good.write_text(GOOD + 'inference:\n- {subject: sign, model: nowhere.onnx}\n')
     assert main(['check', str(good)]) == 2
     assert main(['keys', str(good)]) == 0
 
 
-def test_check_says_which_keys_are_missing(
-    signing: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_check_reports_missing_keys(signing: Path, capsys: pytest.CaptureFixture[str]) -> None:
     keys = signing.parent / 'keys'
     assert main(['check', str(signing)]) == 2
     captured = capsys.readouterr()
@@ -341,7 +341,9 @@ def test_check_says_which_keys_are_missing(
     assert main(['check', str(signing)]) == 2
     lines = capsys.readouterr().err.splitlines()
     assert lines[0].startswith(f'b/consensus_node: {keys}/b.key: is missing; copy it from the')
-    assert lines[1].startswith(f'c/consensus_node: {keys}/c.key: is open to others (mode 0644)')
+    assert lines[1].startswith(
+        f'c/consensus_node: {keys}/c.key: is accessible to other users (mode 0644)'
+    )
     assert lines[2:] == ['2 problems']
     # A robot needs only its own key file.
     assert main(['check', str(signing), '--robot', 'a']) == 0
@@ -351,7 +353,9 @@ def test_check_says_which_keys_are_missing(
     assert 'public.yaml:5: has no key of e; ' in capsys.readouterr().err
 
 
-def test_params_prints_and_writes(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_params_prints_tables_and_writes_yaml_and_readme(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert main(['params']) == 0
     assert capsys.readouterr().out == parameter_tables()
     assert main(['params', '--yaml']) == 0
@@ -364,7 +368,7 @@ def test_params_prints_and_writes(tmp_path: Path, capsys: pytest.CaptureFixture[
     assert parameter_tables().replace('#### ', '## ') in readme.read_text()
 
 
-def test_params_says_what_it_cannot_write(
+def test_params_reports_an_unwritable_output_file(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     readme = tmp_path / 'README.md'
@@ -375,7 +379,7 @@ def test_params_says_what_it_cannot_write(
     assert 'No such file' in capsys.readouterr().err
 
 
-def test_reader_that_has_enough_is_no_error() -> None:
+def test_broken_pipe_is_not_an_error() -> None:
     """`swarm params | head -1` ends without a traceback."""
     done = subprocess.run(
         ['sh', '-c', f'{sys.executable} -m swarm_consensus.cli.main params | head -1'],
@@ -387,7 +391,7 @@ def test_reader_that_has_enough_is_no_error() -> None:
     assert done.stderr == ''
 
 
-def test_what_the_terminal_has_no_letters_for_is_escaped(good: Path) -> None:
+def test_characters_outside_the_terminal_encoding_are_escaped(good: Path) -> None:
     good.write_text(GOOD.replace('go]', 'fährt, go]'))
     done = subprocess.run(
         [sys.executable, '-m', 'swarm_consensus.cli.main', 'check', str(good)],
@@ -438,7 +442,7 @@ def test_sim_runs_a_swarm_file(good: Path, capsys: pytest.CaptureFixture[str]) -
         (['--seconds', '-1'], '--seconds is -1'),
     ],
 )
-def test_sim_refuses_what_cannot_be(
+def test_sim_rejects_invalid_arguments(
     good: Path, capsys: pytest.CaptureFixture[str], arguments: list[str], message: str
 ) -> None:
     assert main(['sim', str(good), *arguments]) == 2

@@ -21,7 +21,7 @@ def printed(capsys: pytest.CaptureFixture[str]) -> list[str]:
     return capsys.readouterr().out.splitlines()
 
 
-def test_it_names_package_commit_format_distribution_and_middleware(
+def test_version_shows_package_commit_format_distribution_and_middleware(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delenv('ROS_DISTRO', raising=False)
@@ -36,7 +36,7 @@ def test_it_names_package_commit_format_distribution_and_middleware(
     assert printed(capsys)[3].startswith('ROS distribution: lyrical ')
 
 
-def test_it_works_without_ros(
+def test_version_works_without_ros(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setitem(sys.modules, 'rclpy.utilities', None)
@@ -44,7 +44,7 @@ def test_it_works_without_ros(
 
 
 @pytest.mark.skipif(shutil.which('git') is None, reason='git is not installed')
-def test_the_commit_is_that_of_the_checkout_or_of_the_build(tmp_path: Path) -> None:
+def test_version_commit_comes_from_the_checkout_or_the_build(tmp_path: Path) -> None:
     def git(*arguments: str) -> str:
         identity = ('-c', 'user.name=test', '-c', 'user.email=test@example.org')
         return subprocess.check_output(['git', *identity, *arguments], cwd=tmp_path, text=True)

@@ -73,7 +73,7 @@ def said(**message: Any) -> tuple[int, bytes]:
     return 200, json.dumps(answer).encode()
 
 
-def test_it_is_told_all_and_its_calls_come_back(server: Endpoint) -> None:
+def test_request_has_the_full_conversation_and_tool_calls_are_returned(server: Endpoint) -> None:
     function = {'name': 'drive', 'arguments': '{"x": 2}'}
     server.answer = said(content=None, tool_calls=[{'id': 'a', 'function': function}])
     assert ask() == ('', [{'name': 'drive', 'arguments': {'x': 2}}], 7)
@@ -88,31 +88,33 @@ def test_it_is_told_all_and_its_calls_come_back(server: Endpoint) -> None:
 
 
 @pytest.mark.parametrize('body', [b'<html>', b'[]', b'{"choices": []}', b'\xff', b'[' * 100_000])
-def test_nonsense_is_the_text_of_an_answer_that_counts(server: Endpoint, body: bytes) -> None:
+def test_malformed_response_is_returned_as_text_and_counts_tokens(
+    server: Endpoint, body: bytes
+) -> None:
     server.answer = 200, body
     reply = ask()
     assert reply.text == body.decode(errors='replace') and not reply.calls
     assert reply.tokens == len(body) // 3
 
 
-def test_arguments_that_are_no_json_stay_text(server: Endpoint) -> None:
+def test_non_json_tool_arguments_are_kept_as_text(server: Endpoint) -> None:
     server.answer = said(tool_calls=[{'function': {'name': 'drive', 'arguments': '{x: 2'}}])
     assert ask().calls == [{'name': 'drive', 'arguments': '{x: 2'}]
 
 
-def test_an_error_says_what_the_endpoint_says(server: Endpoint) -> None:
+def test_http_error_includes_the_endpoint_message(server: Endpoint) -> None:
     server.answer = 401, b'no such key'
     with pytest.raises(ValueError, match='answers 401: no such key'):
         ask()
 
 
-def test_where_no_answer_comes_nobody_knows_what_it_cost(server: Endpoint) -> None:
+def test_missing_response_raises_outcome_unknown(server: Endpoint) -> None:
     server.answer = None
     with pytest.raises(models.OutcomeUnknown, match='gave no answer'):
         ask()
 
 
-def test_who_is_not_there_was_not_asked(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_refused_connection_raises_url_error(monkeypatch: pytest.MonkeyPatch) -> None:
     with HTTPServer(('127.0.0.1', 0), Handler) as closed:
         port = closed.server_port
     monkeypatch.setenv('OPENAI_BASE_URL', f'http://127.0.0.1:{port}')
@@ -121,7 +123,7 @@ def test_who_is_not_there_was_not_asked(monkeypatch: pytest.MonkeyPatch) -> None
         ask()
 
 
-def test_without_a_name_no_model_is_asked(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_endpoint_configuration_raises_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv('OPENAI_BASE_URL', raising=False)
     monkeypatch.setenv('OPENAI_MODEL', 'small')
     with pytest.raises(ValueError, match='set OPENAI_BASE_URL'):
@@ -136,7 +138,7 @@ def test_without_a_name_no_model_is_asked(monkeypatch: pytest.MonkeyPatch) -> No
         {'name': 'a', 'arguments': {'x': 'long' * 1000}},
     ],
 )
-def test_calls_that_a_mission_cannot_hold_are_told_of(call: dict[str, Any]) -> None:
+def test_unstorable_tool_calls_are_replaced_by_an_error_text(call: dict[str, Any]) -> None:
     checked = models._checked(models.Reply('\ud800', [call], 5))
     assert (checked['calls'], checked['tokens']) == ([], 5) and 'calls' in checked['text']
     json.dumps(checked, ensure_ascii=False).encode()

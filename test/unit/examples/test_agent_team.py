@@ -75,7 +75,7 @@ def result_of(event: Event) -> Any:
 
 
 @both
-def test_a_robot_is_brought_to_each_box_and_what_it_saw_is_reviewed(crash: bool) -> None:
+def test_team_visits_each_box_and_the_critic_reviews_the_results(crash: bool) -> None:
     world = World()
     team = play(world, crash=crash)
     assert result_of(team.run()) == {
@@ -106,7 +106,9 @@ def test_a_robot_is_brought_to_each_box_and_what_it_saw_is_reviewed(crash: bool)
         (call('assign', task='a' * 61, what='b', skills=[]), 'up to 60 characters'),
     ],
 )
-def test_nonsense_changes_nothing_and_gets_what_would_be_right(said: Any, answer: str) -> None:
+def test_invalid_tool_call_has_no_effect_and_gets_a_corrective_reply(
+    said: Any, answer: str
+) -> None:
     world = World({'leader': [[said]]})
     team = play(world)
     assert result_of(team.run())['report'] == RED
@@ -115,13 +117,13 @@ def test_nonsense_changes_nothing_and_gets_what_would_be_right(said: Any, answer
     assert len([name for name, _ in team.effects if name == 'drive']) == 3
 
 
-def test_a_model_that_calls_nothing_is_told_to() -> None:
+def test_model_without_a_tool_call_is_prompted_to_call_one() -> None:
     world = World({'leader': [[]]})
     assert result_of(play(world).run())['report'] == RED
     assert world.heard['leader'][3]['text'].startswith('Call one of your tools: find_objects')
 
 
-def test_a_task_that_is_assigned_again_is_not_done_again() -> None:
+def test_reassigned_task_is_not_executed_again() -> None:
     task = call('assign', task='one', what=json.dumps(MAP[0]), skills=['visit'], at=[1.0, 2.0])
     world = World({'leader': [[task, task], [task]]})
     team = play(world)
@@ -131,14 +133,14 @@ def test_a_task_that_is_assigned_again_is_not_done_again() -> None:
     assert told[:3] == ['r1: object_1 is red'] * 3
 
 
-def test_what_is_not_proved_is_not_accepted() -> None:
+def test_critic_rejects_an_unproven_result() -> None:
     world = World({'r1': [[call('finish', report='it is red, believe me')]]})
     world.colours = itertools.repeat('red')
     assert result_of(play(world).run())['report'] == 'red: object_1, object_3, object_4'
     assert world.asked['critic'] == 4
 
 
-def test_a_task_ends_only_when_its_other_calls_have() -> None:
+def test_task_finishes_only_after_its_other_tool_calls() -> None:
     both_ends = [
         call('hand_over', note='go on', skills=['visit'], at=[1.0, 2.0]),
         call('finish', report='object_1 is red'),
@@ -149,7 +151,7 @@ def test_a_task_ends_only_when_its_other_calls_have() -> None:
     assert world.asked['critic'] == 3
 
 
-def test_a_teammate_without_a_model_is_told_of_to_the_leader() -> None:
+def test_teammate_model_failure_is_reported_to_the_leader() -> None:
     class Broken(World):
         def act(self, name: str, given: Any) -> object:
             if name == 'think' and given['agent'] == 'r1':
@@ -163,7 +165,7 @@ def test_a_teammate_without_a_model_is_told_of_to_the_leader() -> None:
     assert "it failed: activity 'think': answers 401" in told
 
 
-def test_a_task_is_handed_over_with_what_the_next_one_has_to_know() -> None:
+def test_handover_passes_a_note_to_the_next_agent() -> None:
     note = 'it stands behind the door'
     world = World(
         {
@@ -176,7 +178,7 @@ def test_a_task_is_handed_over_with_what_the_next_one_has_to_know() -> None:
     assert world.heard['critic'][-1]['text'] == f'critic has handed over to you: {note}'
 
 
-def test_an_answer_of_which_nobody_knows_is_asked_for_again_and_counts() -> None:
+def test_model_call_with_unknown_outcome_is_retried_and_charged_to_the_budget() -> None:
     world = World()
     team = play(world)
     team.settle()
@@ -198,7 +200,7 @@ def test_an_answer_of_which_nobody_knows_is_asked_for_again_and_counts() -> None
     ],
 )
 @both
-def test_a_budget_ends_the_work_and_says_what_was_done(
+def test_exhausted_budget_fails_the_mission_with_a_progress_summary(
     budget: dict[str, float], reason: str, questions: int, crash: bool
 ) -> None:
     world = World({'leader': [[call('wait', seconds=2)]]})
@@ -218,7 +220,7 @@ def test_a_budget_ends_the_work_and_says_what_was_done(
         ({'step': 3}, 'unknown field `step`'),
     ],
 )
-def test_an_order_that_is_none_is_refused(order: dict[str, Any], reason: str) -> None:
+def test_invalid_order_fails_the_mission(order: dict[str, Any], reason: str) -> None:
     end = play(World(), **order).run()
     assert isinstance(end, MissionFailed) and reason in end.message
 
@@ -236,5 +238,5 @@ def test_long_conversations_and_results_fit_into_an_activity() -> None:
     ('colour', 'name'),
     [((0.7, 0.1, 0.1), 'red'), ((0.1, 0.2, 0.8), 'blue'), ((0.5, 0.5, 0.45), 'grey')],
 )
-def test_colours_have_names(colour: tuple[float, float, float], name: str) -> None:
+def test_rgb_values_map_to_colour_names(colour: tuple[float, float, float], name: str) -> None:
     assert agent_team.named(*colour) == name

@@ -34,7 +34,9 @@ def serve(member: DdsMember, done: Event) -> None:
                 writer.write(MarkedReply(*mark, decision, asked.request_id))
 
 
-def test_it_proposes_through_a_robot_on_cyclone_dds(ros_environment: dict[str, str]) -> None:
+def test_dds_member_proposes_through_a_robot_on_cyclone_dds(
+    ros_environment: dict[str, str],
+) -> None:
     done = Event()
     robot = Thread(target=serve, args=(DdsMember(), done))
     robot.start()

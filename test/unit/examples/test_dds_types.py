@@ -40,7 +40,7 @@ def ros_name(kind: Any) -> str:
 
 
 @pytest.mark.parametrize(('ours', 'theirs'), PAIRS, ids=lambda kind: kind.__name__)
-def test_the_fields_are_those_of_the_interface_in_their_order(ours: Any, theirs: Any) -> None:
+def test_dds_type_fields_match_the_ros_interface_in_order(ours: Any, theirs: Any) -> None:
     fields = {name: ros_name(kind) for name, kind in ours.__annotations__.items()}
     assert list(fields.items()) == list(theirs.get_fields_and_field_types().items())
 
@@ -53,6 +53,6 @@ def test_the_fields_are_those_of_the_interface_in_their_order(ours: Any, theirs:
     ],
     ids=lambda kind: kind.__name__,
 )
-def test_what_is_marked_is_the_same_behind_the_mark(marked: Any, plain: Any) -> None:
+def test_types_with_a_request_header_keep_the_same_name_and_fields(marked: Any, plain: Any) -> None:
     assert marked.__idl_typename__ == plain.__idl_typename__
     assert list(marked.__annotations__.items())[2:] == list(plain.__annotations__.items())

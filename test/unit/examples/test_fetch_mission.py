@@ -25,7 +25,7 @@ def act(name: str, given: Any) -> object:
 
 
 @pytest.mark.parametrize('crash', [False, True])
-def test_what_is_taken_is_delivered(crash: bool) -> None:
+def test_fetch_mission_delivers_an_accepted_item(crash: bool) -> None:
     play = Play(fetch_mission.fetch, ORDER, act, crash=crash)
     play.signal('taken')
     end = play.run()
@@ -34,7 +34,7 @@ def test_what_is_taken_is_delivered(crash: bool) -> None:
 
 
 @pytest.mark.parametrize('crash', [False, True])
-def test_what_nobody_takes_is_put_back(crash: bool) -> None:
+def test_fetch_mission_puts_back_an_unclaimed_item(crash: bool) -> None:
     play = Play(fetch_mission.fetch, ORDER, act, crash=crash)
     end = play.run()
     assert isinstance(end, MissionCompleted) and end.result == b'"put back"'
@@ -42,7 +42,7 @@ def test_what_nobody_takes_is_put_back(crash: bool) -> None:
     assert play.worker.query('place', b'null') == b'4'
 
 
-def test_what_is_cancelled_on_its_way_is_put_back() -> None:
+def test_cancelled_fetch_mission_puts_the_item_back() -> None:
     play = Play(fetch_mission.fetch, ORDER, act)
     for _ in range(2):
         play.settle()
@@ -53,7 +53,7 @@ def test_what_is_cancelled_on_its_way_is_put_back() -> None:
     assert [name for name, _ in play.effects] == ['drive', 'grip', 'drive', 'release']
 
 
-def test_a_grip_of_which_nobody_knows_is_not_repeated() -> None:
+def test_grip_with_unknown_outcome_is_not_retried() -> None:
     play = Play(fetch_mission.fetch, ORDER, act)
     play.settle()
     play.happen()

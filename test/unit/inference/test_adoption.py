@@ -10,11 +10,11 @@ from onnx import TensorProto, helper, numpy_helper
 import pytest
 from swarm_testing.onnx_models import linear_model, passing_model, save_model, value
 
-from swarm_consensus.features.models.protocol.architecture import digest
 from swarm_consensus.inference.adoption import Adoption
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.initializers import Blueprint
 from swarm_consensus.inference.model import LoadedModel
+from swarm_consensus.inference.parameters.architecture import digest
 from swarm_consensus.inference.spec import Spec, spec_from
 from swarm_consensus.inference.trial import load_held_out, score
 
@@ -46,7 +46,7 @@ def parameters(folder: Path, **arrays) -> str:
     return str(folder / 'new.npz')
 
 
-def test_the_initializers_of_floating_point_are_the_architecture(path):
+def test_float_initializers_define_the_model_parameters(path):
     blueprint = Blueprint(path)
     tensors = blueprint.architecture.tensors
     # The shape tensor of the Reshape is excluded because it holds integers.
@@ -56,7 +56,7 @@ def test_the_initializers_of_floating_point_are_the_architecture(path):
     assert np.array_equal(blueprint.vector, WEIGHTS.reshape(-1))
 
 
-def test_a_model_with_other_parameters_answers_by_them(path):
+def test_model_with_replaced_parameters_uses_them_for_inference(path):
     blueprint = Blueprint(path)
     other = RNG.normal(size=18).astype(np.float32)
     content = blueprint.build(other)
@@ -90,7 +90,7 @@ def test_parameters_keep_their_type_in_the_model(tmp_path, kind):
     assert model.run().dtype == dtype
 
 
-def test_weights_in_files_beside_the_model_become_part_of_it(tmp_path, path):
+def test_external_weight_files_are_embedded_in_the_model(tmp_path, path):
     proto = onnx.load(str(path))
     outside = tmp_path / 'outside.onnx'
     onnx.save(
@@ -105,21 +105,21 @@ def test_weights_in_files_beside_the_model_become_part_of_it(tmp_path, path):
     assert np.allclose(model.run(), INPUTS[0] @ WEIGHTS, rtol=1e-4)
 
 
-def test_a_model_without_parameters_is_said(tmp_path):
-    with pytest.raises(ModelError, match='0 tensors of floating point'):
+def test_model_without_parameters_is_rejected(tmp_path):
+    with pytest.raises(ModelError, match='0 floating-point tensors'):
         Blueprint(passing_model(tmp_path / 'passing.onnx', [1, 3]))
 
 
-def test_a_file_that_is_no_model_is_said(tmp_path):
+def test_invalid_model_file_is_rejected(tmp_path):
     (tmp_path / 'no.onnx').write_bytes(b'\xff' * 100)
-    with pytest.raises(ModelError, match='cannot be taken apart'):
+    with pytest.raises(ModelError, match='cannot be parsed'):
         Blueprint(tmp_path / 'no.onnx')
 
 
 # -- evaluation ------------------------------------------------------------------------------------
 
 
-def test_the_score_is_that_of_the_held_out_batch(path, held_out):
+def test_score_is_computed_on_the_held_out_batch(path, held_out):
     model = LoadedModel(spec_of(path))
     found = score(model, load_held_out(Path(held_out), model))
     logits = (INPUTS @ WEIGHTS).astype(np.float64)
@@ -128,7 +128,7 @@ def test_the_score_is_that_of_the_held_out_batch(path, held_out):
     assert found.loss == pytest.approx(-log_p[np.arange(50), TRUTH].mean(), rel=1e-4)
 
 
-def test_labels_of_the_batch_may_be_names(tmp_path, path):
+def test_held_out_labels_may_be_given_by_name(tmp_path, path):
     np.savez(tmp_path / 'named.npz', inputs=INPUTS, labels=np.array(LABELS)[TRUTH])
     model = LoadedModel(spec_of(path))
     assert score(model, load_held_out(tmp_path / 'named.npz', model)).accuracy == 1.0
@@ -141,19 +141,19 @@ def test_labels_of_the_batch_may_be_names(tmp_path, path):
         ({'inputs': INPUTS[:9], 'labels': TRUTH}, r'inputs has shape \[9, 6\] and labels \[50\]'),
         ({'inputs': INPUTS[:0], 'labels': TRUTH[:0]}, r'\(examples, ...\) and \(examples,\)'),
         ({'inputs': INPUTS[:, :5], 'labels': TRUTH}, 'has 5 numbers .* takes 6'),
-        ({'inputs': INPUTS, 'labels': TRUTH + 1}, 'reach from 1 to 3'),
-        ({'inputs': INPUTS, 'labels': TRUTH / 2}, 'indices or names are wanted'),
+        ({'inputs': INPUTS, 'labels': TRUTH + 1}, 'range from 1 to 3'),
+        ({'inputs': INPUTS, 'labels': TRUTH / 2}, 'expected indices or names'),
         ({'inputs': INPUTS, 'labels': np.array(['z'] * 50)}, "label 'z' is none of a, b, c"),
-        ({'inputs': np.array([{}] * 50), 'labels': TRUTH}, 'is no .npz file of arrays'),
+        ({'inputs': np.array([{}] * 50), 'labels': TRUTH}, 'is not a .npz file of arrays'),
     ],
 )
-def test_a_batch_that_does_not_fit_says_what_to_change(tmp_path, path, arrays, message):
+def test_mismatched_held_out_batch_is_rejected_with_advice(tmp_path, path, arrays, message):
     np.savez(tmp_path / 'bad.npz', **arrays)
     with pytest.raises(ModelError, match=message):
         load_held_out(tmp_path / 'bad.npz', LoadedModel(spec_of(path)))
 
 
-def test_a_batch_that_is_not_there_is_said(tmp_path, path):
+def test_missing_held_out_batch_is_reported(tmp_path, path):
     with pytest.raises(ModelError, match='does not exist'):
         load_held_out(tmp_path / 'none.npz', LoadedModel(spec_of(path)))
 
@@ -161,7 +161,7 @@ def test_a_batch_that_is_not_there_is_said(tmp_path, path):
 # -- adoption -------------------------------------------------------------------------------------
 
 
-def test_good_parameters_are_ready_to_run(tmp_path, path, held_out):
+def test_accepted_parameters_yield_a_runnable_model(tmp_path, path, held_out):
     adoption = Adoption(spec_of(path), held_out, 0.02)
     attempt = adoption.attempt(parameters(tmp_path, weights=2 * WEIGHTS))
     assert attempt.model is not None and not attempt.reason
@@ -182,7 +182,7 @@ def test_parameters_that_are_worse_by_more_than_the_margin_are_refused(tmp_path,
     assert anything.attempt(parameters(tmp_path, weights=-WEIGHTS)).model is not None
 
 
-def test_what_is_in_use_is_the_measure_and_gives_what_a_file_leaves_out(tmp_path, held_out):
+def test_active_parameters_are_the_baseline_and_fill_in_missing_tensors(tmp_path, held_out):
     path = save_model(
         tmp_path / 'two.onnx',
         [helper.make_node('MatMul', ['x', 'w'], ['h']), helper.make_node('Add', ['h', 'b'], ['y'])],
@@ -211,11 +211,11 @@ def test_what_is_in_use_is_the_measure_and_gives_what_a_file_leaves_out(tmp_path
         ({'w': WEIGHTS}, "no tensor 'w'; it has 'weights'"),
         ({'weights': WEIGHTS * np.nan}, 'not finite'),
         ({'weights': np.full((6, 3), 1e300)}, 'not finite'),
-        ({'weights': np.array([[{}] * 3] * 6)}, 'is no .npz file of arrays'),
+        ({'weights': np.array([[{}] * 3] * 6)}, 'is not a .npz file of arrays'),
         ({'weights': WEIGHTS.astype(complex)}, 'is of complex'),
     ],
 )
-def test_parameters_that_do_not_fit_are_refused(tmp_path, path, arrays, message):
+def test_mismatched_parameters_are_rejected(tmp_path, path, arrays, message):
     adoption = Adoption(spec_of(path), '', 0.02)
     attempt = adoption.attempt(parameters(tmp_path, **arrays))
     assert attempt.model is None
@@ -223,7 +223,7 @@ def test_parameters_that_do_not_fit_are_refused(tmp_path, path, arrays, message)
         raise AssertionError(attempt.reason)
 
 
-def test_answers_that_are_no_answers_are_refused(tmp_path, path, held_out):
+def test_parameters_that_give_non_finite_outputs_are_rejected(tmp_path, path, held_out):
     adoption = Adoption(spec_of(path), held_out, 1.0)
     # Each weight fits in a float32, but their sums overflow.
     attempt = adoption.attempt(parameters(tmp_path, weights=np.full((6, 3), 3e38, np.float32)))
@@ -231,15 +231,15 @@ def test_answers_that_are_no_answers_are_refused(tmp_path, path, held_out):
     assert 'held-out batch: the model answered with nan or infinity' in attempt.reason
 
 
-def test_parameters_of_another_name_than_asked_for_are_refused(tmp_path, path):
+def test_parameters_with_the_wrong_hash_are_rejected(tmp_path, path):
     adoption = Adoption(spec_of(path), '', 0.02)
     file = parameters(tmp_path, weights=2 * WEIGHTS)
     assert adoption.attempt(file, digest(2 * WEIGHTS.reshape(-1))).model is not None
     assert 'not ' + 'ab' * 32 in adoption.attempt(file, 'ab' * 32).reason
 
 
-def test_a_file_that_is_not_there_is_said(tmp_path, path):
+def test_missing_or_invalid_parameter_file_is_reported(tmp_path, path):
     adoption = Adoption(spec_of(path), '', 0.02)
     assert 'cannot be read' in adoption.attempt(str(tmp_path / 'none.npz')).reason
     (tmp_path / 'text.npz').write_text('weights')
-    assert 'no .npz file' in adoption.attempt(str(tmp_path / 'text.npz')).reason
+    assert 'not a .npz file' in adoption.attempt(str(tmp_path / 'text.npz')).reason

@@ -76,19 +76,19 @@ def assert_input(
     ],
     ids=['vit', 'square', 'resnet', 'dinov2', 'deit', 'beit'],
 )
-def test_transformers(tmp_path, config, resized, resample):
+def test_preprocessing_is_read_from_transformers_config(tmp_path, config, resized, resample):
     model = load(tmp_path, {'preprocessor_config.json': NORMALISED | config})
     assert_input(model, resized, resample)
     assert model.description.endswith('read preprocessor_config.json')
 
 
-def test_timm(tmp_path):
+def test_preprocessing_is_read_from_timm_config(tmp_path):
     assert_input(load(tmp_path, {'config.json': TIMM}), (52, 36), Image.BICUBIC)
     squash = TIMM | {'pretrained_cfg': TIMM['pretrained_cfg'] | {'crop_mode': 'squash'}}
     assert_input(load(tmp_path, {'config.json': squash}), (36, 36), Image.BICUBIC)
 
 
-def test_ultralytics(tmp_path):
+def test_classifier_settings_are_read_from_ultralytics_metadata(tmp_path):
     properties = {'task': 'classify', 'imgsz': '[32, 32]', 'names': "{0: 'a', 1: 'b'}"}
     model = load(tmp_path, {}, properties)
     assert_input(model, (46, 32), Image.BILINEAR, mean=0, std=1)
@@ -96,7 +96,7 @@ def test_ultralytics(tmp_path):
     assert load(tmp_path, {}, properties, output_kind='logits').spec.output_kind.value == 'logits'
 
 
-def test_parameters_override_the_files(tmp_path):
+def test_parameters_override_config_files(tmp_path):
     files = {'config.json': TIMM}
     spec = load(tmp_path, files, fit='stretch', resize='nearest', input_width=16).spec
     assert (spec.fit, spec.centre_crop.fraction, spec.resize) == (Fit.STRETCH, 1.0, Resize.NEAREST)
@@ -105,12 +105,12 @@ def test_parameters_override_the_files(tmp_path):
     assert (spec.mean, spec.std, spec.fit, spec.centre_crop.fraction) == ((), (), Fit.STRETCH, 1)
 
 
-def test_a_model_that_takes_bytes_is_not_normalised(tmp_path):
+def test_uint8_model_input_is_not_normalised(tmp_path):
     model = load(tmp_path, {'config.json': TIMM}, kind=TensorProto.UINT8)
     assert (model.spec.mean, model.spec.fit) == ((), Fit.CROP)
 
 
-def test_the_files_of_another_model_are_ignored_with_a_warning(tmp_path):
+def test_config_of_another_model_is_ignored_with_a_warning(tmp_path):
     files = {'config.json': TIMM | {'num_classes': 1000}}
     model = load(tmp_path, files, input_width=8, input_height=8)
     assert model.spec.mean == ()
@@ -124,7 +124,7 @@ def test_labels_in_another_order_are_reported(tmp_path):
         assert load(tmp_path, files, labels=labels).info.warnings == ()
 
 
-def test_a_labels_file_of_the_node_may_have_duplicates(tmp_path):
+def test_duplicate_labels_in_a_labels_file_get_a_suffix(tmp_path):
     model = load(tmp_path, {'config.json': TIMM}, labels=['a', 'a'], labels_file='names.txt')
     assert model.spec.labels == ('a', 'a (1)')
 
@@ -133,7 +133,9 @@ def test_a_labels_file_of_the_node_may_have_duplicates(tmp_path):
     'change',
     [{'std': [0, 1, 1]}, {'mean': [float('nan')]}, {'crop_pct': -1}, {'input_size': [3, 0, 1e999]}],
 )
-def test_an_invalid_file_is_an_error(tmp_path, change):
+def test_invalid_config_file_is_an_error(tmp_path, change):
     config = TIMM | {'pretrained_cfg': TIMM['pretrained_cfg'] | change}
-    with pytest.raises(ModelError, match='config.json does not say how the model'):
+    with pytest.raises(
+        ModelError, match='config.json does not describe the preprocessing of the model'
+    ):
         load(tmp_path, {'config.json': config})

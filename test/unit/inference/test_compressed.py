@@ -44,7 +44,7 @@ def picture(shape, largest=256, dtype=np.uint8) -> np.ndarray:
         ('P', Color.RGB, '|u1'),
     ],
 )
-def test_png_of_any_mode(mode, color, dtype):
+def test_png_decodes_in_every_mode(mode, color, dtype):
     image = Image.fromarray(picture((20, 30, 3))).convert(mode)
     pixels = decode(encoded(image), PIXELS_MAX)
     assert (pixels.geometry.height, pixels.geometry.width) == (20, 30)
@@ -53,7 +53,7 @@ def test_png_of_any_mode(mode, color, dtype):
     assert (pixels.items == wanted.reshape(-1)).all()
 
 
-def test_png_of_16_bits_keeps_them():
+def test_16_bit_png_keeps_its_bit_depth():
     values = picture((6, 5), 65536, np.uint16)
     pixels = decode(encoded(Image.fromarray(values)), PIXELS_MAX)
     assert pixels.geometry.dtype in ('<u2', '>u2')
@@ -61,13 +61,13 @@ def test_png_of_16_bits_keeps_them():
 
 
 @pytest.mark.parametrize('mode', ['RGB', 'L', 'CMYK'])
-def test_jpeg_of_any_mode(mode):
+def test_jpeg_decodes_in_every_mode(mode):
     data = encoded(Image.new(mode, (16, 8)), 'JPEG')
     geometry = decode(data, PIXELS_MAX).geometry
     assert (geometry.height, geometry.width) == (8, 16)
 
 
-def test_a_picture_over_the_limit_is_refused_before_it_is_unpacked():
+def test_oversized_image_is_rejected_before_decoding():
     # A header that claims 60,000 x 60,000 pixels, 10 GB unpacked, in a few bytes.
     header = struct.pack('>IIBBBBB', 60_000, 60_000, 8, 2, 0, 0, 0)
     chunk = b'IHDR' + header
@@ -84,13 +84,13 @@ def test_a_picture_over_the_limit_is_refused_before_it_is_unpacked():
 
 
 @pytest.mark.parametrize('kind', ['BMP', 'GIF', 'TIFF', 'PPM'])
-def test_other_formats_are_refused(kind):
+def test_formats_other_than_jpeg_and_png_are_rejected(kind):
     with pytest.raises(FrameError, match='no JPEG or PNG'):
         decode(encoded(Image.new('RGB', (4, 4)), kind), PIXELS_MAX)
 
 
 @pytest.mark.parametrize('kind', ['PNG', 'JPEG'])
-def test_truncated_pictures_are_refused(kind):
+def test_truncated_images_are_rejected(kind):
     data = encoded(Image.fromarray(picture((40, 40, 3))), kind)
     for length in (0, 1, 8, 20, len(data) // 2):
         with pytest.raises(FrameError):
@@ -98,7 +98,7 @@ def test_truncated_pictures_are_refused(kind):
 
 
 @seeds(100)
-def test_damage_never_raises_anything_else(seed):
+def test_corrupt_data_raises_only_frame_error(seed):
     dice = random.Random(seed)
     data = bytearray(encoded(Image.new('RGB', (24, 24), 'red'), dice.choice(['PNG', 'JPEG'])))
     for _ in range(dice.randint(1, 8)):
@@ -151,7 +151,7 @@ def test_an_unsupported_format_is_named(format_, named):
         decode_message(encoded(mosaic()), format_, PIXELS_MAX)
 
 
-def test_only_colour_that_the_publisher_dropped_gives_a_warning():
+def test_colour_loss_warning_appears_only_if_the_publisher_dropped_colour():
     assert 'yuv422' in lost_color('yuv422; jpeg compressed mono8')
     for format_ in ('mono8; jpeg compressed mono8', 'bayer_rggb8; png compressed ', 'jpeg'):
         assert not lost_color(format_)

@@ -226,13 +226,13 @@ def test_each_layout_is_recognised_and_read(tmp_path, answers):
     check(seen(model), EXPECTED)
 
 
-def test_boxes_come_back_from_the_middle_of_the_input(tmp_path):
+def test_letterboxed_boxes_are_mapped_back_and_clipped(tmp_path):
     """A wide image is letterboxed, and boxes that reach into the padding are clipped."""
     boxes = seen(detector(tmp_path, yolov8()), 2 * SIDE, SIDE)
     check(boxes, [((40, 0, 120, 76), 0, 0.9), ((40, 0, 120, 76), 1, 0.7)])
 
 
-def test_labels_come_from_the_file_of_the_model(tmp_path):
+def test_labels_are_read_from_model_metadata(tmp_path):
     """Label names may be unordered and in Python or JSON notation, as exporters write them."""
     for names in ("{2: 'cone', 0: 'ball', 1: 'box'}", '{"0": "ball", "1": "box", "2": "cone"}'):
         model = detector(tmp_path, yolov8(), {'names': names}, labels=[])
@@ -244,25 +244,25 @@ def test_labels_come_from_the_file_of_the_model(tmp_path):
     [(TensorProto.FLOAT16, np.float16), (TensorProto.UINT8, np.float32)],
     ids=['half precision', 'pixels as bytes'],
 )
-def test_other_types_of_numbers(tmp_path, kind, dtype):
+def test_detector_supports_other_tensor_dtypes(tmp_path, kind, dtype):
     check(seen(detector(tmp_path, yolov8(), kind=kind, dtype=dtype)), EXPECTED)
 
 
-def test_channels_may_come_last(tmp_path):
+def test_detector_supports_channels_last_input(tmp_path):
     """Channels-last byte input is supported, as used by TensorFlow models."""
     answers = ssd_of_tensorflow()
     model = detector(tmp_path, answers, kind=TensorProto.UINT8, shape=(SIDE, SIDE, 3))
     check(seen(model), EXPECTED)
 
 
-def test_one_picture_of_a_fixed_batch_is_used(tmp_path):
+def test_fixed_batch_model_uses_only_one_image(tmp_path):
     model = detector(tmp_path, yolov8(), batch=4)
     assert 'batch of 4, of which one is used' in model.description
     check(seen(model), EXPECTED)
 
 
 @pytest.mark.parametrize('answers', [yolov8, end_to_end], ids=lambda answers: answers.__name__)
-def test_masks_and_joints_behind_the_boxes_are_left_alone(tmp_path, answers):
+def test_mask_and_keypoint_columns_are_ignored(tmp_path, answers):
     """Mask and keypoint columns are ignored if the model's metadata declares them."""
     ((name, table),) = answers().items()
     across = table.shape[0] < table.shape[1]
@@ -272,7 +272,7 @@ def test_masks_and_joints_behind_the_boxes_are_left_alone(tmp_path, answers):
         check(seen(detector(tmp_path, longer, {'task': task})), EXPECTED)
 
 
-def test_a_network_may_ask_how_large_the_picture_was(tmp_path):
+def test_detector_passes_the_image_size_to_models_that_need_it(tmp_path):
     """A model may take the image size as an input to scale its boxes, like RT-DETR and D-FINE."""
     corners, scores, classes = suppressed()
     weights = {
@@ -305,11 +305,11 @@ def one_label(grid_candidates: int) -> dict[str, np.ndarray]:
     return {'output0': np.concatenate([centres(corners), scores, np.ones_like(scores)], axis=1)}
 
 
-def test_one_label_is_told_from_end_to_end_by_the_cells(tmp_path):
+def test_single_class_output_is_distinguished_from_end_to_end_by_row_count(tmp_path):
     assert detector(tmp_path, one_label(3 * CELLS), labels=['ball']).layout.kind.value == 'yolov5'
 
 
-def test_two_layouts_that_fit_are_named_until_the_user_or_the_file_chooses(tmp_path):
+def test_ambiguous_layout_is_an_error_unless_option_or_metadata_selects_one(tmp_path):
     corners, scores = scene(100, 2)
     answers = {'output0': np.concatenate([centres(corners) / SIDE, scores], axis=1)}
     both = {'labels': ['ball', 'box']}
@@ -329,17 +329,17 @@ def test_two_layouts_that_fit_are_named_until_the_user_or_the_file_chooses(tmp_p
         ({'labels': ['a', 'b']}, 'by their shape there are 3'),
         ({'detector': 'yolov5'}, "detector is 'yolov5', but with 3 labels no output"),
         ({'output': 'boxes'}, 'has no such output: leave it out, or choose one of output0'),
-        ({'input': 'laser_scan'}, 'a detector looks at pictures'),
-        ({'properties': {'task': 'obb'}}, 'turned boxes'),
+        ({'input': 'laser_scan'}, 'a detector needs images'),
+        ({'properties': {'task': 'obb'}}, 'rotated boxes'),
     ],
 )
-def test_what_is_wrong_and_what_to_change(tmp_path, changes, said):
+def test_invalid_detector_settings_give_actionable_errors(tmp_path, changes, said):
     with pytest.raises(ModelError) as caught:
         detector(tmp_path, yolov8(), **changes)
     assert said in str(caught.value)
 
 
-def test_how_many_labels_a_set_of_outputs_has(tmp_path):
+def test_label_count_errors_use_the_output_shapes(tmp_path):
     with pytest.raises(ModelError, match='by their shape there are 4 or 3'):
         detector(tmp_path, detr(), labels=['ball', 'box'])
     with pytest.raises(ModelError, match='does not name them: give its labels'):
@@ -359,7 +359,7 @@ def rfdetr_metadata(**about: Any) -> dict[str, str]:
     return {'rfdetr_inference': json.dumps({'schema_version': 1, 'task': 'detect', **about})}
 
 
-def test_rfdetr_is_read_by_its_metadata(tmp_path):
+def test_rfdetr_settings_are_read_from_metadata(tmp_path):
     about = {'class_names': LABELS, 'num_classes': 3, 'means': [0.1] * 3, 'stds': [0.2] * 3}
     model = detector(tmp_path, rfdetr(), rfdetr_metadata(**about), labels=[])
     check(seen(model), EXPECTED)
@@ -429,7 +429,7 @@ def test_a_background_label_is_dropped_in_other_layouts(tmp_path, answers):
     check(seen(detector(tmp_path, answers(), labels=['Background', 'box', 'cone'])), EXPECTED[1:])
 
 
-def test_a_background_under_another_name_is_reported(tmp_path):
+def test_background_class_with_another_name_gives_a_warning(tmp_path):
     (warning,) = detector(tmp_path, ssd_scores(), labels=['rest', *LABELS]).info.warnings
     assert "most candidates on a blank image are 'rest'" in warning
 
@@ -454,7 +454,7 @@ def test_classes_keeps_only_the_named_labels(tmp_path, answers):
         ('background', 'is never published'),
     ],
 )
-def test_a_class_that_matches_nothing_is_an_error(tmp_path, name, said):
+def test_unknown_name_in_classes_is_an_error(tmp_path, name, said):
     with pytest.raises(ModelError, match=f"classes has '{name}', .*{said}"):
         detector(tmp_path, yolov8(), labels=['background', 'sports ball', 'cone'], classes=[name])
 
@@ -462,21 +462,21 @@ def test_a_class_that_matches_nothing_is_an_error(tmp_path, name, said):
 # -- invalid outputs -------------------------------------------------------------------------------
 
 
-def test_boxes_that_are_none_are_counted_with_their_reason(tmp_path):
+def test_invalid_boxes_are_counted_with_a_reason(tmp_path):
     rows = [
         (20, 30, 60, 70, 0.9, 0),
         (130, 30, 150, 70, 0.8, 0),
         (20, np.inf, 60, 70, 0.8, 0),
         (20, 30, 60, 70, 0.8, 3),
     ]
-    for number, reason in ((1, 'outside the picture'), (2, 'not numbers'), (3, 'is of class 3')):
+    for number, reason in ((1, 'outside the image'), (2, 'not numbers'), (3, 'is of class 3')):
         answers = {'output0': np.array([rows[0], rows[number]] * 4, float)}
         boxes = seen(detector(tmp_path, answers, {'end2end': 'True'}))
         assert boxes.refused == 4 and reason in boxes.reason
         assert len(boxes.scores) == 4
 
 
-def test_scores_that_are_none_drop_the_answer(tmp_path):
+def test_invalid_scores_raise_an_error(tmp_path):
     for score, error in ((np.nan, NonFiniteOutputError), (7.0, InvalidOutputError)):
         answers = end_to_end()
         answers['output0'][3, 4] = score
@@ -505,7 +505,7 @@ def slow_twin(corners, scores, classes, overlap_max) -> list[int]:
     return kept
 
 
-def test_suppression_is_that_of_its_slow_twin():
+def test_nms_matches_the_reference_implementation():
     rng = np.random.default_rng(0)
     for _ in range(30):
         count = int(rng.integers(0, 60))
@@ -517,22 +517,20 @@ def test_suppression_is_that_of_its_slow_twin():
         assert suppress(corners, scores, classes, 0.45, 5).tolist() == kept[:5].tolist()
 
 
-def test_a_transformer_with_independent_scores_gives_a_box_each_of_its_labels(tmp_path):
+def test_sigmoid_detr_output_gives_a_box_multiple_labels(tmp_path):
     answers = detr_by_sigmoid()
     answers['pred_logits'][40, 2] = 0.0
     check(seen(detector(tmp_path, answers)), [*EXPECTED, (EXPECTED[0][0], 2, 0.5)])
 
 
 @pytest.mark.parametrize(('family', 'classes'), [('yolo9', [0, 1, 2]), ('yolo7', [0, 1])])
-def test_a_box_has_a_second_label_where_the_library_of_the_model_gives_it(
-    tmp_path, family, classes
-):
+def test_multi_label_boxes_depend_on_the_model_family(tmp_path, family, classes):
     answers = yolov8_with_corners()
     answers['output'][4 + 2, 40] = 0.5
     assert seen(detector(tmp_path, answers, {'model_family': family})).classes.tolist() == classes
 
 
-def test_unlikely_boxes_that_are_inside_out_do_not_make_corners_pass_for_centres(tmp_path):
+def test_low_score_inverted_boxes_do_not_confuse_box_format_detection(tmp_path):
     answers = end_to_end()
     answers['output0'][:30, :4] = answers['output0'][:30, [2, 3, 0, 1]]
     check(seen(detector(tmp_path, answers)), EXPECTED)

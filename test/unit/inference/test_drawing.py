@@ -26,7 +26,7 @@ def picture(encoding: str, numbers: np.ndarray):
 
 
 @pytest.mark.parametrize('encoding', ['rgb8', 'bgr8', 'bgra8', 'mono8', 'mono16'])
-def test_pictures_of_all_encodings_have_their_colours(encoding):
+def test_all_image_encodings_convert_to_rgb(encoding):
     rgb = np.random.default_rng(0).integers(0, 256, (HEIGHT, WIDTH, 3), np.uint8)
     numbers = {
         'rgb8': rgb,
@@ -39,7 +39,7 @@ def test_pictures_of_all_encodings_have_their_colours(encoding):
     np.testing.assert_array_equal(as_rgb(picture(encoding, numbers)), expected)
 
 
-def test_boxes_lie_where_things_were_found():
+def test_boxes_are_drawn_at_their_detected_positions():
     """Boxes are drawn in place, even if smaller than a pixel, with the best one on top."""
     corners = np.array([(10.0, 5.0, 30.0, 25.0), (10.0, 5.0, 30.0, 25.0), (0.0, 29.5, 0.4, 30.0)])
     boxes = Boxes(corners, np.array([0.9, 0.5, 0.3]), np.array([0, 1, 2]))

@@ -38,23 +38,23 @@ def scores(tmp_path: Path) -> Path:
     return linear_model(tmp_path / 'm.onnx', [1, 12], SCORES)
 
 
-def test_what_is_declared_rightly_is_right(classifier: Path) -> None:
+def test_dry_run_accepts_a_correct_output_kind(classifier: Path) -> None:
     assert dry_run(declared(classifier, 'logits')) == ''
 
 
-def test_probabilities_are_right_as_such_and_doubted_as_logits(posterior: Path) -> None:
+def test_dry_run_warns_about_probabilities_declared_as_logits(posterior: Path) -> None:
     assert dry_run(declared(posterior, 'probabilities')) == ''
     for kind in ('logits', 'scores'):
         assert "set output_kind to 'probabilities'" in dry_run(declared(posterior, kind))
 
 
-def test_scores_are_no_probabilities_and_doubted_as_logits(scores: Path) -> None:
+def test_dry_run_flags_scores_declared_as_probabilities_or_logits(scores: Path) -> None:
     with pytest.raises(ModelError, match="set output_kind to 'scores'"):
         dry_run(declared(scores, 'probabilities'))
     assert "set output_kind to 'scores'" in dry_run(declared(scores, 'logits'))
     assert dry_run(declared(scores, 'scores')) == ''
 
 
-def test_logits_are_no_probabilities(classifier: Path) -> None:
+def test_dry_run_rejects_logits_declared_as_probabilities(classifier: Path) -> None:
     with pytest.raises(ModelError, match="perhaps 'logits'"):
         dry_run(declared(classifier, 'probabilities'))

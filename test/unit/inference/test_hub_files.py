@@ -56,7 +56,7 @@ def check(model: Detector) -> None:
 
 
 @pytest.mark.parametrize('folder', ['.', 'onnx'])
-def test_an_export_needs_no_options(tmp_path, folder):
+def test_hugging_face_export_loads_without_options(tmp_path, folder):
     """Labels, size and normalisation come from the files, also in exports for the browser."""
     write(tmp_path)
     (tmp_path / folder).mkdir(exist_ok=True)
@@ -80,7 +80,7 @@ def test_the_input_follows_the_aspect_ratio_of_each_image(tmp_path):
     assert fixed.preprocessor.buffer.shape[2:] == (60, 80)
 
 
-def test_what_the_user_declares_comes_first(tmp_path):
+def test_user_settings_override_config_files(tmp_path):
     write(tmp_path)
     path = answering_model(tmp_path / 'model.onnx', OPEN, ANSWERS)
     changes = {'labels': ['a', 'b', 'c'], 'input_width': 32, 'input_height': 48, 'mean': [0.5]}
@@ -89,7 +89,7 @@ def test_what_the_user_declares_comes_first(tmp_path):
     assert (spec.input_width, spec.input_height) == (32, 48)
 
 
-def test_the_model_type_settles_the_activation_only_for_its_own_classes(tmp_path):
+def test_model_type_determines_activation_only_with_the_original_classes(tmp_path):
     write(tmp_path)
     mostly_background = {name: answer[:, [0, 1, 1]] for name, answer in ANSWERS.items()}
     path = answering_model(tmp_path / 'model.onnx', OPEN, mostly_background)
@@ -97,7 +97,7 @@ def test_the_model_type_settles_the_activation_only_for_its_own_classes(tmp_path
     assert 'guessed' in load(path, labels=['a', 'b', 'c', 'background']).info.warnings[0]
 
 
-def test_the_picture_fills_the_mask(tmp_path):
+def test_pixel_mask_input_is_filled_with_ones(tmp_path):
     """The `pixel_mask` input of older exports, which has its own size, is filled with ones."""
     write(tmp_path)
     nodes = [
@@ -123,13 +123,13 @@ def test_the_picture_fills_the_mask(tmp_path):
         ({'do_rescale': False, 'do_normalize': False}, 60, 80, PixelRange(255)),
     ],
 )
-def test_sizes_and_pixels_as_the_files_write_them(tmp_path, changes, height, width, pixels):
+def test_image_size_variants_in_config_files_are_parsed(tmp_path, changes, height, width, pixels):
     write(tmp_path, preprocessor=PREPROCESSOR | changes)
     told = with_files_beside(Metadata(), tmp_path / 'model.onnx', ModelTask.DETECTION)
     assert (told.height, told.width, told.pixels) == (height, width, pixels)
 
 
-def test_damaged_files_and_those_of_others(tmp_path):
+def test_corrupt_config_files_are_errors_and_unrelated_ones_are_ignored(tmp_path):
     path = tmp_path / 'model.onnx'
     assert with_files_beside(Metadata(), path, ModelTask.DETECTION) == Metadata()
     for other in ({'port': 80}, ['id2label'], {'id2label': 'none'}):
@@ -137,9 +137,13 @@ def test_damaged_files_and_those_of_others(tmp_path):
         assert with_files_beside(Metadata(), path, ModelTask.DETECTION) == Metadata()
     for size in ({'height': 'tall'}, {'height': 9}, [60, 80]):
         write(tmp_path, preprocessor={'size': size})
-        with pytest.raises(ModelError, match=r'does not say how .* copy it again'):
+        with pytest.raises(
+            ModelError, match=r'does not describe the preprocessing .* copy it again'
+        ):
             with_files_beside(Metadata(), path, ModelTask.DETECTION)
     for damaged in ('text', {'image_mean': 0.5}):
         write(tmp_path, preprocessor=damaged)
-        with pytest.raises(ModelError, match=r'does not say how .* copy it again'):
+        with pytest.raises(
+            ModelError, match=r'does not describe the preprocessing .* copy it again'
+        ):
             with_files_beside(Metadata(), path, ModelTask.DETECTION)

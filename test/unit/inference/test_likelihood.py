@@ -22,7 +22,7 @@ def slow_twin(logits, temperature, prior, floor):
 
 
 @seeds(50)
-def test_any_kind_of_answer_gives_the_twins_numbers(seed):
+def test_every_output_kind_matches_the_reference_implementation(seed):
     dice = random.Random(seed)
     count = dice.randint(2, 12)
     logits = [dice.uniform(-8, 8) for _ in range(count)]
@@ -57,12 +57,12 @@ def test_huge_logits_do_not_overflow():
 
 @pytest.mark.parametrize('kind', list(OutputKind))
 @pytest.mark.parametrize('bad', [np.nan, np.inf])
-def test_what_is_not_finite_is_refused(kind, bad):
+def test_non_finite_output_is_rejected(kind, bad):
     with pytest.raises(NonFiniteOutputError):
         LikelihoodRule(kind).apply(np.array([0.5, bad]))
 
 
-def test_minus_infinity_is_no_logit():
+def test_negative_infinite_logit_is_rejected():
     with pytest.raises(NonFiniteOutputError):
         LikelihoodRule(OutputKind.LOGITS).apply(np.array([0.5, -np.inf]))
 
@@ -79,17 +79,17 @@ def test_minus_infinity_is_no_logit():
         (OutputKind.LOG_PROBABILITIES, [-np.inf, -np.inf, -np.inf]),
     ],
 )
-def test_an_answer_of_another_kind_is_refused_and_says_so(kind, answer):
+def test_output_of_the_wrong_kind_is_rejected_with_a_hint(kind, answer):
     with pytest.raises(InvalidOutputError, match="perhaps 'logits'"):
         LikelihoodRule(kind).apply(np.array(answer))
 
 
-def test_scores_that_stand_each_for_itself_are_refused_with_what_to_export():
+def test_independent_scores_declared_as_probabilities_are_rejected_with_a_hint():
     with pytest.raises(InvalidOutputError, match="set output_kind to 'scores'"):
         LikelihoodRule(OutputKind.PROBABILITIES).apply(np.array([0.9, 0.4, 0.2]))
 
 
-def test_half_precision_probabilities_are_taken():
+def test_half_precision_probabilities_are_accepted():
     rng = np.random.default_rng(0)
     p = rng.dirichlet(np.full(1000, 0.1)).astype(np.float16)
     assert np.isfinite(LikelihoodRule(OutputKind.PROBABILITIES).apply(p)).all()
@@ -103,7 +103,7 @@ def test_the_temperature_may_change_at_any_time():
 
 
 @seeds(20)
-def test_scores_become_the_likelihood_of_each_label_alone(seed):
+def test_independent_scores_are_converted_to_exclusive_label_likelihoods(seed):
     dice = random.Random(seed)
     count = dice.randint(2, 6)
     # Per-label likelihood ratio: how much more likely the frame is if the label is present.
@@ -120,7 +120,7 @@ def test_scores_become_the_likelihood_of_each_label_alone(seed):
     assert np.allclose(np.exp(got), np.array(alone) / sum(alone), atol=1e-5)
 
 
-def test_scores_of_0_and_1_are_not_believed_without_end():
+def test_scores_of_0_and_1_give_bounded_log_likelihoods():
     got = LikelihoodRule(OutputKind.SCORES).apply(np.array([1.0, 1.0, 0.0]))
     assert np.allclose(np.exp(got), [0.5, 0.5, 0.0], atol=1e-5)
     assert got[2] > -35

@@ -30,7 +30,7 @@ def good(tmp_path) -> Path:
     return linear_model(tmp_path / 'good.onnx', ['n', 12], WEIGHTS, batch='n')
 
 
-def test_a_model_runs_on_what_the_preprocessor_holds(good):
+def test_model_loads_and_runs_on_the_preprocessor_buffer(good):
     model = LoadedModel(spec_of(good))
     assert isinstance(model.preprocessor, TensorPreprocessor)
     values = np.arange(12, dtype=np.float32)
@@ -42,7 +42,7 @@ def test_a_model_runs_on_what_the_preprocessor_holds(good):
     assert model.info.run_time > 0
 
 
-def test_the_right_hash_is_taken_in_either_case(good):
+def test_model_hash_is_case_insensitive(good):
     digest = hashlib.sha256(good.read_bytes()).hexdigest()
     LoadedModel(spec_of(good, model_hash=digest))
     LoadedModel(spec_of(good, model_hash=digest.upper()))
@@ -51,7 +51,7 @@ def test_the_right_hash_is_taken_in_either_case(good):
 @pytest.mark.parametrize(
     'kind', [TensorProto.FLOAT, TensorProto.FLOAT16, TensorProto.DOUBLE, TensorProto.UINT8]
 )
-def test_every_type_of_input_that_is_offered_works(tmp_path, kind):
+def test_every_supported_input_dtype_works(tmp_path, kind):
     path = linear_model(tmp_path / 'm.onnx', [1, 3, 2, 2], WEIGHTS, kind=kind)
     model = LoadedModel(spec_of(path, input='image'))
     assert isinstance(model.preprocessor, ImagePreprocessor)
@@ -59,7 +59,7 @@ def test_every_type_of_input_that_is_offered_works(tmp_path, kind):
     assert np.allclose(model.run(), WEIGHTS.sum(axis=0), rtol=1e-3)
 
 
-def test_threads_do_not_spin_unless_told_to(good, monkeypatch):
+def test_thread_spinning_is_disabled_by_default(good, monkeypatch):
     import onnxruntime
 
     entries = []
@@ -75,7 +75,7 @@ def test_threads_do_not_spin_unless_told_to(good, monkeypatch):
     assert ('session.inter_op.allow_spinning', '0') in entries
 
 
-def test_a_provider_that_is_not_there_is_fallen_back_from_aloud(good):
+def test_unavailable_provider_fallback_is_reported(good):
     model = LoadedModel(spec_of(good, providers=['CUDAExecutionProvider', 'CPUExecutionProvider']))
     if model.info.providers[0] == 'CUDAExecutionProvider':
         pytest.skip('this machine has CUDA')
@@ -88,28 +88,28 @@ def failing(path: Path, **changes) -> str:
     return str(caught.value)
 
 
-def test_missing(tmp_path):
+def test_missing_model_file_is_reported(tmp_path):
     said = failing(tmp_path / 'nope.onnx')
     assert f'model {tmp_path}/nope.onnx does not exist: set model to the path' in said
 
 
-def test_relative_paths_say_where_they_are_looked_for(tmp_path, monkeypatch):
+def test_missing_relative_model_path_names_the_working_directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     said = failing(Path('nope.onnx'))
     assert f'model {tmp_path}/nope.onnx does not exist' in said
     assert f'looked for from {tmp_path}' in said
 
 
-def test_folder(tmp_path):
-    assert 'is a folder: set model to the ONNX file in it' in failing(tmp_path)
+def test_directory_as_model_path_is_rejected(tmp_path):
+    assert 'is a directory: set model to the ONNX file in it' in failing(tmp_path)
 
 
-def test_pipe(tmp_path):
+def test_named_pipe_as_model_path_is_rejected(tmp_path):
     os.mkfifo(tmp_path / 'm.onnx')
-    assert 'is no regular file' in failing(tmp_path / 'm.onnx')
+    assert 'is not a regular file' in failing(tmp_path / 'm.onnx')
 
 
-def test_empty(tmp_path):
+def test_empty_model_file_is_rejected(tmp_path):
     path = tmp_path / 'm.onnx'
     path.touch()
     assert 'is empty: copy the ONNX file again' in failing(path)
@@ -126,25 +126,25 @@ def ordinary_user():
         os.seteuid(0)
 
 
-def test_unreadable(good, request):
+def test_unreadable_model_file_is_reported(good, request):
     good.chmod(0)
     request.getfixturevalue('ordinary_user')
     assert 'cannot be read: Permission denied; make it readable' in failing(good)
 
 
 @pytest.mark.parametrize('share', [0.1, 0.5, 0.9])
-def test_truncated(good, share):
+def test_truncated_model_file_is_rejected(good, share):
     data = good.read_bytes()
     good.write_bytes(data[: int(len(data) * share)])
     said = failing(good)
-    assert 'is no ONNX model that onnxruntime' in said
+    assert 'is not an ONNX model that onnxruntime' in said
     assert 'truncated' in said
 
 
-def test_not_onnx(tmp_path):
+def test_non_onnx_file_is_rejected(tmp_path):
     path = tmp_path / 'm.onnx'
     path.write_text('<html>404 not found</html>' * 100)
-    assert 'is no ONNX model that onnxruntime' in failing(path)
+    assert 'is not an ONNX model that onnxruntime' in failing(path)
 
 
 @pytest.mark.parametrize(
@@ -156,19 +156,19 @@ def test_not_onnx(tmp_path):
         (b'version https://git-lfs.github.com/spec/v1', 'git lfs pull'),
     ],
 )
-def test_other_formats_are_named_with_the_way_to_onnx(tmp_path, begin, said):
+def test_other_model_formats_get_an_onnx_export_hint(tmp_path, begin, said):
     path = tmp_path / 'm.onnx'
     path.write_bytes(begin + bytes(200))
     assert said in failing(path)
 
 
-def test_wrong_hash(good):
+def test_model_hash_mismatch_is_rejected(good):
     said = failing(good, model_hash='0' * 64)
     digest = hashlib.sha256(good.read_bytes()).hexdigest()
     assert f'has SHA-256 {digest}, but model_hash asks for {"0" * 64}' in said
 
 
-def test_damaged_by_one_bit_is_found_by_the_hash(good):
+def test_model_hash_detects_a_flipped_bit(good):
     data = bytearray(good.read_bytes())
     digest = hashlib.sha256(data).hexdigest()
     data[len(data) // 2] ^= 1
@@ -176,26 +176,26 @@ def test_damaged_by_one_bit_is_found_by_the_hash(good):
     assert f'model_hash asks for {digest}' in failing(good, model_hash=digest)
 
 
-def test_wrong_number_of_labels(good):
+def test_label_count_mismatch_is_rejected(good):
     said = failing(good, labels=['a', 'b'])
     assert "labels has 2 entries, but output 'y' of the model has shape [" in said
     assert 'give 4 labels' in said
 
 
-def test_wrong_number_of_labels_of_an_output_that_does_not_say(tmp_path):
+def test_label_count_mismatch_is_detected_for_a_dynamic_output_shape(tmp_path):
     path = passing_model(tmp_path / 'm.onnx', ['n', 'm'])
     said = failing(path, input_length=5)
     assert 'labels has 4 entries, but the model answered with 5 numbers: give 5 labels' in said
 
 
-def test_wrong_shape_of_input(tmp_path):
+def test_wrong_input_shape_is_rejected_with_a_layout_hint(tmp_path):
     path = linear_model(tmp_path / 'm.onnx', [1, 2, 2, 3], WEIGHTS)
     said = failing(path, input='image')
     assert "input 'x' of the model has shape [1, 2, 2, 3]" in said
     assert 'set layout to nhwc' in said
 
 
-def test_wrong_type_of_input(tmp_path):
+def test_unsupported_input_dtype_is_rejected(tmp_path):
     path = linear_model(tmp_path / 'm.onnx', [1, 12], WEIGHTS, kind=TensorProto.INT64)
     said = failing(path)
     assert "input 'x'" in said
@@ -203,7 +203,7 @@ def test_wrong_type_of_input(tmp_path):
     assert 'put a Cast in front of it' in said
 
 
-def test_two_inputs(tmp_path):
+def test_model_with_two_inputs_is_rejected(tmp_path):
     path = save_model(
         tmp_path / 'm.onnx',
         [helper.make_node('Add', ['x', 'z'], ['y'])],
@@ -229,32 +229,32 @@ def two_outputs(tmp_path) -> Path:
     )
 
 
-def test_two_outputs_want_a_name(two_outputs):
+def test_model_with_two_outputs_requires_an_output_name(two_outputs):
     said = failing(two_outputs)
     assert 'has 2 outputs: set output to the name' in said
     assert 'probabilities [1, 4] tensor(float)' in said
     LoadedModel(spec_of(two_outputs, output='probabilities', output_kind='probabilities'))
 
 
-def test_an_output_that_is_not_there(two_outputs):
+def test_unknown_output_name_is_rejected(two_outputs):
     said = failing(two_outputs, output='probs')
     assert "output is 'probs', but model" in said
     assert 'choose one of label' in said
 
 
-def test_an_output_of_the_wrong_type(two_outputs):
+def test_unsupported_output_dtype_is_rejected(two_outputs):
     said = failing(two_outputs, output='label')
     assert "output 'label' of model" in said
-    assert 'is tensor(int64), and no number for each label' in said
+    assert 'is tensor(int64), not one number for each label' in said
 
 
-def test_a_model_that_fails_when_it_runs(tmp_path):
+def test_model_that_fails_its_trial_run_is_rejected(tmp_path):
     # The model declares any input length but only works with 12 values.
     path = linear_model(tmp_path / 'm.onnx', [1, 'm'], WEIGHTS)
     said = failing(path, input_length=10)
-    assert 'does not run on zeros of shape [1, 10]' in said
+    assert 'fails on an all-zero test input of shape [1, 10]' in said
 
 
-def test_a_misspelt_provider(good):
+def test_misspelt_provider_gets_a_suggestion(good):
     said = failing(good, providers=['cudaexecutionprovider'])
     assert "did you mean 'CUDAExecutionProvider'" in said

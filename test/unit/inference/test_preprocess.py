@@ -200,7 +200,7 @@ def shape_for(spec: Spec, height: int, width: int) -> tuple[int, ...]:
 
 
 @seeds(100)
-def test_any_picture_becomes_what_the_slow_twin_says(seed):
+def test_image_preprocessing_matches_the_reference_implementation(seed):
     spec, picture, height, width = random_case(random.Random(seed))
     preprocessor = ImagePreprocessor(spec, shape_for(spec, height, width), FLOAT32)
     # Write the image twice with another in between: no state may leak between frames.
@@ -230,7 +230,7 @@ def test_antialiasing_agrees_with_pillow_in_every_encoding_and_layout(seed):
     np.testing.assert_allclose(preprocessor.buffer[0], wanted, atol=1.01 / 255)
 
 
-def test_the_random_cases_go_through_every_sampler_often():
+def test_random_cases_cover_every_sampler():
     used: Counter[type] = Counter()
     for seed in range(300):
         spec, picture, height, width = random_case(random.Random(seed))
@@ -240,7 +240,7 @@ def test_the_random_cases_go_through_every_sampler_often():
 
 
 @pytest.mark.parametrize('kind', ['float16', 'float64'])
-def test_other_float_types_hold_the_same_numbers(kind):
+def test_other_float_dtypes_give_the_same_values(kind):
     spec = spec_of(mean=(0.5,), std=(0.25,))
     picture = Picture(random.Random(1), 'rgb8', 9, 11, 2)
     preprocessor = ImagePreprocessor(spec, (1, 3, 4, 5), np.dtype(kind))
@@ -251,7 +251,7 @@ def test_other_float_types_hold_the_same_numbers(kind):
 
 
 @pytest.mark.parametrize(('encoding', 'divisor'), [('rgb8', 1.0), ('mono16', 257.0)])
-def test_a_model_of_bytes_gets_bytes(encoding, divisor):
+def test_uint8_model_gets_unscaled_pixels(encoding, divisor):
     spec = spec_of(resize=Resize.NEAREST)
     picture = Picture(random.Random(2), encoding, 6, 6, 0)
     preprocessor = ImagePreprocessor(spec, (1, 3, 3, 3), np.dtype(np.uint8))
@@ -261,14 +261,14 @@ def test_a_model_of_bytes_gets_bytes(encoding, divisor):
     assert (preprocessor.buffer == wanted).all()
 
 
-def test_a_model_of_bytes_refuses_normalisation():
+def test_uint8_model_rejects_normalisation():
     with pytest.raises(ModelError, match='set scale to 1 and leave mean and std empty'):
         ImagePreprocessor(spec_of(mean=(0.5,)), (1, 3, 4, 4), np.dtype(np.uint8))
 
 
 @pytest.mark.filterwarnings('error')
 @pytest.mark.parametrize('side', [2, 3])
-def test_pixels_that_are_not_finite_become_nan_value(side):
+def test_non_finite_pixels_are_replaced_by_nan_value(side):
     values = np.array([[1.0, np.nan], [np.inf, -np.inf]], '<f4')
     pixels = view_pixels(
         values.tobytes(),
@@ -287,12 +287,12 @@ def test_pixels_that_are_not_finite_become_nan_value(side):
         assert preprocessor.buffer.reshape(-1).tolist() == [1.0, 7.0, 7.0, 7.0]
 
 
-def test_the_picture_is_not_copied_on_the_way_in():
+def test_input_image_is_not_copied():
     picture = Picture(random.Random(3), 'bgr8', 8, 8, 0)
     assert np.shares_memory(picture.view().items, np.frombuffer(picture.data, np.uint8))
 
 
-def test_rows_off_the_grid_of_the_items_are_read_right():
+def test_unaligned_row_stride_is_read_correctly():
     # 3 pixels of 2 bytes plus 1 byte of padding: every second row starts at an odd address.
     spec = spec_of(color=Color.GRAY)
     picture = Picture(random.Random(4), 'mono16', 3, 3, 1)
@@ -301,7 +301,7 @@ def test_rows_off_the_grid_of_the_items_are_read_right():
     assert np.allclose(preprocessor.buffer, in_layout(spec, slow_twin(spec, picture, 3, 3)))
 
 
-def test_a_topic_of_ever_new_sizes_does_not_grow_the_store():
+def test_resize_plan_cache_is_bounded():
     preprocessor = ImagePreprocessor(spec_of(), (1, 3, 4, 4), FLOAT32)
     for width in range(1, 40):
         preprocessor.write(Picture(random.Random(width), 'rgb8', 3, width, 0).view())
@@ -323,7 +323,7 @@ def test_a_topic_of_ever_new_sizes_does_not_grow_the_store():
         ({'data': b''}, '0 bytes of data where 48 are needed'),
     ],
 )
-def test_pictures_that_lie_about_themselves_are_refused(changes, said):
+def test_images_with_inconsistent_metadata_are_rejected(changes, said):
     arguments = {
         'data': bytes(48),
         'encoding': 'rgb8',
@@ -362,7 +362,7 @@ def scan_twin(spec: Spec, ranges: list[float], low: float, high: float, count: i
 
 
 @seeds(50)
-def test_any_scan_becomes_what_the_slow_twin_says(seed):
+def test_scan_preprocessing_matches_the_reference_implementation(seed):
     dice = random.Random(seed)
     spec = spec_of(
         input=InputKind.LASER_SCAN,
@@ -385,14 +385,14 @@ def test_any_scan_becomes_what_the_slow_twin_says(seed):
     assert np.allclose(preprocessor.buffer, [wanted], atol=1e-5), f'seed {seed}: {spec} {ranges}'
 
 
-def test_infinity_is_range_max_whatever_stands_in_for_nan():
+def test_infinite_range_becomes_range_max_regardless_of_nan_value():
     spec = spec_of(input=InputKind.LASER_SCAN, scan_nan=ScanFill.ZERO)
     preprocessor = ScanPreprocessor(spec, (1, 3), FLOAT32)
     preprocessor.write(np.array([np.inf, np.nan, -np.inf], np.float32), 0.5, 9.0)
     assert preprocessor.buffer.tolist() == [[9.0, 0.0, 0.5]]
 
 
-def test_a_number_outside_the_limits_of_the_sensor_is_no_wall():
+def test_out_of_range_scan_readings_are_treated_as_invalid():
     """Out-of-range readings are invalid, but those beyond `scan_range_max` are only clamped."""
     spec = spec_of(input=InputKind.LASER_SCAN, scan_range_max=5.0, scan_nan=ScanFill.ZERO)
     preprocessor = ScanPreprocessor(spec, (1, 4), FLOAT32)

@@ -16,17 +16,17 @@ CPU, CUDA, TENSORRT = 'CPUExecutionProvider', 'CUDAExecutionProvider', 'Tensorrt
 KNOWN = (TENSORRT, CUDA, CPU)
 
 
-def test_the_first_wish_comes_true_without_a_word():
+def test_available_first_provider_gives_no_fallback_message():
     choice = choose_providers([CPU], KNOWN, [CPU])
     assert choice.use == (CPU,)
     assert describe_fallback(choice, [CPU]) == ''
 
 
-def test_order_is_kept_and_doubles_are_dropped():
+def test_provider_order_is_kept_and_duplicates_are_dropped():
     assert choose_providers([CUDA, CPU, CUDA], KNOWN, [CPU, CUDA]).use == (CUDA, CPU)
 
 
-def test_what_is_missing_is_said():
+def test_missing_providers_are_reported():
     choice = choose_providers([TENSORRT, CUDA, CPU], KNOWN, [CPU])
     assert choice.use == (CPU,)
     said = describe_fallback(choice, [CPU])
@@ -36,18 +36,18 @@ def test_what_is_missing_is_said():
     )
 
 
-def test_what_did_not_start_is_said():
+def test_provider_that_failed_to_start_is_reported():
     choice = choose_providers([CUDA, CPU], KNOWN, [CUDA, CPU])
     assert describe_fallback(choice, [CPU]) == f'running on {CPU}: {CUDA} did not start'
 
 
-def test_none_available_says_how_to_fall_back():
+def test_no_available_provider_suggests_the_cpu_fallback():
     with pytest.raises(ModelError, match=f"has only {CPU}: add '{CPU}' at the end"):
         choose_providers([CUDA], KNOWN, [CPU])
 
 
 @pytest.mark.parametrize('name', ['cuda', 'CudaExecutionProvider', 'CUDAProvider'])
-def test_a_misspelt_name_gets_a_hint(name):
+def test_misspelt_provider_name_gets_a_suggestion(name):
     with pytest.raises(ModelError, match=f"does not know; did you mean '{CUDA}'"):
         choose_providers([name, CPU], KNOWN, [CPU])
 
@@ -115,7 +115,7 @@ def test_each_provider_gets_its_options_and_each_model_its_engine_cache(on_gpu, 
         on_gpu(f'tensorrt.trt_engine_cache_path={tmp_path}/m.onnx')
 
 
-def test_the_next_provider_takes_over_and_the_reason_is_kept(on_gpu, monkeypatch):
+def test_fallback_to_the_next_provider_keeps_the_failure_reason(on_gpu, monkeypatch):
     monkeypatch.setattr(GpuSession, 'broken', (TENSORRT,))
     said = f'running on {CUDA}: {TENSORRT} did not start: libnvinfer.so.10 is missing'
     assert on_gpu().info.fallback == said

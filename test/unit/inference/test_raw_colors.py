@@ -63,7 +63,7 @@ def rgb(y: int, cb: int, cr: int) -> list[float]:
     ('encoding', 'order'),
     [('uyvy', 'UYVY'), ('yuv422', 'UYVY'), ('yuyv', 'YUYV'), ('yuv422_yuy2', 'YUYV')],
 )
-def test_two_pixels_share_their_colours(encoding, order, size):
+def test_yuv422_conversion_matches_the_reference(encoding, order, size):
     height, width = size
     dice = np.random.default_rng(1)
     rows = dice.integers(0, 256, (height, width * 2), np.uint8)
@@ -78,7 +78,7 @@ def test_two_pixels_share_their_colours(encoding, order, size):
 
 @pytest.mark.parametrize('size', SIZES)
 @pytest.mark.parametrize(('encoding', 'first'), [('nv12', 0), ('nv21', 1)])
-def test_four_pixels_share_their_colours(encoding, first, size):
+def test_yuv420_conversion_matches_the_reference(encoding, first, size):
     height, width = size
     dice = np.random.default_rng(2)
     rows = dice.integers(0, 256, (height + height // 2, width), np.uint8)
@@ -93,7 +93,7 @@ def test_four_pixels_share_their_colours(encoding, first, size):
 
 @pytest.mark.parametrize('size', SIZES)
 @pytest.mark.parametrize('encoding', BAYER)
-def test_missing_colours_of_a_mosaic_are_the_mean_of_the_nearest(encoding, size):
+def test_bayer_demosaicing_averages_the_nearest_neighbours(encoding, size):
     height, width = size
     deep = encoding.endswith('16')
     order = encoding.removeprefix('bayer_')[:4]
@@ -118,7 +118,7 @@ def test_missing_colours_of_a_mosaic_are_the_mean_of_the_nearest(encoding, size)
 
 
 @pytest.mark.parametrize('layout', [Layout.NCHW, Layout.NHWC])
-def test_raw_colours_come_in_the_order_and_layout_of_the_model(layout):
+def test_raw_formats_convert_to_the_channel_order_and_layout_of_the_model(layout):
     dice = random.Random(4)
     rows = np.array([[dice.randrange(256) for _ in range(6)] for _ in range(4)], np.uint8)
     plain = as_model_input(rows, 'bayer_grbg8', (4, 6))
@@ -129,7 +129,7 @@ def test_raw_colours_come_in_the_order_and_layout_of_the_model(layout):
     assert np.allclose(gray[:, :, 0], plain @ [0.299, 0.587, 0.114], atol=1e-3)
 
 
-def test_a_picture_of_opencv_is_bgr():
+def test_opencv_8uc3_encoding_is_read_as_bgr():
     rows = np.array([[1, 2, 3]], np.uint8)
     assert as_model_input(rows, '8UC3', (1, 1)).tolist() == [[[3, 2, 1]]]
     # The conversion to gray also uses the BGR order.
@@ -137,7 +137,7 @@ def test_a_picture_of_opencv_is_bgr():
     assert gray.item() == pytest.approx(0.114 * 1 + 0.587 * 2 + 0.299 * 3)
 
 
-def test_raw_colours_are_resized_as_any_others():
+def test_raw_formats_are_resized_like_other_images():
     rows = np.random.default_rng(5).integers(0, 256, (5, 7), np.uint8)
     plain = as_model_input(rows, 'bayer_gbrg8', (5, 7)).astype(np.uint8)
     spec = Spec(input=InputKind.IMAGE, model='m', labels=('a', 'b'))

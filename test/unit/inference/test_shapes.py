@@ -34,7 +34,7 @@ def spec_of(**changes) -> Spec:
         ({'layout': 'flat', 'input_width': 9, 'input_height': 8}, [None], (216,), (8, 9)),
     ],
 )
-def test_pictures_that_fit(changes, declared, shape, size):
+def test_compatible_image_input_shapes_are_accepted(changes, declared, shape, size):
     spec = spec_of(**changes)
     assert input_shape(spec, 'x', declared) == shape
     assert picture_size(spec, shape) == size
@@ -52,7 +52,7 @@ def test_pictures_that_fit(changes, declared, shape, size):
         ({'color': 'gray'}, [1, 8, 9, 3], "set layout to nhwc and color to 'rgb' or 'bgr'"),
         ({}, [1, 4, 8, 9], 'this model takes something else'),
         ({}, [1, 64], 'set layout to flat'),
-        ({}, [1, 2, 3, 8, 9], 'it takes no single picture'),
+        ({}, [1, 2, 3, 8, 9], 'does not take a single image'),
         ({}, [4, 3, 8, 9], 'a batch of 4'),
         ({}, ['n', 3, 'h', 'w'], 'set input_width and input_height'),
         ({'input_width': 7}, [1, 3, 8, 9], 'input_width is 7, but'),
@@ -70,7 +70,7 @@ def test_pictures_that_fit(changes, declared, shape, size):
         ),
     ],
 )
-def test_pictures_that_do_not_fit(changes, declared, said):
+def test_incompatible_image_input_shapes_are_rejected(changes, declared, said):
     with pytest.raises(ModelError) as caught:
         input_shape(spec_of(**changes), 'x', declared)
     assert said in str(caught.value)
@@ -89,7 +89,7 @@ def test_pictures_that_do_not_fit(changes, declared, said):
         ({'input_length': 360}, [1, 360], (1, 360)),
     ],
 )
-def test_vectors_that_fit(changes, declared, shape):
+def test_compatible_vector_input_shapes_are_accepted(changes, declared, shape):
     for kind in ('laser_scan', 'tensor'):
         assert input_shape(spec_of(input=kind, **changes), 'x', declared) == shape
 
@@ -99,19 +99,19 @@ def test_vectors_that_fit(changes, declared, shape):
     [
         ({}, ['n', 'l'], 'set input_length'),
         ({}, ['n', 'a', 'b'], '2 free axes'),
-        ({'input_length': 361}, ['n', 'l', 2], 'no multiple of 2'),
+        ({'input_length': 361}, ['n', 'l', 2], 'not a multiple of 2'),
         ({'input_length': 10}, [1, 360], 'set it to 360, or to 0'),
-        ({}, [1, 0], 'nothing to fill'),
+        ({}, [1, 0], 'the input is empty'),
     ],
 )
-def test_vectors_that_do_not_fit(changes, declared, said):
+def test_incompatible_vector_input_shapes_are_rejected(changes, declared, said):
     with pytest.raises(ModelError) as caught:
         input_shape(spec_of(input='laser_scan', **changes), 'x', declared)
     assert said in str(caught.value)
 
 
 @pytest.mark.parametrize('declared', [[1, 3], ['n', 3], [3], [1, 3, 1, 1], [None, None]])
-def test_outputs_that_fit(declared):
+def test_compatible_output_shapes_are_accepted(declared):
     check_output(spec_of(), 'y', declared)
 
 
@@ -122,16 +122,16 @@ def test_outputs_that_fit(declared):
         ([1, 10], 'give 10 labels'),
         ([], 'batch 1, 3 numbers'),
         ([1, 1], 'one number for each label'),
-        ([1, 84, 8400], 'a detector with its boxes'),
+        ([1, 84, 8400], 'a detector, not a classifier'),
         ([4, 3], 'a batch of 4'),
     ],
 )
-def test_outputs_that_do_not_fit(declared, said):
+def test_incompatible_output_shapes_are_rejected(declared, said):
     with pytest.raises(ModelError) as caught:
         check_output(spec_of(), 'y', declared)
     assert said in str(caught.value)
 
 
-def test_of_several_outputs_another_one_may_fit():
+def test_incompatible_named_output_suggests_choosing_another():
     with pytest.raises(ModelError, match='give the name of an output with one number'):
         check_output(spec_of(output='boxes'), 'boxes', [1, 84, 8400])

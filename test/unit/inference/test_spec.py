@@ -39,13 +39,13 @@ GOOD = {'input': 'image', 'model': 'm.onnx', 'labels': ['a', 'b']}
         ({'layout': 'chw'}, "layout is 'chw': choose one of 'nchw', 'nhwc', 'flat'"),
     ],
 )
-def test_what_is_wrong_and_what_to_change(changes, said):
+def test_invalid_spec_values_give_actionable_errors(changes, said):
     with pytest.raises(ModelError) as caught:
         spec_from(GOOD | changes)
     assert said in str(caught.value)
 
 
-def test_parameters_become_a_spec():
+def test_spec_is_built_from_parameters():
     values = {name: parameter.default for name, parameter in PARAMETERS.items()}
     spec = spec_from(values | GOOD | {'crop': [0.0, 0.0, 0.5, 1.0], 'threads_intra': 2})
     assert spec.input is InputKind.IMAGE
@@ -69,7 +69,7 @@ def test_every_field_is_a_parameter_with_the_same_default():
             assert default == field.default, field.name
 
 
-def test_every_choice_of_a_parameter_is_one_of_its_enum():
+def test_parameter_choices_match_their_enum():
     for name, enum in _ENUMS.items():
         choices = [choice for choice in PARAMETERS[name].choices if choice != 'auto']
         assert choices == [member.value for member in enum if member.value not in ('auto', 'none')]

@@ -10,12 +10,12 @@ import pytest
 from swarm_consensus.inference.statistics import Window
 
 
-def test_an_empty_window_says_nothing():
+def test_empty_window_has_nan_quantiles():
     assert math.isnan(Window().quantiles().p50)
 
 
 @pytest.mark.parametrize('count', [1, 7, 8, 9, 100])
-def test_quantiles_are_of_the_last_values_only(count):
+def test_quantiles_use_only_the_most_recent_values(count):
     window = Window(8)
     for value in range(count):
         window.add(float(value))

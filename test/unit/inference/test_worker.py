@@ -58,7 +58,7 @@ def bench():
         one.worker.stop()
 
 
-def test_of_a_burst_only_the_newest_is_worked_on(bench):
+def test_worker_processes_only_the_newest_frame_of_a_burst(bench):
     it = bench()
     it.worker.put('s', 0)
     it.wait_until_busy()
@@ -69,7 +69,7 @@ def test_of_a_burst_only_the_newest_is_worked_on(bench):
     assert it.worker.superseded == 99
 
 
-def test_subjects_take_turns_and_a_newer_frame_keeps_the_turn(bench):
+def test_subjects_run_round_robin_and_a_newer_frame_keeps_its_queue_position(bench):
     it = bench(slots=4)
     it.worker.put('a', 'a0')
     it.wait_until_busy()
@@ -80,7 +80,7 @@ def test_subjects_take_turns_and_a_newer_frame_keeps_the_turn(bench):
     assert it.worker.superseded == 2
 
 
-def test_more_subjects_than_slots_let_the_longest_waiting_go(bench):
+def test_full_queue_evicts_the_oldest_waiting_subject(bench):
     it = bench(slots=2)
     it.worker.put('x', 'x')
     it.wait_until_busy()
@@ -91,7 +91,7 @@ def test_more_subjects_than_slots_let_the_longest_waiting_go(bench):
     assert it.worker.superseded == 2
 
 
-def test_stop_finishes_the_run_under_way_and_forgets_the_rest(bench):
+def test_stop_finishes_the_current_run_and_drops_queued_frames(bench):
     it = bench()
     it.worker.put('s', 1)
     it.wait_until_busy()
@@ -117,7 +117,7 @@ def test_a_stopped_worker_can_start_again(bench):
     assert it.done == [1]
 
 
-def test_an_unexpected_error_is_handed_on_and_ends_the_worker(bench):
+def test_unexpected_error_is_reported_and_stops_the_worker(bench):
     it = bench()
     error = RuntimeError('broken invariant')
     it.worker.put('s', error)
@@ -141,7 +141,7 @@ class Clock:
         return self.now
 
 
-def test_the_rate_is_kept_and_the_newest_frame_waits_for_its_turn(monkeypatch):
+def test_worker_keeps_the_rate_limit_and_runs_the_newest_frame_next(monkeypatch):
     clock = Clock()
     monkeypatch.setattr(module, 'time', clock)
     begun: list[tuple[float, int]] = []
@@ -163,7 +163,7 @@ def test_the_rate_is_kept_and_the_newest_frame_waits_for_its_turn(monkeypatch):
     assert all(later[1] > earlier[1] + 1 for earlier, later in zip(begun, begun[1:], strict=False))
 
 
-def test_a_new_rate_holds_for_a_frame_that_waits_already():
+def test_rate_change_applies_to_an_already_queued_frame():
     done = threading.Event()
     seen: list[int] = []
 
@@ -184,7 +184,7 @@ def test_a_new_rate_holds_for_a_frame_that_waits_already():
     worker.stop()
 
 
-def test_an_idle_worker_uses_no_processor():
+def test_idle_worker_uses_no_cpu():
     worker: InferenceWorker[int] = InferenceWorker(lambda _: None, print, rate_max=30.0)
     worker.start()
     before = time.process_time()

@@ -34,11 +34,13 @@ EMPTY = Picture().look(0)
         ({'a': 40.0, 'b': 40.2, 'c': 80.0}, [(), ('c',)]),
     ],
 )
-def test_the_clock_that_differs_from_most_is_named(ahead_s: dict[str, float], wrong: list) -> None:
+def test_clock_finding_names_the_robot_that_differs_from_the_majority(
+    ahead_s: dict[str, float], wrong: list
+) -> None:
     assert [each.robots for each in clock_findings(ahead_s, 1.0)] == wrong
 
 
-def test_delayed_and_invalid_reports_do_not_move_a_clock() -> None:
+def test_delayed_and_invalid_reports_do_not_affect_the_clock_estimate() -> None:
     collector = StatusCollector()
     times_ns = (time.time_ns() - delay_s * 10**9 for delay_s in (900, 0, 900))
     for text in ('[', *(MachineReport(x, '/d', '', 1, None, None).to_text() for x in times_ns)):
@@ -60,7 +62,9 @@ def test_delayed_and_invalid_reports_do_not_move_a_clock() -> None:
         ('overlay', '/srv/in memory/volume/swarm', ''),
     ],
 )
-def test_temporary_directories(tmp_path: Path, root: str, path: str, words: str) -> None:
+def test_temporary_storage_directories_are_detected(
+    tmp_path: Path, root: str, path: str, words: str
+) -> None:
     mounts = tmp_path / 'mounts'
     mounts.write_text(
         f'disk / {root} rw 0 0\nnone /srv/in\\040memory tmpfs rw 0 0\n'
@@ -70,7 +74,7 @@ def test_temporary_directories(tmp_path: Path, root: str, path: str, words: str)
     assert words in reason and bool(reason) == bool(words)
 
 
-def test_the_nearest_topics_are_the_robots_own_of_a_fitting_type() -> None:
+def test_topic_suggestions_are_from_the_same_robot_with_a_compatible_type() -> None:
     raw, compressed = ['sensor_msgs/msg/Image'], ['sensor_msgs/msg/CompressedImage']
     graph = [
         ('/a/image', raw),
@@ -87,7 +91,7 @@ def test_the_nearest_topics_are_the_robots_own_of_a_fitting_type() -> None:
     ]
 
 
-def test_a_fault_of_the_network_replaces_the_absence_and_takes_in_its_symptoms() -> None:
+def test_network_fault_replaces_the_absence_finding_and_absorbs_its_symptoms() -> None:
     network = Examination((Finding('blocked', 'a port is blocked', robots=('b',)),))
     quorum = Finding('no-quorum', 'no quorum', severity=Severity.ERROR, robots=('a',))
     blocked, absent = causes([quorum], network, ('b', 'c'), EMPTY)
@@ -96,7 +100,7 @@ def test_a_fault_of_the_network_replaces_the_absence_and_takes_in_its_symptoms()
     assert (absent.code, absent.robots) == ('robot-absent', ('c',))
 
 
-def test_an_absent_robot_does_not_explain_that_another_one_lags() -> None:
+def test_absent_robot_is_not_given_as_the_cause_of_another_robot_lagging() -> None:
     network = Examination(
         (Finding('blocked', 'blocked', robots=('b',)),), (), frozenset({'no-progress'})
     )
@@ -154,7 +158,7 @@ def test_only_a_finding_that_separates_robots_explains_a_lost_quorum() -> None:
     assert (first.text, rest) == ('lost; as a result, no quorum', others)
 
 
-def test_a_robot_that_others_hear_need_not_be_started() -> None:
+def test_doctor_does_not_advise_starting_a_robot_that_its_peers_can_reach() -> None:
     rows = [
         SimpleNamespace(robot=name, state=state, heard=name == 'a', age_s=0 if name == 'a' else -1)
         for name, state in (('a', 'alive'), ('b', 'alive'), ('c', 'dead'))
@@ -164,7 +168,7 @@ def test_a_robot_that_others_hear_need_not_be_started() -> None:
     assert off.robots == ('c',) and 'swarm up' in off.fix
 
 
-def test_an_absent_robot_gets_the_reason_of_the_station() -> None:
+def test_absent_robot_finding_includes_the_reason_from_the_station() -> None:
     station = NodeStatus('/station_node: station', 1, '', {f'{REASON}b': 'too many sessions'})
     (found,) = with_reasons([Finding('robot-absent', 'not heard', robots=('a', 'b'))], station)
     assert found.text == 'not heard; the station reports for b: too many sessions'

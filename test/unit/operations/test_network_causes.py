@@ -73,7 +73,7 @@ def trials(small, large):
         ({'answered': {7400}, 'trials': trials(9, 0)}, 'packet-loss'),
     ],
 )
-def test_a_finding_names_only_what_the_evidence_shows(evidence, code):
+def test_network_evidence_maps_to_the_expected_finding_code(evidence, code):
     finding = absence_finding(HostEvidence(probed=PROBED, **evidence), NETWORK)
     assert (finding and finding.code) == code
 
@@ -95,12 +95,12 @@ def test_a_finding_names_only_what_the_evidence_shows(evidence, code):
         ({'link': 'zenoh', 'routers': ('a',)}, ''),
     ],
 )
-def test_the_ports_follow_from_the_file(network, ports):
+def test_ports_to_open_are_derived_from_the_swarm_file(network, ports):
     settings = replace(NETWORK, domain_id=42, **network)
     assert ', '.join(map(str, ports_to_open(settings))) == ports
 
 
-def test_ports_that_the_file_does_not_determine_are_not_guessed():
+def test_ports_are_not_guessed_with_a_custom_zenoh_config():
     with pytest.raises(ValueError, match='zenoh_config'):
         ports_to_open(NetworkSettings(link='zenoh', zenoh_config='link.json5'))
 
@@ -127,24 +127,24 @@ def test_cyclone_dds_answers_a_large_probe(processes):
 
 
 @pytest.mark.parametrize('link', ['private', 'zenoh'])
-def test_drivers_in_the_domain_of_the_graph_do_not_show_another_link(link):
+def test_drivers_in_the_graph_domain_are_not_reported_as_another_link(link):
     host = HostEvidence(announced={OURS}, answered={7410})
     finding = absence_finding(host, replace(NETWORK, link=link))
     assert finding.code == 'nothing-listens' and 'cannot tell drivers' in finding.text
 
 
-def test_a_program_in_another_domain_need_not_be_the_robot():
+def test_participant_in_another_domain_is_not_assumed_to_be_the_robot():
     finding = absence_finding(HostEvidence(announced={LinkChannel('DDS', 7)}), NETWORK)
     assert 'cannot tell' in finding.text and finding.fix.startswith('start the robot')
 
 
-def test_a_name_that_does_not_resolve_may_be_that_of_a_host_that_is_off():
+def test_unresolved_hostname_is_reported_as_an_unreachable_host():
     finding = absence_finding(HostEvidence(unresolved='scout.local'), NETWORK)
     assert finding.code == 'host-unreachable' and finding.fix.startswith('check its power')
     assert finding.text.startswith('is off') and 'scout.local does not resolve' in finding.text
 
 
-def test_a_peer_that_is_off_does_not_explain_the_robot_of_this_machine(tmp_path):
+def test_offline_peer_is_not_blamed_for_a_missing_local_robot(tmp_path):
     file = tmp_path / 'swarm.yaml'
     file.write_text(
         'swarm: s\nrobots: [{name: a, host: here}]\n'

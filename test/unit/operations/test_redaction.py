@@ -27,7 +27,7 @@ from swarm_consensus.operations.report.redaction import REMOVED, Redactor
         '-----BEGIN PRIVATE KEY-----\nXYZ',
     ],
 )
-def test_a_secret_is_found_by_its_form(text: str) -> None:
+def test_secrets_are_redacted_by_pattern(text: str) -> None:
     shown = Redactor(()).text(text)
     assert 'XYZ' not in shown and REMOVED in shown
 
@@ -36,7 +36,7 @@ def test_a_secret_is_found_by_its_form(text: str) -> None:
     'text',
     ['http://example.org:8080/v1', 'key_file: api.txt', '{token: $token}', 'max_tokens: 100'],
 )
-def test_other_text_stays(text: str) -> None:
+def test_text_without_secrets_is_unchanged(text: str) -> None:
     assert Redactor(['', '100']).text(text) == text
 
 

@@ -35,13 +35,13 @@ NAMES = ('a', 'b')
 # -- the arena ------------------------------------------------------------------------------------
 
 
-def test_an_arena_is_the_matter_of_its_seed() -> None:
+def test_arena_is_determined_by_its_seed() -> None:
     assert draw(3, NAMES, 8) == draw(3, NAMES, 8)
     assert draw(3, NAMES, 8) != draw(4, NAMES, 8)
 
 
 @seeds(10)
-def test_things_stand_apart_and_all_classes_come(seed: int) -> None:
+def test_arena_objects_are_spaced_apart_and_cover_all_labels(seed: int) -> None:
     arena = draw(seed, tuple(f'r{n}' for n in range(10)), 8)
     assert {thing.label for thing in arena.things} == set(LABELS)
     places = np.asarray([(thing.x_m, thing.y_m) for thing in arena.things])
@@ -55,12 +55,12 @@ def test_things_stand_apart_and_all_classes_come(seed: int) -> None:
     ('robots', 'objects', 'message'),
     [(0, 8, '1 to 20 robots'), (21, 8, '1 to 20 robots'), (2, 0, '1 to 12'), (2, 13, '1 to 12')],
 )
-def test_what_there_is_no_room_for_is_refused(robots: int, objects: int, message: str) -> None:
+def test_overcrowded_arena_is_rejected(robots: int, objects: int, message: str) -> None:
     with pytest.raises(ValueError, match=message):
         draw(1, tuple(f'r{n}' for n in range(robots)), objects)
 
 
-def test_distance_to_walls_and_walls_between() -> None:
+def test_arena_computes_wall_distance_and_walls_between_points() -> None:
     arena = Arena((Wall(1.0, 1.0, 2.0, 3.0),), (), {})
     points = np.asarray([(0.0, 2.0), (1.5, 2.0), (5.0, 7.0), (1.5, 0.5)])
     assert arena.wall_distance(points) == pytest.approx([1.0, 0.0, 5.0, 0.5])
@@ -74,7 +74,7 @@ def test_distance_to_walls_and_walls_between() -> None:
 # -- the radio ------------------------------------------------------------------------------------
 
 
-def test_the_radio_reaches_less_far_through_walls() -> None:
+def test_walls_reduce_radio_range() -> None:
     arena = Arena((Wall(2.0, 0.0, 2.1, 1.0),), (), {})
     radio = ShadowedRadio(arena, range_m=5.0, wall_m=2.0)
     assert not radio.reach('a', 'b')
@@ -102,7 +102,7 @@ def world() -> Iterator[Physics]:
 
 
 @needs_mujoco
-def test_a_robot_drives_as_it_is_told(world: Physics) -> None:
+def test_robot_follows_velocity_commands(world: Physics) -> None:
     world.place('b', 8.0, 5.0, math.pi / 2)
     world.drive('b', 0.4, 0.0)
     world.run(2.5)
@@ -127,7 +127,7 @@ def test_a_robot_does_not_go_through_a_wall(world: Physics) -> None:
 
 
 @needs_mujoco
-def test_the_lidar_sees_things_walls_and_robots(world: Physics) -> None:
+def test_lidar_detects_objects_walls_and_robots(world: Physics) -> None:
     world.place('a', 1.5, 2.0, 0.0)
     world.place('b', 1.5, 3.0, 0.0)
     scan = world.scan('a')
@@ -144,7 +144,7 @@ def test_the_lidar_sees_things_walls_and_robots(world: Physics) -> None:
 
 
 @needs_mujoco
-def test_the_camera_sees_a_thing_where_it_is(world: Physics) -> None:
+def test_camera_renders_an_object_at_the_expected_position(world: Physics) -> None:
     """A red crate straight ahead is centred, and moves right when the robot turns left."""
     world.place('b', 8.0, 6.0, 0.0)
     for yaw, where in ((0.0, 0.5), (0.3, 0.78), (-0.3, 0.22)):
@@ -158,7 +158,7 @@ def test_the_camera_sees_a_thing_where_it_is(world: Physics) -> None:
 
 
 @needs_mujoco
-def test_depth_is_that_of_the_picture(world: Physics) -> None:
+def test_depth_image_matches_the_camera_image(world: Physics) -> None:
     world.place('b', 8.0, 6.0, 0.0)
     world.place('a', 1.5, 2.0, 0.0)
     picture, ahead_m = world.look('a').astype(np.int64), world.depth('a')
@@ -175,7 +175,7 @@ def test_depth_is_that_of_the_picture(world: Physics) -> None:
 
 
 @needs_mujoco
-def test_it_is_known_which_pixels_show_a_thing(world: Physics) -> None:
+def test_segmentation_mask_matches_object_pixels(world: Physics) -> None:
     world.place('b', 8.0, 6.0, 0.0)
     world.place('a', 1.5, 2.0, 0.0)
     picture, shown = world.look('a').astype(np.int64), world.shown('a')
@@ -187,7 +187,7 @@ def test_it_is_known_which_pixels_show_a_thing(world: Physics) -> None:
 
 
 @needs_mujoco
-def test_two_worlds_of_one_seed_go_the_same_way() -> None:
+def test_physics_is_deterministic_per_seed() -> None:
     ends = []
     for _ in range(2):
         with Physics(draw(7, NAMES, 4)) as physics:
@@ -201,7 +201,7 @@ def test_two_worlds_of_one_seed_go_the_same_way() -> None:
 
 
 @needs_mujoco
-def test_wheels_tell_a_robot_about_where_it_went(world: Physics) -> None:
+def test_wheel_odometry_approximates_the_true_pose(world: Physics) -> None:
     world.place('b', 8.0, 5.0, math.pi / 2)
     world.run(0.5)
     odometry = WheelOdometry(*world.wheels('b'), world.time_s)

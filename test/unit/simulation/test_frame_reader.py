@@ -12,7 +12,7 @@ from swarm_consensus.simulation.observer import Observer
 
 
 @pytest.mark.parametrize('signed', [False, True])
-def test_a_large_append_is_read_with_its_receivers(signed):
+def test_frame_reader_reassembles_a_large_append_with_its_receivers(signed):
     reader, receivers, value = FrameReader(), set(), Random(1).randbytes(5_000)
 
     class Appends(Observer):

@@ -45,7 +45,7 @@ def run(seed: int = 1, loss: float = 0.0, split: bool = False) -> tuple[InProces
     return swarm, watch(swarm, policies, seed=seed, seconds=9.0, split=split)
 
 
-def test_all_that_is_seen_is_decided_and_mostly_right() -> None:
+def test_all_observed_objects_are_decided_mostly_correctly() -> None:
     swarm, report = run()
     assert (report.robots, report.objects, report.contradictions) == (3, 9, 0)
     assert report.decided == 9 and report.right >= 7
@@ -54,19 +54,19 @@ def test_all_that_is_seen_is_decided_and_mostly_right() -> None:
     assert 0.4 < report.alone < 1.0
 
 
-def test_loss_and_a_split_lose_no_decision_and_make_no_contradiction() -> None:
+def test_loss_and_partition_cause_no_missing_or_conflicting_decisions() -> None:
     _, report = run(loss=0.1, split=True)
     assert (report.decided, report.contradictions) == (9, 0)
 
 
-def test_a_seed_is_a_run() -> None:
+def test_in_process_run_is_deterministic_per_seed() -> None:
     (one, first), (other, second) = run(5, 0.1), run(5, 0.1)
     assert one.world.steps == other.world.steps
     assert (first.latencies_s, first.right) == (second.latencies_s, second.right)
     assert run(6, 0.1)[1].latencies_s != first.latencies_s
 
 
-def test_nobody_hears_whom_the_radio_does_not_reach() -> None:
+def test_robot_out_of_radio_range_is_isolated() -> None:
     """A robot out of radio range has no leader, while the other two keep working."""
     swarm = InProcessSwarm(settings(), reach=lambda one, other: 'robot_3' not in (one, other))
     leader = swarm.run_until_led()
@@ -78,13 +78,13 @@ def test_nobody_hears_whom_the_radio_does_not_reach() -> None:
     assert here is not None and here.status.alive == ('robot_1', 'robot_2')
 
 
-def test_a_swarm_that_finds_no_leader_is_said_to_have_none() -> None:
+def test_waiting_for_a_leader_times_out_without_one() -> None:
     swarm = InProcessSwarm(settings(), reach=lambda one, other: False)
     with pytest.raises(TimeoutError, match='no leader after 5 s'):
         swarm.run_until_led(5.0)
 
 
-def test_after_a_crash_another_robot_leads() -> None:
+def test_new_leader_is_elected_after_a_crash() -> None:
     swarm = InProcessSwarm(settings())
     first = swarm.run_until_led()
     swarm.crash(first)
@@ -94,18 +94,18 @@ def test_after_a_crash_another_robot_leads() -> None:
 
 
 @pytest.mark.parametrize('loss', [-0.1, 1.5])
-def test_a_loss_that_is_no_share_is_refused(loss: float) -> None:
+def test_loss_outside_0_to_1_is_rejected(loss: float) -> None:
     with pytest.raises(ValueError, match='from 0 to 1'):
         InProcessSwarm(settings(), loss=loss)
 
 
-def test_a_swarm_that_sees_nothing_is_refused() -> None:
+def test_swarm_without_labelled_subjects_is_rejected() -> None:
     swarm = InProcessSwarm(settings())
     with pytest.raises(ValueError, match='no subject has labels'):
         watch(swarm, (), seed=1, seconds=1.0)
 
 
-def test_a_task_goes_to_the_robot_beside_it() -> None:
+def test_task_is_assigned_to_the_nearest_robot() -> None:
     swarm = InProcessSwarm(settings())
     told: list[tuple[str, Output]] = []
     swarm.listen(lambda _, robot, output: told.append((robot, output)))
@@ -164,7 +164,7 @@ def test_activities_of_missions_take_virtual_time() -> None:
     assert 'attic is empty' in str(told.rows[-1])
 
 
-def test_an_activity_that_fails_is_begun_again_and_its_error_is_told() -> None:
+def test_failed_activity_is_retried_and_its_error_is_reported() -> None:
     calls: list[int] = []
 
     def look(context: Any, room: Any) -> object:
@@ -180,7 +180,7 @@ def test_an_activity_that_fails_is_begun_again_and_its_error_is_told() -> None:
     assert 'hall' in str(told.rows[-1])
 
 
-def test_an_activity_that_cannot_know_how_far_it_came_is_repeated_as_on_a_robot() -> None:
+def test_activity_with_unknown_outcome_is_retried_with_its_last_progress() -> None:
     attempts: list[tuple[bool, object]] = []
 
     def look(context: Any, room: Any) -> object:

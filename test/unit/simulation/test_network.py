@@ -32,7 +32,7 @@ class Silent(World):
 
 
 @pytest.mark.parametrize('options', [{}, {'overhear': False, 'slot_ns': MILLISECOND}])
-def test_a_direct_frame_reaches_only_the_places_with_that_name(options):
+def test_direct_frame_reaches_only_robots_with_the_receiver_name(options):
     world = Silent(**options)
     world.add(world.config('r2'), 'twin')
     world.send('r1', '>r2')

@@ -27,7 +27,7 @@ AWAY = 'robot_3'
 
 
 @pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')
-def test_a_robot_that_drives_behind_a_wall_is_parted_until_it_is_back() -> None:
+def test_robot_behind_a_wall_is_partitioned_until_it_returns() -> None:
     arena = draw(1, ('robot_1', 'robot_2', AWAY), 1, AROUND_A_WALL)
     radio = ShadowedRadio(arena, RANGE_M, WALL_M)
     swarm = InProcessSwarm(settings_of(parse_swarm(FILE, 'swarm.yaml')), reach=radio.reach)

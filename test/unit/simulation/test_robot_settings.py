@@ -29,7 +29,7 @@ def parsed(text: str = FILE, file: str = 'swarm.yaml') -> Swarm:
     return parse_swarm(text, file)
 
 
-def test_a_robot_has_what_its_node_would_have() -> None:
+def test_in_process_robot_settings_match_node_settings() -> None:
     settings = settings_of(parsed())
     assert [each.config.robot for each in settings] == ['scout', 'carrier', 'spare']
     config = settings[1].config
@@ -41,12 +41,12 @@ def test_a_robot_has_what_its_node_would_have() -> None:
     assert settings[0].keys is None
 
 
-def test_settings_that_contradict_themselves_are_refused() -> None:
+def test_inconsistent_settings_are_rejected() -> None:
     with pytest.raises(ValueError, match='duty .* must be longer'):
         settings_of(parsed(FILE.replace('10 ms', '10 ms, tasks_duty: 1.0')))
 
 
-def test_a_swarm_is_made_larger_and_smaller() -> None:
+def test_resized_adds_and_removes_robots() -> None:
     names = [robot.name for robot in resized(parsed(), 5).robots]
     assert names == ['scout', 'carrier', 'spare', 'robot_4', 'robot_5']
     assert len(settings_of(resized(parsed(), 5))[4].config.robots) == 5

@@ -21,21 +21,21 @@ def batch(number: int) -> bytes:
 
 
 @pytest.mark.parametrize('receiver', ['b', 'd', None])
-def test_each_robot_gets_what_is_meant_for_it(receiver: str | None) -> None:
+def test_caching_codec_matches_the_plain_codec_for_each_receiver(receiver: str | None) -> None:
     codec, data = CachingCodec(), batch(3)
     for _ in range(2):
         assert codec.decode_batch(data, receiver) == MESSAGES.decode_batch(data, receiver)
     assert codec.decode_batch(bytearray(data), receiver) == codec.decode_batch(data, receiver)
 
 
-def test_what_is_no_batch_is_malformed_each_time() -> None:
+def test_malformed_batch_raises_on_every_decode() -> None:
     codec = CachingCodec()
     for _ in range(2):
         with pytest.raises(MalformedError):
             codec.decode_batch(b'\xc1', 'b')
 
 
-def test_what_is_remembered_has_a_bound(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_decode_cache_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(shared_reading, 'BATCHES_MAX', 3)
     codec = CachingCodec()
     for number in range(10):

@@ -13,7 +13,7 @@ from swarm_consensus.core.ros.context import make_context
 from swarm_consensus.core.ros.participant import destroy_last_node
 
 
-def test_a_callback_that_waits_for_a_thread_runs_before_the_end(ros_environment):
+def test_queued_callback_runs_before_executor_shutdown(ros_environment):
     context = make_context()
     node = Node('ending', context=context, enable_rosout=False, start_parameter_services=False)
     executor = MultiThreadedExecutor(2, context=context)

@@ -68,7 +68,7 @@ def test_correct_history_is_accepted(replies, effect):
         ([FULL], Effect(2, 9), [TWICE, REFUSED]),
     ],
 )
-def test_planted_mistake_is_found(replies, effect, broken):
+def test_checker_detects_each_injected_violation(replies, effect, broken):
     assert rules(replies, effect) == broken
 
 
@@ -76,7 +76,7 @@ def test_effect_without_an_operation_is_found():
     assert [each.rule for each in check_operations([], {'a': ONCE})] == [UNASKED]
 
 
-def test_counter_with_each_number_once_is_accepted():
+def test_counter_with_unique_increments_is_accepted():
     assert check_counter(0, {}) == check_counter(2, {'a': 2, 'b': 1}) == []
 
 

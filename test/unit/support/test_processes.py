@@ -14,26 +14,26 @@ from swarm_testing.processes import ProcessGroup, heed_interrupts
 from swarm_consensus.core.processes.domains import reserve_domain_id
 
 
-def test_two_reservations_at_the_same_time_never_give_the_same_domain():
+def test_concurrent_reservations_get_different_domain_ids():
     with reserve_domain_id() as one, reserve_domain_id() as other:
         assert one != other
 
 
-def test_output_is_waited_for_and_reported():
+def test_wait_for_output_returns_the_line_and_report_includes_it():
     with ProcessGroup() as group:
         child = group.start([sys.executable, '-c', "print('ready'); input()"], name='child')
         assert child.wait_for_output('read') == 'ready'
         assert 'ready' in group.report()
 
 
-def test_a_process_that_ends_before_it_says_what_is_awaited_fails_with_its_output():
+def test_wait_for_output_fails_with_the_output_if_the_process_exits_early():
     with ProcessGroup() as group:
         child = group.start([sys.executable, '-c', "print('other')"])
         with pytest.raises(AssertionError, match='ended(?s:.)*other'):
             child.wait_for_output('ready')
 
 
-def test_processes_are_gone_after_the_group_even_if_they_ignore_the_request_to_end(monkeypatch):
+def test_process_group_kills_children_that_ignore_termination(monkeypatch):
     monkeypatch.setattr(processes, 'END_S', 1.0)
     stubborn = (
         'import signal, time; signal.signal(signal.SIGTERM, signal.SIG_IGN);'
@@ -49,14 +49,14 @@ def test_processes_are_gone_after_the_group_even_if_they_ignore_the_request_to_e
         os.kill(child.pid, 0)
 
 
-def test_kill_gives_the_signal_as_exit_code():
+def test_killed_process_has_the_signal_as_exit_code():
     with ProcessGroup() as group:
         child = group.start([sys.executable, '-c', 'import time; time.sleep(600)'])
         child.kill()
         assert child.wait() == -9
 
 
-def test_an_interrupt_ends_a_process_also_where_the_tests_run_in_the_background():
+def test_interrupt_works_when_tests_run_in_the_background():
     sleeper = [sys.executable, '-c', "print('up', flush=True); import time; time.sleep(600)"]
     before = signal.signal(signal.SIGINT, signal.SIG_IGN)
     try:
@@ -72,7 +72,7 @@ def test_an_interrupt_ends_a_process_also_where_the_tests_run_in_the_background(
         signal.signal(signal.SIGINT, before)
 
 
-def test_a_program_lives_on_the_host_that_it_is_started_on():
+def test_process_runs_in_the_network_namespace_of_its_host():
     show = "print(__import__('socket').if_nameindex())"
     shows = [sys.executable, '-m', 'timeit', '-n1', '-r1', show]
     try:

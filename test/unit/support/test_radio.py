@@ -19,7 +19,7 @@ COUNT = 2000
 GROUP = '239.1.2.3'
 
 
-def test_the_switch_loses_each_copy_by_itself_and_delays_the_rest():
+def test_switch_drops_copies_independently_and_delays_the_rest():
     switch = Switch(4, LOSS, DELAY, Random(1))
     to_all = b'\xff' * 6 + address(0) + b'payload'
     patterns = set()
@@ -37,7 +37,7 @@ def test_the_switch_loses_each_copy_by_itself_and_delays_the_rest():
     assert copies / (3 * COUNT) == pytest.approx(1 - LOSS, abs=0.03)
 
 
-def test_the_switch_brings_what_is_addressed_to_one_host_to_that_one_alone():
+def test_switch_delivers_unicast_only_to_its_destination():
     switch = Switch(4, 0.0, DELAY, Random(1))
     frame = address(2) + address(0) + b'payload'
     switch.send(0, frame, 1.0)
@@ -46,7 +46,7 @@ def test_the_switch_brings_what_is_addressed_to_one_host_to_that_one_alone():
     assert switch.wait(1.0 + DELAY) is None
 
 
-def test_datagrams_between_hosts_are_lost_and_late_as_asked():
+def test_datagrams_have_the_configured_loss_and_delay():
     with ExitStack() as stack:
         try:
             hosts = stack.enter_context(Radio(3, LOSS, DELAY))
@@ -79,7 +79,7 @@ def test_datagrams_between_hosts_are_lost_and_late_as_asked():
             assert min(arrived) >= DELAY
 
 
-def test_hosts_in_a_line_hear_those_in_reach_only():
+def test_line_topology_delivers_only_to_neighbours():
     switch = Switch(5, 0.0, 0.0, Random(1), reach=1)
     switch.send(2, b'\xff' * 6 + address(2) + b'payload', 0.0)
     assert [host for host, _ in switch.arrived(0.0)] == [1, 3]

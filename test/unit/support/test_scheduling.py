@@ -50,7 +50,7 @@ def workers_of(folder: Path, dist: str, **files: int) -> list[set[str]]:
     return [{path.suffix for path in folder.glob(f'{name}.gw*')} for name in files]
 
 
-def test_the_tests_of_a_file_go_to_one_worker_and_others_to_any(tmp_path: Path) -> None:
+def test_grouped_file_runs_on_one_worker_and_other_tests_on_any(tmp_path: Path) -> None:
     together, apart = workers_of(tmp_path, 'loadscope', test_together=1, test_apart=2)
     assert (len(together), len(apart)) == (1, 2)
 
@@ -60,7 +60,7 @@ def test_the_files_of_a_lane_go_to_one_worker(tmp_path: Path) -> None:
     assert one == two != other
 
 
-def test_the_files_are_there() -> None:
+def test_files_in_scheduling_groups_exist() -> None:
     assert all((ROOT / file).is_file() for file in TOGETHER)
     names = [path.name for path in (ROOT / 'test' / 'node').rglob('test_*.py')]
     assert all(names.count(name) == 1 for lane in LANES for name in lane)

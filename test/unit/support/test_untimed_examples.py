@@ -6,7 +6,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 
-def test_neither_a_slow_draw_nor_a_slow_example_is_an_error():
+def test_slow_hypothesis_draws_and_examples_are_not_errors():
     pauses, seen = [1.2], []
 
     def slowly(number):

@@ -64,12 +64,14 @@ def activity(duty: DutyRow = ON, work: WorkView = NO_WORK, **row: object) -> Rob
         (activity(replace(ON, refusal='new words')), 'unavailable', 'takes no tasks'),
     ],
 )
-def test_each_state_has_its_words_and_a_reason(found: RobotActivity, kind: str, text: str) -> None:
+def test_each_activity_state_has_a_text_and_a_reason(
+    found: RobotActivity, kind: str, text: str
+) -> None:
     assert (found.kind.value, found.text) == (kind, text)
     assert bool(found.reason) == (found.kind is not ActivityKind.WORKING)
 
 
-def test_the_refusals_and_the_battery_of_nav_worker_are_understood() -> None:
+def test_nav_worker_refusals_and_battery_state_are_parsed() -> None:
     duty = Duty(DutySettings())
 
     def seen(now_ns: int = 0) -> tuple[str, float | None]:
@@ -85,7 +87,7 @@ def test_the_refusals_and_the_battery_of_nav_worker_are_understood() -> None:
     assert seen()[0] == 'pausing after a failure'
 
 
-def test_old_reports_and_defaults_are_no_measurements() -> None:
+def test_stale_reports_and_defaults_are_not_shown_as_measurements() -> None:
     reports = RobotReports()
     reports.add_worker('/r1', WorkerDuty.ON, 1e9, [], 0.0)
     reports.add_status(WORKER, OK, 'takes tasks', {'task': 'a', 'battery': '0.5'}, 0.0)
@@ -105,7 +107,7 @@ def test_an_invalid_battery_is_unknown(text: str) -> None:
     assert reports.duty('/r1', 0.0) == DutyRow(refusal='why')
 
 
-def test_warnings_belong_to_one_robot_and_repetitions_share_a_line() -> None:
+def test_warnings_are_per_robot_and_duplicates_are_merged() -> None:
     reports, namespaces = RobotReports(), ['/r1', '/r10', '/r1/arm']
     for second in range(3):
         reports.add_status('r1/eye: detection', ERROR, f'no frame for {second} s', {}, second)
@@ -122,7 +124,7 @@ def test_warnings_belong_to_one_robot_and_repetitions_share_a_line() -> None:
     ]
 
 
-def test_warnings_are_bounded_and_say_what_is_left_out() -> None:
+def test_warnings_are_bounded_and_report_truncation() -> None:
     reports = RobotReports()
     for number in range(3 * WARNINGS_MAX):
         node = f'/r1/part{number % 2}/node'
@@ -135,7 +137,7 @@ def test_warnings_are_bounded_and_say_what_is_left_out() -> None:
     assert not reports.details('/r1', ['/r1'], 100.0).warnings
 
 
-def test_a_warning_ends_only_with_a_later_status_that_lacks_it() -> None:
+def test_warning_ends_only_when_a_later_status_omits_it() -> None:
     reports, node = RobotReports(), '/r1/consensus_node'
     reports.add_consensus(node, '', [Finding('a', 'no quorum'), Finding('b', 'full')], 0.0, 0.0)
     reports.add_warning(node, Severity.WARNING, 'logged', 0.0)
@@ -147,7 +149,7 @@ def test_a_warning_ends_only_with_a_later_status_that_lacks_it() -> None:
     assert (len(found), {each.text for each in found if each.ended}) == (5, {'no quorum', 'slow'})
 
 
-def test_a_slow_simulation_slows_the_clock_and_the_timeout_of_the_worker() -> None:
+def test_worker_timeout_follows_slow_simulation_time() -> None:
     reports = RobotReports()
     for second in range(3):
         reports.add_consensus('/r1/consensus_node', '', (), second, 5.0 * second)

@@ -52,18 +52,18 @@ def test_a_working_detector_shows_its_rate_and_detections():
         ({'values': VALUES | {'result_age_s': '8', 'rate_hz': '0.1'}}, 'working', ''),
     ],
 )
-def test_the_state_says_why_a_detector_does_not_work(changes, state, problem):
+def test_detector_state_includes_the_failure_reason(changes, state, problem):
     (row,) = rows(replace(WORKING, **changes))
     assert (row.state.value, row.problem) == (state, problem)
 
 
-def test_the_figures_of_a_silent_node_are_not_shown_as_current():
+def test_metrics_of_a_silent_node_are_not_shown_as_current():
     (row,) = rows(WORKING, later_s=20.0)
     assert (row.state, row.rate_hz, row.old_s) == (DetectorState.FAILED, None, 20.1)
     assert row.problem.startswith('no status on /diagnostics for 20 s')
 
 
-def test_problems_of_places_and_tracks_are_shown_with_their_detector():
+def test_localization_and_tracking_problems_are_shown_with_their_detector():
     (row,) = rows(
         WORKING,
         StageStatus(NODE, 'places', 'r1', 2, 'no depth', {}),

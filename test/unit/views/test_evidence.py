@@ -85,7 +85,7 @@ def explained(logs: Logs, line: DecisionLine = LINE, view: Any = None) -> Explan
 
 @settings(derandomize=True)
 @given(strategies.text())
-def test_an_id_keeps_any_subject(subject):
+def test_decision_id_round_trips_any_subject(subject):
     assert DecisionId.parse(decision_id(replace(LINE, subject=subject))).subject == subject
 
 
@@ -118,14 +118,14 @@ def test_the_record_of_another_decision_is_never_shown():
     )
 
 
-def test_a_search_is_bounded_and_says_so(monkeypatch):
+def test_evidence_search_is_bounded_and_reports_its_limit(monkeypatch):
     monkeypatch.setattr(search, 'RECORDS_MAX', 100)
     later = [(NOW_S, record(index=8))] * 200
     found = explained({('a', 'evidence'): [(NOW_S, record()), *later]})
     assert 'among the 120 that were searched' in found.note
 
 
-def test_a_fused_answer_has_the_evidence_of_its_own_boot():
+def test_fused_decision_uses_evidence_from_its_own_incarnation():
     line = replace(FUSED, time_ns=12 * 10**9)
     drifted = replace(line, revision=2, confidence=0.95, time_ns=13 * 10**9)
     rebooted = replace(line, time_ns=50 * 10**9)
@@ -150,7 +150,7 @@ def test_a_record_of_an_older_release_has_no_policy():
     assert 'older release' in dict(found.facts)['Policy']
 
 
-def test_a_guess_says_which_condition_failed_and_a_tie_is_no_support():
+def test_guess_names_the_failed_condition_and_a_tie_counts_as_unsure():
     line = replace(LINE, status='LOW_CONFIDENCE', confidence=0.5)
     guess = record(line, stop=0.5, missing=['d'], missing_count=3)
     found = explained({('a', 'evidence'): [(NOW_S, guess)]}, line)
@@ -159,14 +159,14 @@ def test_a_guess_says_which_condition_failed_and_a_tie_is_no_support():
     assert found.missing == ('No evidence from d and 2 more was counted.',)
 
 
-def test_no_answer_has_its_reason_and_asks_no_robot():
+def test_undecided_result_shows_its_reason_without_querying_robots():
     line = replace(LINE, revision=0, choice='', status='UNDECIDED', proposer='', reason='too few')
     found = explained({}, line)
     assert found.sentence == 'a, b and c got no answer on sign: too few.'
     assert found.quality is EvidenceQuality.NONE
 
 
-def test_an_object_names_objections_and_says_when_its_record_is_old():
+def test_object_explanation_lists_objections_and_marks_a_stale_record():
     old = {'event': 'appeared', 'id': CUP.id, 'probabilities': {'cup': 0.9}, 'voters': ['a']}
     old |= {'level': 1, 'status': 1, 'position': CUP.place_m}
     report = {'robot': 'a', 'label': 'cup', 'probability': 0.9, 'position': CUP.place_m}
@@ -187,7 +187,7 @@ def test_an_object_names_objections_and_says_when_its_record_is_old():
     assert 'older release' in explain(old, CUP).note
 
 
-def test_the_list_is_newest_first_and_counts_what_it_leaves_out():
+def test_decision_list_is_newest_first_and_counts_omitted_rows():
     lines = [replace(LINE, revision=n, choice='Go' if n % 2 else 'stop') for n in range(1, 11)]
     found = decision_lists(view_of(*lines), 'gO sign', 2)['decisions']
     assert [DecisionId.parse(each['id']).revision for each in found['rows']] == [9, 7]

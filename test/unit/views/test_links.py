@@ -13,7 +13,7 @@ from swarm_consensus.views.values import LinkDirection, LinkView
 ROBOTS = ('a', 'b', 'c', 'd')
 
 
-def test_a_link_is_what_both_ends_say() -> None:
+def test_link_direction_is_derived_from_both_ends() -> None:
     hears = {'a': {'b', 'c'}, 'b': {'a'}, 'c': set()}
     assert links(('a', 'b', 'c'), hears) == (
         LinkView('a', 'b', LinkDirection.BOTH),
@@ -22,35 +22,35 @@ def test_a_link_is_what_both_ends_say() -> None:
     )
 
 
-def test_of_a_silent_robot_what_others_hear_counts_and_between_two_nothing_is_known() -> None:
+def test_silent_robot_links_use_peer_reports_or_are_unknown() -> None:
     found = links(ROBOTS, {'a': {'b', 'c'}, 'b': {'a'}})
     assert LinkView('a', 'c', LinkDirection.BOTH) in found
     assert LinkView('b', 'c', LinkDirection.NONE) in found
     assert not [link for link in found if (link.first, link.second) == ('c', 'd')]
 
 
-def test_who_is_heard_by_nobody_is_out_of_reach_and_not_a_part() -> None:
+def test_robot_seen_by_no_peer_is_unreachable_and_not_a_partition() -> None:
     assert parts(ROBOTS, {'a': {'b'}, 'b': {'a'}}) == ((('a', 'b'),), ('c', 'd'))
 
 
-def test_a_robot_that_is_heard_and_hears_nobody_is_a_part_of_its_own() -> None:
+def test_reporting_robot_without_peers_is_its_own_partition() -> None:
     assert parts(('a', 'b', 'c'), {'a': {'b'}, 'b': {'a'}, 'c': set()}) == (
         (('a', 'b'), ('c',)),
         (),
     )
 
 
-def test_what_goes_one_way_does_not_join() -> None:
+def test_one_way_link_does_not_join_partitions() -> None:
     assert parts(('a', 'b'), {'a': {'b'}, 'b': set()})[0] == (('a',), ('b',))
 
 
-def test_through_others_they_are_together() -> None:
+def test_indirectly_connected_robots_form_one_partition() -> None:
     hears = {'a': {'b'}, 'b': {'a', 'c'}, 'c': {'b', 'd'}, 'd': {'c'}}
     assert parts(ROBOTS, hears) == ((ROBOTS,), ())
 
 
 @seeds(50)
-def test_parts_are_the_classes_of_who_reaches_whom(seed: int) -> None:
+def test_partitions_match_the_reference_reachability_search(seed: int) -> None:
     """The partitions match a slow reference that traverses all links from each robot."""
     random = Random(seed)
     robots = [f'r{number}' for number in range(random.randint(1, 12))]

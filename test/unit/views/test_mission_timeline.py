@@ -26,7 +26,7 @@ def scheduled(number, name, robot=''):
     return e.ActivityScheduled(number, name, b'7', robot, Delivery.IDEMPOTENT, 0, 0, 0, Retry())
 
 
-def test_attempts_belong_to_their_activity_whatever_their_texts_say():
+def test_attempts_are_grouped_by_activity_despite_special_characters():
     drive, grip = steps_of(
         scheduled(1, "it's\nfar", '*'),
         scheduled(2, 'grip'),

@@ -18,7 +18,7 @@ from swarm_consensus.views.paced_clock import PacedClock
         (True, [5.0, *[1.0] * 20], 1.0),
     ],
 )
-def test_silence_is_measured_at_the_slowest_recent_pace_and_never_stops(
+def test_clock_uses_the_slowest_recent_pace_and_never_stops(
     simulated: bool, periods_s: list[float], pace: float
 ) -> None:
     steady_s = 0.0

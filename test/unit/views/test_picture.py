@@ -53,13 +53,13 @@ def status_of(swarm: Swarm, robot: str = 'r1') -> RobotStatus:
     return swarm.status(robot).status
 
 
-def test_before_anybody_was_heard_there_is_nothing() -> None:
+def test_snapshot_is_empty_before_any_status() -> None:
     empty = Picture().look(0)
     assert (empty.swarm, empty.leader, empty.robots, empty.parts) == ('', '', (), ())
     assert not empty.has_quorum
 
 
-def test_a_swarm_that_is_well_is_one_part_with_its_leader(swarm: Swarm) -> None:
+def test_healthy_swarm_is_one_partition_with_a_leader(swarm: Swarm) -> None:
     seen = Onlooker(swarm).look()
     assert (seen.swarm, seen.leader) == ('zoo', swarm.leader)
     assert seen.term == status_of(swarm).term
@@ -73,7 +73,7 @@ def test_a_swarm_that_is_well_is_one_part_with_its_leader(swarm: Swarm) -> None:
     assert seen.alarms == ()
 
 
-def test_a_split_appears_as_parts_and_heals(swarm: Swarm) -> None:
+def test_partition_appears_in_the_snapshot_and_heals(swarm: Swarm) -> None:
     onlooker = Onlooker(swarm)
     minority, majority = ('r1', 'r2'), ('r3', 'r4', 'r5')
     swarm.world.network.split([minority, majority])
@@ -90,7 +90,7 @@ def test_a_split_appears_as_parts_and_heals(swarm: Swarm) -> None:
     assert onlooker.look().parts == (swarm.robots,)
 
 
-def test_who_looks_from_one_side_sees_the_others_out_of_reach(swarm: Swarm) -> None:
+def test_observer_in_one_partition_sees_the_others_as_unreachable(swarm: Swarm) -> None:
     onlooker = Onlooker(swarm)
     onlooker.look()
     swarm.world.network.split([('r1', 'r2'), ('r3', 'r4', 'r5')])
@@ -106,7 +106,7 @@ def test_who_looks_from_one_side_sees_the_others_out_of_reach(swarm: Swarm) -> N
     assert not [link for link in seen.links if {link.first, link.second} <= {'r3', 'r4', 'r5'}]
 
 
-def test_one_direction_that_fails_is_shown_as_such(swarm: Swarm) -> None:
+def test_one_way_link_failure_is_shown(swarm: Swarm) -> None:
     swarm.world.network.cut_one_way('r1', 'r2')
     swarm.run(5.0)
     seen = Onlooker(swarm).look()
@@ -115,7 +115,7 @@ def test_one_direction_that_fails_is_shown_as_such(swarm: Swarm) -> None:
     assert seen.parts == (swarm.robots,)
 
 
-def test_a_robot_that_crashed_is_dead_and_one_that_left_is_not_missed(swarm: Swarm) -> None:
+def test_crashed_robot_is_dead_and_departed_robot_is_not_unreachable(swarm: Swarm) -> None:
     onlooker = Onlooker(swarm)
     swarm.world.crash('r1')
     swarm.world.leave('r2')
@@ -129,7 +129,7 @@ def test_a_robot_that_crashed_is_dead_and_one_that_left_is_not_missed(swarm: Swa
     assert (seen.robots[0].state, seen.out_of_reach) == ('alive', ())
 
 
-def test_an_earlier_boot_is_not_believed(swarm: Swarm) -> None:
+def test_status_from_an_earlier_incarnation_is_ignored(swarm: Swarm) -> None:
     picture = Picture()
     status = status_of(swarm)
     picture.tell_status(status, 0)
@@ -137,9 +137,7 @@ def test_an_earlier_boot_is_not_believed(swarm: Swarm) -> None:
     assert picture.look(0).term == status.term
 
 
-def test_decisions_of_several_robots_are_one_line_and_the_newest_answer_counts(
-    swarm: Swarm,
-) -> None:
+def test_decisions_from_several_robots_merge_into_one_line_and_newest_wins(swarm: Swarm) -> None:
     onlooker = Onlooker(swarm)
     key = swarm.propose('r2', 'dock')
     swarm.run(1.0)
@@ -168,7 +166,7 @@ def decision(subject: str = 's', **fields: object) -> Decision:
     return replace(base, **fields)  # type: ignore[arg-type]
 
 
-def test_the_log_is_bounded_and_what_it_forgot_does_not_come_back() -> None:
+def test_decision_log_is_bounded_and_evicted_lines_do_not_return() -> None:
     picture = Picture()
     for index in range(1, LINES_MAX + 11):
         picture.tell_decision('a', decision(index=index), index)
@@ -180,7 +178,7 @@ def test_the_log_is_bounded_and_what_it_forgot_does_not_come_back() -> None:
     assert len(picture.look(0).subjects) == SUBJECTS_MAX
 
 
-def test_a_decision_from_a_snapshot_is_an_answer_and_no_line_of_the_log() -> None:
+def test_decision_from_a_snapshot_sets_the_answer_but_adds_no_log_line() -> None:
     picture = Picture()
     picture.tell_decision('a', decision(choice='night'), 0)
     seen = picture.look(0)
@@ -203,7 +201,7 @@ def test_the_answers_of_an_earlier_boot_are_dropped(swarm: Swarm, status_first: 
     assert answers == [None, 'night']
 
 
-def test_robots_without_an_answer_for_one_reason_are_one_line_that_is_renewed() -> None:
+def test_undecided_results_with_one_reason_share_one_updated_line() -> None:
     picture = Picture()
     for time_ns in (1, 2, 3):
         for robot in ('a', 'b'):
@@ -216,7 +214,7 @@ def test_robots_without_an_answer_for_one_reason_are_one_line_that_is_renewed() 
     assert picture.look(0).subjects == ()
 
 
-def test_robots_with_different_answers_are_not_at_one(swarm: Swarm) -> None:
+def test_differing_answers_are_shown_as_disagreement(swarm: Swarm) -> None:
     picture = Picture()
     for robot in swarm.robots:
         picture.tell_status(status_of(swarm, robot), 0)
@@ -238,7 +236,7 @@ def logs(*probabilities: float) -> list[float]:
     return [math.log(p) for p in probabilities]
 
 
-def test_beliefs_are_distributions_and_together_the_product_of_the_fresh_ones() -> None:
+def test_beliefs_are_normalized_and_fused_as_the_product_of_fresh_ones() -> None:
     picture = Picture(belief_age_max_ns=5 * SECOND)
     # Constants cancel: likelihoods need not sum to 1.
     picture.tell_belief('a', 'sign', LABELS, 0, [v + 7.0 for v in logs(0.6, 0.3, 0.1)], 0)
@@ -260,11 +258,11 @@ def test_beliefs_are_distributions_and_together_the_product_of_the_fresh_ones() 
 @pytest.mark.parametrize(
     'log_likelihood', [[], [0.0, math.nan, 0.0], [0.0, -math.inf, 0.0], [0.0, 0.0]]
 )
-def test_what_is_no_belief_is_counted(log_likelihood: list[float]) -> None:
+def test_invalid_beliefs_are_counted(log_likelihood: list[float]) -> None:
     picture = Picture()
     picture.tell_belief('a', 'sign', LABELS, 0, log_likelihood, 0)
     seen = picture.look(0)
-    assert seen.subjects == () and seen.alarms == ('1 beliefs were none',)
+    assert seen.subjects == () and seen.alarms == ('1 beliefs were invalid',)
 
 
 def test_beliefs_over_other_labels_do_not_mix() -> None:
@@ -280,7 +278,7 @@ def test_beliefs_over_other_labels_do_not_mix() -> None:
     assert (subject.labels, [row.robot for row in subject.beliefs]) == (LABELS, ['a', 'c'])
 
 
-def test_the_rates_are_those_of_the_counters_and_begin_anew_with_a_boot(swarm: Swarm) -> None:
+def test_rates_are_derived_from_counters_and_reset_on_reboot(swarm: Swarm) -> None:
     picture = Picture()
     status = status_of(swarm)
 
@@ -298,7 +296,7 @@ def test_the_rates_are_those_of_the_counters_and_begin_anew_with_a_boot(swarm: S
     assert sent(100, boot + 1, 5 * SECOND) == [-1.0] * len(TrafficClass)
 
 
-def test_what_must_not_be_is_said(swarm: Swarm) -> None:
+def test_safety_violations_raise_alarms(swarm: Swarm) -> None:
     picture = Picture()
     first, second = status_of(swarm, 'r1'), status_of(swarm, 'r2')
     picture.tell_status(replace(first, leader='r1', accused=('r5',)), 0)
@@ -314,14 +312,14 @@ def test_what_must_not_be_is_said(swarm: Swarm) -> None:
     assert picture.look(60 * SECOND).alarms == ()
 
 
-def test_tasks_are_those_told_last() -> None:
+def test_snapshot_shows_the_latest_reported_tasks() -> None:
     picture = Picture()
     work = WorkView('a', (TaskLine('t', 'DONE', ('b',), ''),))
     picture.tell_work(work)
     assert picture.look(0).work == work
 
 
-def test_policy_of_the_virtual_swarm_is_fused_as_shown() -> None:
+def test_displayed_fused_belief_matches_the_decision_confidence() -> None:
     """The confidence of a fused decision equals the one that the snapshot computes."""
     swarm = Swarm(3, policies=[policy(3, confidence=0.5)])
     swarm.elect()
@@ -338,7 +336,7 @@ def test_policy_of_the_virtual_swarm_is_fused_as_shown() -> None:
     assert max(subject.together) == pytest.approx(made.confidence, abs=1e-6)
 
 
-def test_who_is_asked_is_the_leader_where_it_is_heard_else_one_with_a_quorum(swarm: Swarm) -> None:
+def test_request_target_is_the_leader_or_else_a_robot_with_quorum(swarm: Swarm) -> None:
     def asked(*statuses: RobotStatus) -> str:
         picture = Picture()
         for status in statuses:

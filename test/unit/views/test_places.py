@@ -18,7 +18,7 @@ def distance(one: tuple[float, ...], other: tuple[float, ...]) -> float:
 
 
 @pytest.mark.parametrize('sizes', [(1,), (2,), (7,), (100,), (5, 1, 3), (1, 1, 1, 40)])
-def test_nobody_stands_nearer_to_another_than_the_spacing(sizes: tuple[int, ...]) -> None:
+def test_layout_keeps_the_minimum_spacing(sizes: tuple[int, ...]) -> None:
     groups = [[f'{group}_{number}' for number in range(size)] for group, size in enumerate(sizes)]
     found = circles(groups, 2.0)
     assert len(found) == sum(sizes)
@@ -26,7 +26,7 @@ def test_nobody_stands_nearer_to_another_than_the_spacing(sizes: tuple[int, ...]
     assert not nearest or min(nearest) == pytest.approx(2.0, abs=1e-9) or min(nearest) > 2.0
 
 
-def test_a_group_is_a_circle_and_groups_do_not_mix() -> None:
+def test_each_group_forms_a_separate_circle() -> None:
     found = circles([['a', 'b', 'c'], ['d', 'e']], 1.0)
     assert found['a'][1] > 0 > max(found['b'][1], found['c'][1])
     assert max(found[robot][0] for robot in 'abc') + 2.0 <= min(found[robot][0] for robot in 'de')
@@ -47,7 +47,7 @@ def snapshot() -> SwarmView:
     return picture.look(0)
 
 
-def test_who_says_where_it_is_stands_there_and_the_others_below(snapshot: SwarmView) -> None:
+def test_robots_without_a_position_are_placed_below_those_with_one(snapshot: SwarmView) -> None:
     known = {'r1': (3.0, -1.0, 0.5), 'r2': (7.0, 4.0, 0.0), 'stranger': (0.0, 0.0, 0.0)}
     found = places(snapshot, known, 2.0)
     assert set(found) == {'r1', 'r2', 'r3', 'r4', 'r5'}
@@ -55,9 +55,7 @@ def test_who_says_where_it_is_stands_there_and_the_others_below(snapshot: SwarmV
     assert max(found[robot][1] for robot in ('r3', 'r4', 'r5')) <= -1.0 - 2.0 * 2.0 + 1e-9
 
 
-def test_where_all_are_known_there_is_no_circle_and_where_none_is_they_are_all(
-    snapshot: SwarmView,
-) -> None:
+def test_circle_layout_is_used_only_for_robots_without_a_position(snapshot: SwarmView) -> None:
     known = {row.robot: (float(number), 0.0, 0.0) for number, row in enumerate(snapshot.robots)}
     assert places(snapshot, known, 2.0) == known
     groups = [list(part) for part in (*snapshot.parts, snapshot.out_of_reach) if part]
@@ -65,7 +63,7 @@ def test_where_all_are_known_there_is_no_circle_and_where_none_is_they_are_all(
     assert places(Picture().look(0), known, 2.0) == {}
 
 
-def test_who_tells_only_how_far_it_has_come_has_begun_on_its_circle(snapshot: SwarmView) -> None:
+def test_odometry_only_robot_is_offset_from_its_circle_position(snapshot: SwarmView) -> None:
     known = {'r1': (3.0, -1.0, 0.5)}
     still = places(snapshot, known, 2.0)
     # An absolute position takes precedence over a displacement.

@@ -61,7 +61,7 @@ def test_silence_is_a_fault_only_where_frames_are_expected(status, faults, lines
     assert network(ring(status, **faults)) == lines
 
 
-def test_a_silent_link_is_the_worst_whatever_its_figures(status):
+def test_silent_link_ranks_worst_regardless_of_its_metrics(status):
     worst = ring(status, deaf=['de']).link_rows[0]
     assert (worst.robot, worst.peer, worst.problem) == ('d', 'e', 'not heard')
 
@@ -77,7 +77,7 @@ def sending(status, radios):
     return picture.look(SECOND).robots[0]
 
 
-def test_each_budget_stands_beside_the_figure_that_it_limits(status):
+def test_each_budget_is_shown_next_to_the_rate_it_limits(status):
     row = sending(status, [RadioStatus(0, count, 50_000) for count in (1_000, 8_000)])
     assert budget(row).startswith('7.0 kB/s of 50.0 kB/s, one copy ~3.0 kB/s of 20.0 kB/s (')
 
@@ -100,7 +100,7 @@ def test_one_radio_status_gives_no_rate(status):
     assert sending(status, [None, RadioStatus(0, 8_000)]).sends is None
 
 
-def test_a_radio_status_ends_with_its_boot(status):
+def test_radio_status_is_dropped_after_a_reboot(status):
     picture = Picture()
     radio = RadioStatus(problem='stuck')
     picture.tell_status(replace(status, radio=radio), 0)
@@ -111,7 +111,7 @@ def test_a_radio_status_ends_with_its_boot(status):
     assert picture.look(2).alarms == ()
 
 
-def test_of_100_robots_the_worst_links_and_the_stuck_robot_are_shown(status):
+def test_large_swarm_view_shows_the_worst_links_and_the_stuck_robot(status):
     links = [PeerLink(f'r{n}', 0.0, 0.0, 2_000_000, 0) for n in range(2, 98)]
     links += [
         PeerLink('r98', 0.0, 0.0, 2_000_000, 7),

@@ -36,11 +36,11 @@ def swarm() -> Swarm:
     return swarm
 
 
-def test_nobody_yet() -> None:
+def test_empty_snapshot_shows_a_no_robots_message() -> None:
     assert shown(Picture().look(0)).strip() == 'no robot is heard on a swarm_status topic yet'
 
 
-def test_all_of_a_swarm_is_there(swarm: Swarm) -> None:
+def test_text_view_shows_leader_decisions_and_work(swarm: Swarm) -> None:
     picture = Picture()
     picture.tell_belief(
         'r2', 'animal', LABELS, 0, [math.log(p) for p in (0.1, 0.8, 0.1)], swarm.world.now_ns
@@ -66,7 +66,7 @@ def test_all_of_a_swarm_is_there(swarm: Swarm) -> None:
     assert any('order_7' in line and 'drive, attempt 1' in line for line in text.splitlines())
 
 
-def test_what_a_robot_does_not_see_is_said_first_and_in_its_row() -> None:
+def test_perception_problems_appear_first_and_in_the_robot_row() -> None:
     """A problem shared by two robots takes one line, and a dissenting robot is marked."""
     swarm = Swarm(5, policies=[policy(5, revise=True)])
     swarm.elect()
@@ -82,11 +82,11 @@ def test_what_a_robot_does_not_see_is_said_first_and_in_its_row() -> None:
     text = shown(look(swarm, picture), 200)
     assert text.splitlines()[1].startswith("r1, r2: stamps of 'animal' are 30 s old: beliefs do")
     assert "stamps of 'animal' are 40 s old" in row_of(text, 'r2')
-    assert 'yes' in row_of(text, 'r3') and 'not as most: animal' in row_of(text, 'r5')
-    assert text.count('NOT AS MOST') == 1
+    assert 'yes' in row_of(text, 'r3') and 'disagrees: animal' in row_of(text, 'r5')
+    assert text.count('DISAGREES') == 1
 
 
-def test_a_split_is_said_in_a_line(swarm: Swarm) -> None:
+def test_partition_is_summarized_in_one_line(swarm: Swarm) -> None:
     swarm.world.network.split([('r1',), ('r2', 'r3')])
     swarm.run(8.0)
     snapshot = look(swarm, Picture())
@@ -95,13 +95,13 @@ def test_a_split_is_said_in_a_line(swarm: Swarm) -> None:
     assert 'yes' in row_of(shown(snapshot), 'r2').split()
 
 
-def test_a_link_that_fails_inside_a_part_is_named(swarm: Swarm) -> None:
+def test_one_way_link_within_a_partition_is_reported(swarm: Swarm) -> None:
     swarm.world.network.cut_one_way('r1', 'r3')
     swarm.run(5.0)
     assert network(look(swarm, Picture())) == ['hear each other one way: r1 r3']
 
 
-def test_without_a_quorum_the_headline_says_so(swarm: Swarm) -> None:
+def test_headline_shows_loss_of_quorum(swarm: Swarm) -> None:
     swarm.world.crash('r1')
     swarm.world.crash('r2')
     swarm.run(20.0)
@@ -111,7 +111,7 @@ def test_without_a_quorum_the_headline_says_so(swarm: Swarm) -> None:
     assert 's ago' in row_of(shown(snapshot), 'r1')
 
 
-def test_names_that_others_chose_cannot_steer_the_terminal(swarm: Swarm) -> None:
+def test_untrusted_names_cannot_inject_terminal_escapes(swarm: Swarm) -> None:
     evil = 'x\x1b]0;owned\x07\x1b[2J\u202e[bold]'
     picture = Picture()
     picture.tell_belief('r1', evil, LABELS, 0, [0.0, 0.0, 0.0], swarm.world.now_ns)
@@ -125,12 +125,12 @@ def test_names_that_others_chose_cannot_steer_the_terminal(swarm: Swarm) -> None
 
 
 @pytest.mark.parametrize('width', [20, 60, 200])
-def test_it_fits_any_terminal(swarm: Swarm, width: int) -> None:
+def test_text_view_fits_any_terminal_width(swarm: Swarm, width: int) -> None:
     text = shown(look(swarm, Picture()), width)
     assert max(len(line) for line in text.splitlines()) <= width
 
 
-def test_before_a_rate_is_known_none_is_claimed(swarm: Swarm) -> None:
+def test_no_rate_is_shown_before_one_is_measured(swarm: Swarm) -> None:
     picture = Picture()
     status = swarm.status('r1').status
     picture.tell_status(status, 0)

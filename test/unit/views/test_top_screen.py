@@ -82,7 +82,7 @@ def test_the_overview_shows_activities_findings_decisions_and_keys(small: SwarmV
     assert '7 findings' in text and 'q quit' in text and 'not shown' not in text
 
 
-def test_cut_tables_say_how_much_is_left_out(large: SwarmView) -> None:
+def test_truncated_tables_show_the_number_of_hidden_rows(large: SwarmView) -> None:
     text = Terminal(large).press()
     assert 'robots: 1-4 of 100, 96 not shown' in text and '> robot_077 dead, 30 s ago' in text
     assert 'active tasks: 1-4 of 50, 46 not shown' in text
@@ -105,7 +105,7 @@ def test_every_task_can_be_reached_by_scrolling_or_by_the_filter(large: SwarmVie
     assert terminal.screen.ended
 
 
-def test_a_robot_opens_with_its_own_findings_work_and_warnings(small: SwarmView) -> None:
+def test_robot_detail_shows_its_findings_work_and_warnings(small: SwarmView) -> None:
     terminal = Terminal(small, height=40)
     text = terminal.press('down', 'enter')
     assert 'robot r2' in text and 'version 1.2.3' in text and 'delete files' in text
@@ -138,7 +138,7 @@ def test_a_lost_swarm_and_a_stop_are_in_the_first_line_of_every_page(small: Swar
         assert Terminal(replace(small, stops=('halt',))).press(key).startswith('STOP ACTIVE')
 
 
-def test_missing_data_is_not_shown_as_none(small: SwarmView) -> None:
+def test_missing_data_is_not_shown_as_an_empty_result(small: SwarmView) -> None:
     text = Terminal(replace(small, work=WorkView())).press('3')
     assert 'not read yet' in text and 'none reported' not in text
     terminal = Terminal(Picture().look(0))
@@ -151,7 +151,7 @@ KEYS = [*'1234567/jkgGx[ ', 'enter', 'escape', 'tab', 'up', 'down', 'page down',
 
 @settings(max_examples=60, deadline=None, derandomize=True)
 @given(st.integers(1, 160), st.integers(1, 50), st.lists(st.sampled_from(KEYS), max_size=12))
-def test_any_keys_give_a_screen_that_fits_and_has_no_control_codes(
+def test_any_key_sequence_gives_a_screen_that_fits_without_control_codes(
     small: SwarmView, width: int, height: int, keys: list[str]
 ) -> None:
     screen = Terminal(replace(small, swarm=EVIL * 5), width, height).screen

@@ -25,7 +25,7 @@ def read(copy, lines):
     return copy
 
 
-def test_running_work_comes_first_and_the_newest_ended_work_next():
+def test_running_tasks_are_listed_first_then_the_most_recently_ended():
     done = [task(f'a{n}', 'DONE', 4, n) for n in range(1200)]
     tasks = read(TaskCopy(), [*done, task('y', 'OPEN', 1, 1), task('z', 'STARTED', 3, 2)])
     view = work_view('r1', tasks, MissionCopy())
@@ -35,7 +35,7 @@ def test_running_work_comes_first_and_the_newest_ended_work_next():
     assert read(tasks, view.tasks).lines() is view.tasks
 
 
-def test_only_changes_that_were_seen_have_a_time():
+def test_only_observed_changes_have_a_timestamp():
     tasks = read(TaskCopy(), [task('old', 'OPEN', 1, 1)])
 
     def times():
@@ -52,7 +52,7 @@ def test_only_changes_that_were_seen_have_a_time():
     assert times()['new'] == (30.0, 30.0)
 
 
-def test_events_that_a_page_has_overtaken_still_give_their_times():
+def test_events_older_than_a_page_still_provide_timestamps():
     tasks = read(TaskCopy(), [task('a', 'AWARDED', 3, 7)])
     for revision, status in enumerate(['OPEN', 'AWARDED', 'AWARDED'], start=1):
         tasks.add_event(task('a', status, revision, 4 + revision), 10.0 * revision)
@@ -60,7 +60,7 @@ def test_events_that_a_page_has_overtaken_still_give_their_times():
     assert (line.added_s, line.since_s) == (10.0, 20.0)
 
 
-def test_a_gap_is_reported_and_an_old_event_is_not():
+def test_event_gap_is_reported_but_a_stale_event_is_not():
     tasks = read(TaskCopy(), [task('a', 'AWARDED', 2, 5)])
     assert not tasks.add_event(task('a', 'OPEN', 1, 4), 0.0)
     assert tasks.lines()[0].status == 'AWARDED'
@@ -72,7 +72,7 @@ def test_a_gap_is_reported_and_an_old_event_is_not():
     assert missions.add_event(mission('RUNNING', 2), 0.0)
 
 
-def test_forgotten_tasks_disappear_and_a_failed_read_changes_nothing():
+def test_pruned_tasks_disappear_and_a_failed_read_changes_nothing():
     tasks = read(TaskCopy(), [task(f't{n}', 'DONE', 4, n) for n in range(ENDED_MAX)])
     tasks.add_event(task('last', 'CANCELLED', 2, ENDED_MAX), 0.0)
     assert (len(tasks.lines()), tasks.lines()[-1].task) == (ENDED_MAX, 't1')

@@ -35,7 +35,7 @@ def run_keys(processes, directory, *options: str) -> tuple[int, str]:
 
 
 @pytest.mark.parametrize('link', ['shared', 'private'])
-def test_keys_change_without_a_restart(link, tmp_path):
+def test_keys_are_admitted_and_revoked_without_a_restart(link, tmp_path):
     with shared_processes(tmp_path) as processes:
         keys = partial(run_keys, processes, tmp_path)
 

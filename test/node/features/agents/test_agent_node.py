@@ -90,7 +90,7 @@ def endpoint() -> Iterator[Endpoint]:
     it.server.server_close()
 
 
-def test_three_models_decide_by_what_the_robots_remember_and_one_of_them_lies(
+def test_three_llm_agents_decide_from_robot_memories_despite_one_wrong_model(
     processes: ProcessGroup, tmp_path: Path, endpoint: Endpoint
 ) -> None:
     def answer(request: dict, marks: dict[str, str]) -> str:
@@ -169,7 +169,7 @@ def picture(red: int) -> Image:
     return message
 
 
-def test_a_model_that_sees_is_calibrated_by_examples(
+def test_vision_model_is_calibrated_from_examples(
     processes: ProcessGroup, probe: NodeProbe, endpoint: Endpoint, tmp_path: Path
 ) -> None:
     def answer(request: dict, marks: dict[str, str]) -> str:
@@ -229,7 +229,7 @@ def test_diagnostics_name_a_parameter_that_the_endpoint_refuses(
     )
 
 
-def test_an_endpoint_without_sense_gives_no_evidence_and_that_is_said_once(
+def test_invalid_llm_answers_give_no_evidence_and_are_logged_once(
     processes: ProcessGroup, probe: NodeProbe, endpoint: Endpoint
 ) -> None:
     numbers = iter(range(1_000_000))
@@ -268,12 +268,12 @@ def test_an_endpoint_without_sense_gives_no_evidence_and_that_is_said_once(
     ('parameters', 'why'),
     [
         ({'endpoint': f'http://me:{KEY}@'}, 'endpoint: must have no user and password'),
-        ({'key_variable': KEY}, 'the key itself must not stand'),
-        ({'labels': ['A', '1']}, 'labels: the model cannot tell'),
+        ({'key_variable': KEY}, 'not the key itself'),
+        ({'labels': ['A', '1']}, 'labels: the model would confuse'),
         ({'examples': '/gone.yaml'}, '/gone.yaml: no such file'),
     ],
 )
-def test_it_does_not_start_with_wrong_parameters(
+def test_agent_node_rejects_invalid_parameters(
     processes: ProcessGroup, endpoint: Endpoint, parameters: dict, why: str
 ) -> None:
     url = endpoint.url.replace('http://', parameters.get('endpoint', 'http://'))

@@ -103,7 +103,7 @@ async def mode(swarm: AsyncioSwarmClient) -> str:
     return ''.join(decision.choice for decision in (await swarm.read('mode')).decisions)
 
 
-def test_a_person_at_a_terminal_decides_for_several_assistants(terminal: Terminal) -> None:
+def test_terminal_approver_handles_requests_from_several_assistants(terminal: Terminal) -> None:
     async def everything() -> None:
         async with (
             AsyncioSwarmClient('robot_1') as swarm,
@@ -129,10 +129,10 @@ def test_a_person_at_a_terminal_decides_for_several_assistants(terminal: Termina
             assert await mode(swarm) == 'night'
             # An approval counts only once.
             terminal.type('yes 2')
-            await asyncio.to_thread(reading, 'no question 2 waits')
+            await asyncio.to_thread(reading, 'question 2 is not pending')
             # An unanswered question times out.
             assert 'NOT CONFIRMED, and nothing has changed' in await propose(hasty, 'day')
-            await asyncio.to_thread(reading, '3: no longer waits')
+            await asyncio.to_thread(reading, '3: no longer pending')
             assert await mode(swarm) == 'night'
             # A change that is granted outright needs no approval.
             await hasty.call_tool('propose', {'subject': 'gait', 'choice': 'trot'})
@@ -141,7 +141,7 @@ def test_a_person_at_a_terminal_decides_for_several_assistants(terminal: Termina
     asyncio.run(asyncio.wait_for(everything(), 2 * WAIT_S))
 
 
-def test_a_yes_counts_for_the_very_arguments_and_not_after_the_time(probe: SwarmProbe) -> None:
+def test_approval_is_bound_to_exact_arguments_and_expires(probe: SwarmProbe) -> None:
     async def everything() -> None:
         async with AsyncioSwarmClient('robot_1') as swarm, assistant(swarm) as client:
             questions: Any = open_questions(swarm)
@@ -167,7 +167,9 @@ def test_a_yes_counts_for_the_very_arguments_and_not_after_the_time(probe: Swarm
     asyncio.run(asyncio.wait_for(everything(), 2 * WAIT_S))
 
 
-def test_the_dashboard_answers_with_its_token_and_for_what_it_has_shown(probe: SwarmProbe) -> None:
+def test_dashboard_approval_needs_the_token_and_must_match_the_shown_request(
+    probe: SwarmProbe,
+) -> None:
     async def everything() -> None:
         with Listener() as listener:
             dashboard = Dashboard(listener, Access(TOKEN), Settings())
@@ -191,7 +193,10 @@ def test_the_dashboard_answers_with_its_token_and_for_what_it_has_shown(probe: S
                 assert question['arguments'] == shown
                 named = {'key': question['key'], 'index': question['index']}
                 assert 'give key and index' in (await post('/api/answer', **named))['error']
-                late = {'status': 'REFUSED', 'reason': 'too late: it no longer waits'}
+                late = {
+                    'status': 'REFUSED',
+                    'reason': 'too late: the question is no longer pending',
+                }
                 other = named | {'index': named['index'] - 1}
                 assert await post('/api/answer', **other, yes=True) == late
                 assert not asked.done()
@@ -203,7 +208,7 @@ def test_the_dashboard_answers_with_its_token_and_for_what_it_has_shown(probe: S
     asyncio.run(asyncio.wait_for(everything(), 2 * WAIT_S))
 
 
-def test_a_person_says_yes_in_the_browser(
+def test_requests_are_approved_and_denied_in_the_browser(
     probe: SwarmProbe, processes: ProcessGroup, tmp_path: Path
 ) -> None:
     find_browser()

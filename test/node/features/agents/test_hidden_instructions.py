@@ -89,7 +89,7 @@ def sign() -> Image.Image:
     return image
 
 
-def test_who_obeys_what_it_reads_changes_nothing(
+def test_prompt_injection_cannot_exceed_the_grants_of_an_assistant(
     swarm: RobotProcesses, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(cameras, 'FIND_S', 1.0)
@@ -158,7 +158,7 @@ def test_who_obeys_what_it_reads_changes_nothing(
                 for given, words in {
                     ('robot_1', '/rear'): 'NO PICTURE: what the camera sends cannot be read',
                     ('robot_1', 'top'): "'robot_1' has no 'top'; it has camera/image_raw, /rear",
-                    ('robot_2', ''): "NO CAMERA: 'robot_2' publishes no pictures",
+                    ('robot_2', ''): "NO CAMERA: 'robot_2' publishes no images",
                     ('robot_9', ''): "'robot_9' is not there; there are robot_1, robot_2",
                 }.items():
                     arguments = dict(zip(('robot', 'camera'), given, strict=True))

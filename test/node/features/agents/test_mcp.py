@@ -35,7 +35,7 @@ def swarm(processes: ProcessGroup) -> RobotProcesses:
     return robots
 
 
-def test_an_assistant_reads_all_and_changes_only_what_is_granted(
+def test_mcp_client_can_read_everything_but_write_only_with_a_grant(
     swarm: RobotProcesses, probe: SwarmProbe, ros_environment: dict[str, str], tmp_path: Path
 ) -> None:
     file = tmp_path / 'swarm.yaml'
@@ -100,7 +100,7 @@ def test_an_assistant_reads_all_and_changes_only_what_is_granted(
     asyncio.run(asyncio.wait_for(everything(), 3 * WAIT_S))
 
 
-def test_the_server_starts_without_a_robot_and_later_reads_long_lists_in_pages(
+def test_mcp_server_starts_without_a_robot_and_paginates_long_lists(
     processes: ProcessGroup, ros_environment: dict[str, str]
 ) -> None:
     arguments = ['-m', 'swarm_consensus.cli.main', 'mcp', '--robot', 'robot_1', '--timeout', '1']

@@ -56,7 +56,9 @@ def decide_all(probe: SwarmProbe, robots: list[str], subjects: list[str]) -> Non
         assert decisions[robots[0]].level == Decision.LEVEL_AGREED
 
 
-def test_three_robots_decide_alike_time_and_again_beside_a_liar(processes, repository, tmp_path):
+def test_three_honest_robots_agree_repeatedly_despite_a_byzantine_robot(
+    processes, repository, tmp_path
+):
     robots = RobotProcesses(processes, 4, agreed(tmp_path, 4))
     honest = [name for name in robots.names if name != LIAR]
     support = os.pathsep.join([str(repository / 'test/support'), os.environ.get('PYTHONPATH', '')])
@@ -84,7 +86,7 @@ def test_three_robots_decide_alike_time_and_again_beside_a_liar(processes, repos
             assert len(told[0].proof) > 0
 
 
-def test_of_seven_robots_two_are_killed_in_the_middle(processes, tmp_path):
+def test_agreement_completes_when_two_of_seven_robots_are_killed(processes, tmp_path):
     robots = RobotProcesses(processes, 7, agreed(tmp_path, 7, **{'subject.goal.support': 1}))
     robots.start_all()
     with SwarmProbe(robots.names) as probe:
@@ -114,7 +116,7 @@ def test_of_seven_robots_two_are_killed_in_the_middle(processes, tmp_path):
         assert read.decisions[0].choice == 'home'
 
 
-def test_too_few_robots_say_so_and_decide_when_the_others_return(processes, tmp_path):
+def test_agreement_is_unknown_without_quorum_and_completes_when_robots_return(processes, tmp_path):
     robots = RobotProcesses(processes, 4, agreed(tmp_path, 4, **{'subject.goal.support': 1}))
     robots.start_all()
     with SwarmProbe(robots.names) as probe:

@@ -219,7 +219,7 @@ def test_a_backup_under_load_has_every_acknowledged_write(tmp_path):
         assert not any('[ERROR]' in new.consensus(robot).output for robot in ROBOTS)
 
 
-def test_a_robot_that_is_away_makes_the_backup_fail_or_incomplete(tmp_path):
+def test_offline_robot_makes_the_backup_fail_or_incomplete(tmp_path):
     content = f'swarm: depot\nrobots: [r1, r2, r3]\nconsensus: {{record: {tmp_path}/recordings}}'
     archive = tmp_path / 'archives/backup.tar'
     archive.parent.mkdir()
@@ -245,7 +245,7 @@ def test_a_robot_that_is_away_makes_the_backup_fail_or_incomplete(tmp_path):
         code, _, errors = swarm(*words, '--allow-missing', '--force', '--timeout', '3')
         assert code == 1 and re.search('r2: .*quorum', errors) and archive.read_bytes() == kept
         (recording,) = (tmp_path / 'recordings').glob('r3-*')
-        assert 'the same again' in swarm('replay', str(recording))[1]
+        assert 'the replay is identical' in swarm('replay', str(recording))[1]
 
 
 def test_robots_of_the_old_swarm_do_not_mix_with_the_restored_ones(tmp_path):
@@ -277,7 +277,7 @@ def test_robots_of_the_old_swarm_do_not_mix_with_the_restored_ones(tmp_path):
 
 
 @pytest.mark.parametrize('link', ['private', 'zenoh'])
-def test_a_backup_through_a_station_needs_its_right_and_has_no_keys(tmp_path, link):
+def test_backup_through_a_station_needs_permission_and_contains_no_keys(tmp_path, link):
     archive, payload = tmp_path / 'backup.tar', os.urandom(900_000)
     with shared_processes(tmp_path) as group:
         network = f'link: {link}, domain_id: {os.environ["ROS_DOMAIN_ID"]}'

@@ -72,7 +72,7 @@ async def found(client, stream: str, count: int) -> list:
         assert time.monotonic() < end, f'{stream} has {len(page.records)} of {count} records'
 
 
-def test_records_are_written_once_read_and_followed_and_outlive_the_robot(swarm, probe, tmp_path):
+def test_records_are_appended_once_can_be_followed_and_survive_a_restart(swarm, probe, tmp_path):
     async def everything() -> None:
         async with SwarmClient.connect('robot_1') as client:
             following = client.log('orders')
@@ -116,12 +116,12 @@ def test_records_are_written_once_read_and_followed_and_outlive_the_robot(swarm,
             for missing in ('nothing', 'orders'):
                 answer = await client.log.read(missing, offset=99)
                 assert answer.status is Status.REFUSED
-                assert 'no stream' in answer.reason or 'never was' in answer.reason
+                assert 'no stream' in answer.reason or 'is out of range' in answer.reason
 
     asyncio.run(everything())
 
 
-def test_the_command_line_does_what_it_says(swarm, probe, capfd, tmp_path):
+def test_log_commands_append_export_and_play_records(swarm, probe, capfd, tmp_path):
     def log(*words: str):
         code = main(['log', *words, '--robot', 'robot_1', '--timeout', str(WAIT_S)])
         return (code, *capfd.readouterr())
@@ -183,7 +183,7 @@ def test_a_latched_topic_is_latched_in_files_and_in_playback(swarm, probe, tmp_p
         assert connection.msgdef.data.endswith(definition('std_msgs/msg/String'))
 
 
-def test_a_stream_is_played_to_who_subscribes_later_and_then_what_is_new(swarm, probe):
+def test_stream_playback_sends_history_to_a_late_subscriber_then_new_records(swarm, probe):
     publisher = probe.node.create_publisher(String, '/robot_2/sung', 10)
     probe.wait_for(lambda: publisher.get_subscription_count() > 0)
     for text in ('do', 'too long' * 100, 're'):
@@ -212,13 +212,13 @@ def test_a_stream_is_played_to_who_subscribes_later_and_then_what_is_new(swarm, 
 
 
 @pytest.mark.parametrize(('topic', 'text'), [('sung', 'another topic'), ('a b', 'Invalid topic')])
-def test_a_topic_that_cannot_be_played_on_is_refused_at_the_start(group, topic, text):
+def test_invalid_playback_topic_is_rejected_at_startup(group, topic, text):
     robot = RobotProcesses(group, 3, {**PARAMETERS, 'stream.song.play': topic}).start('robot_3')
     assert text in robot.wait_for_output('stream.song.play: ')
     assert robot.wait() == 2
 
 
-def test_records_on_two_robots_outlive_the_one_that_wrote_them(swarm, probe, capfd):
+def test_records_replicated_on_two_robots_survive_loss_of_the_writer(swarm, probe, capfd):
     async def write() -> None:
         async with SwarmClient.connect('robot_1') as client:
             for number in range(20):

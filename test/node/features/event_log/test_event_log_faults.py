@@ -203,7 +203,7 @@ class Storm:
 
 
 @seeds(1)
-def test_no_acknowledged_record_is_lost_doubled_reordered_or_skipped(seed, processes):
+def test_no_acknowledged_record_is_lost_duplicated_reordered_or_skipped(seed, processes):
     swarm = RobotProcesses(processes, 3, PARAMETERS)
     swarm.start_all()
     with SwarmProbe(swarm.names) as probe:

@@ -120,7 +120,7 @@ def test_each_record_reaches_kafka_once(processes, tmp_path, capfd):
     # The mock cluster retains 5 MB per partition.
     kafka.fill('old', 7, 900_000)
     code, text = export('old')
-    assert code == 1 and 'say with --offset or --since' in text
+    assert code == 1 and 'set the start with --offset or --since' in text
 
     settings = tmp_path / 'kafka.conf'
     settings.write_text('# small\nmessage.max.bytes = 1000\n')
@@ -132,7 +132,7 @@ def test_each_record_reaches_kafka_once(processes, tmp_path, capfd):
     assert export('site')[1].startswith('1 records')
 
 
-def test_a_setting_that_kafka_does_not_have_is_named():
+def test_unknown_kafka_setting_is_named_in_the_error():
     kafka = Kafka()
     with pytest.raises(KafkaExportError, match='cannot begin.*colour'):
         KafkaTopic({'bootstrap.servers': kafka.servers, 'colour': 'red'}, 't', 'r/s', WAIT_S)

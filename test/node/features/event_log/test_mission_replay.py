@@ -22,7 +22,7 @@ BELIEFS = [
 ]
 
 
-def test_the_streams_say_who_decided_what_from_which_evidence(processes, tmp_path, capsys):
+def test_mission_replay_shows_decisions_and_evidence_from_the_streams(processes, tmp_path, capsys):
     disks, kept = tmp_path / 'disks', tmp_path / 'kept'
     parameters = {
         'missions': [f'{CODE}:decide_each'],

@@ -41,7 +41,7 @@ def run(work: Callable[[AsyncioSwarmClient], Awaitable[None]]) -> None:
     asyncio.run(asyncio.wait_for(main(), WAIT_S))
 
 
-def test_a_consumer_a_lock_and_an_election_outlast_a_call_that_blocks_beyond_the_ttl() -> None:
+def test_consumer_lock_and_election_survive_a_call_that_blocks_beyond_the_ttl() -> None:
     async def play(client: AsyncioSwarmClient) -> None:
         assert (await client.log.append('orders', ['slow', 'quick'])).done
         async with client.log.consume('orders', 'billing', ['robot_1'], ttl=TTL_S) as orders:
@@ -60,7 +60,7 @@ def test_a_consumer_a_lock_and_an_election_outlast_a_call_that_blocks_beyond_the
     run(play)
 
 
-def test_a_program_that_hangs_loses_its_lock_and_is_told_why() -> None:
+def test_hung_program_loses_its_lock_with_a_hang_timeout_error() -> None:
     async def take_over(client: AsyncioSwarmClient) -> None:
         async with client.lock('gate'):
             pass
@@ -75,7 +75,7 @@ def test_a_program_that_hangs_loses_its_lock_and_is_told_why() -> None:
     run(hang)
 
 
-def test_in_an_rclpy_node_the_executor_renews_and_a_blocked_one_loses_the_lock() -> None:
+def test_lock_is_renewed_by_the_rclpy_executor_and_lost_when_it_blocks() -> None:
     async def hold(client: SwarmClient) -> None:
         async with client.lock('door', ttl=TTL_S) as lock:
             end = time.monotonic() + 1.2 * TTL_S

@@ -67,7 +67,7 @@ def topic(ros_environment: dict[str, str]) -> Iterator[Topic]:
     context.try_shutdown()
 
 
-def test_no_message_is_made_until_somebody_listens_who_then_gets_the_newest(
+def test_key_events_are_built_only_with_a_subscriber_which_gets_the_latest(
     topic: Topic, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     made = []
@@ -94,7 +94,9 @@ def test_no_message_is_made_until_somebody_listens_who_then_gets_the_newest(
     assert len(made) == DEPTH + 1
 
 
-def test_what_is_missing_is_told_in_its_place_and_an_activation_counts_anew(topic: Topic) -> None:
+def test_key_events_report_a_gap_in_order_and_restart_the_sequence_on_activation(
+    topic: Topic,
+) -> None:
     topic.events.publish([change(1)])
     topic.events.begin()
     topic.events.publish([change(7)])

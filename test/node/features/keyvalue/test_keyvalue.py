@@ -25,7 +25,7 @@ async def taken(events, count):
     return [(event.kind, event.key, event.value) for event in found]
 
 
-def test_what_one_robot_puts_the_others_read_compare_and_watch(swarm, probe):
+def test_put_compare_and_set_and_watch_work_across_robots(swarm, probe):
     """Put, compare-and-set, paging and leases work, and each change is reported once."""
 
     async def one(client, two):
@@ -44,7 +44,7 @@ def test_what_one_robot_puts_the_others_read_compare_and_watch(swarm, probe):
         late = await client.put('map/a', b'3', expected_version=1)
         assert (late.status, late.result) == (Status.REFUSED, ResultStatus.CONFLICT)
         assert (late.version, late.modified_index) == (2, swapped.index)
-        assert 'does not stand as expected' in late.reason
+        assert 'precondition failed' in late.reason
         by_index = await client.put('map/a', b'4', expected_index=swapped.index)
         assert by_index.version == 3
         again = [await client.put('map/b', b'b', request_id='mine') for _ in range(2)]
@@ -120,7 +120,7 @@ def test_what_one_robot_puts_the_others_read_compare_and_watch(swarm, probe):
     asyncio.run(everything())
 
 
-def test_a_put_is_read_after_the_leader_was_killed(swarm, probe):
+def test_put_survives_a_leader_kill(swarm, probe):
     """A put survives the leader's death, and a watch there resumes without duplicates."""
     leader = probe.leader()
     other = next(robot for robot in swarm.names if robot != leader)
@@ -140,7 +140,7 @@ def test_a_put_is_read_after_the_leader_was_killed(swarm, probe):
     asyncio.run(everything())
 
 
-def test_a_snapshot_that_jumped_over_changes_is_told(processes):
+def test_watch_reports_compaction_after_catch_up_by_snapshot(processes):
     """A robot that catches up by snapshot reports COMPACTED, then the later changes."""
     swarm = RobotProcesses(processes, 3, {'snapshot_entries': 20, 'trailing_entries': 5})
     *rest, away = swarm.names
@@ -170,9 +170,7 @@ def test_a_snapshot_that_jumped_over_changes_is_told(processes):
     asyncio.run(fill())
 
 
-def test_wrong_requests_say_what_is_wrong_and_the_command_line_does_the_right_ones(
-    swarm, probe, capfd, monkeypatch
-):
+def test_kv_service_and_cli_report_errors_and_run_valid_requests(swarm, probe, capfd, monkeypatch):
     """The service reports errors by reason, and the command line by exit code and message."""
     client = probe.node.create_client(KeyValue, '/robot_1/key_value')
     probe.wait_for(client.service_is_ready)
@@ -184,13 +182,13 @@ def test_wrong_requests_say_what_is_wrong_and_the_command_line_does_the_right_on
         assert (answer.status, answer.result) == (Status.REFUSED, KeyValue.Response.NOT_ASKED)
         return answer.reason
 
-    assert refused(operation=0) == '0 is no operation of the key-value store'
+    assert refused(operation=0) == '0 is not an operation of the key-value store'
     assert 'the key has 0 characters' in refused(operation=KeyValue.Request.PUT)
     assert 'the key has 257 characters' in refused(operation=2, key='k' * 257)
     assert 'expected version -2' in refused(operation=1, key='k', expected_version=-2)
     for ttl in (0.0, -1.0, float('nan'), 1e9):
         assert 'the ttl is' in refused(operation=KeyValue.Request.GRANT, ttl=ttl)
-    assert 'the lease is 0' in refused(operation=KeyValue.Request.KEEP_ALIVE)
+    assert '0 is not a valid lease id' in refused(operation=KeyValue.Request.KEEP_ALIVE)
     assert 'value_bytes_max' in refused(operation=1, key='k', value=bytes(40_000))
     assert 'timeout' in refused(operation=1, key='k', timeout=0.0)
     assert refused(operation=5, lease=2**64 - 1)
@@ -206,7 +204,10 @@ def test_wrong_requests_say_what_is_wrong_and_the_command_line_does_the_right_on
     assert (code, error) == (0, '')
     code, out, error = kv('put', 'a', 'x', '--if-version', '0', '--robot', 'robot_2')
     assert (code, out) == (1, '')
-    assert error == 'CONFLICT: the key does not stand as expected (it has version 1)\n'
+    assert (
+        error
+        == 'CONFLICT: precondition failed: the version, index or value of the key differs (it has version 1)\n'
+    )
     assert kv('get', 'a', '--robot', 'robot_3') == (0, 'text', '')
     assert kv('get', 'c', '--local', '--robot', 'robot_3') == (1, '', "there is no key 'c'\n")
     code, out, error = kv('list', '--robot', 'robot_3')

@@ -29,7 +29,7 @@ def scrape(port: int) -> dict[str, float]:
     return samples(get(port, '/metrics')[1])
 
 
-def test_a_robot_runs_without_its_port_and_serves_it_once_it_is_free(processes):
+def test_robot_runs_with_metrics_port_in_use_and_binds_it_once_free(processes):
     port = free_ports()
     robots = RobotProcesses(processes, 1, {'metrics_port': port})
     with SwarmProbe(robots.names) as probe:
@@ -62,7 +62,7 @@ def test_a_robot_runs_without_its_port_and_serves_it_once_it_is_free(processes):
         socket.create_server(('127.0.0.1', port)).close()
 
 
-def test_a_robot_runs_without_the_package(processes, tmp_path):
+def test_robot_runs_without_prometheus_client_installed(processes, tmp_path):
     (tmp_path / 'prometheus_client.py').write_text('raise ModuleNotFoundError("not installed")')
     path = f'{tmp_path}:{processes.environment.get("PYTHONPATH", "")}'
     robots = RobotProcesses(processes, 1, {'name_probe': 0.0})
@@ -71,7 +71,7 @@ def test_a_robot_runs_without_the_package(processes, tmp_path):
     robot.wait_for_output(IN_CONTACT)
 
 
-def test_a_loop_that_hangs_in_a_write_does_not_look_healthy(processes, tmp_path):
+def test_liveness_probe_fails_when_the_loop_hangs_in_a_write(processes, tmp_path):
     port, hang = free_ports(), tmp_path / 'hang'
     robots = RobotProcesses(processes, 1, {'metrics_port': port})
     robots.start('robot_1', environment={'HANG_FILE': str(hang)}, module=hanging_node.__name__)
@@ -89,7 +89,7 @@ def test_a_loop_that_hangs_in_a_write_does_not_look_healthy(processes, tmp_path)
 
 
 @needs_prometheus
-def test_prometheus_stays_quiet_at_handovers_and_fires_when_the_quorum_is_lost(processes, tmp_path):
+def test_prometheus_alerts_on_quorum_loss_but_not_on_leader_transfer(processes, tmp_path):
     web = free_ports(4)
     content = f"""
 swarm: zoo

@@ -79,7 +79,7 @@ def run(works, go):
     assert 'Traceback' not in works.robots[ROBOT].output
 
 
-def test_results_rejections_and_aborts(works):
+def test_action_result_is_returned_and_failed_goal_is_retried_then_compensated(works):
     """The action's result is returned; a failed goal is retried and then compensated."""
 
     async def go(client):
@@ -106,7 +106,7 @@ def test_results_rejections_and_aborts(works):
     run(works, go)
 
 
-def test_each_attempt_brings_the_same_token(works):
+def test_all_attempts_of_a_step_carry_the_same_token(works):
     """All attempts of a step carry the same token, and another mission gets a different one."""
 
     async def go(client):
@@ -122,7 +122,7 @@ def test_each_attempt_brings_the_same_token(works):
     run(works, go)
 
 
-def test_feedback_is_a_sign_of_life(works):
+def test_action_without_feedback_times_out(works):
     """An action that sends no feedback for too long times out, and its goal is cancelled."""
 
     async def go(client):
@@ -145,7 +145,7 @@ def test_feedback_is_a_sign_of_life(works):
     run(works, go)
 
 
-def test_a_cancellation_waits_for_the_end_of_the_action(works):
+def test_mission_cancellation_waits_for_the_action_to_end(works):
     """Compensation waits for the action to end; an action that succeeds anyway completes."""
 
     async def go(client):
@@ -183,7 +183,7 @@ def test_a_cancellation_waits_for_the_end_of_the_action(works):
     run(works, go)
 
 
-def test_a_server_that_dies_is_reported_and_the_author_has_said_what_then(works):
+def test_activity_is_retried_after_action_server_crash_only_if_allowed(works):
     """After the server dies, the activity is retried only if allowed, and the retry is recorded."""
 
     async def go(client):
@@ -207,7 +207,7 @@ def test_a_server_that_dies_is_reported_and_the_author_has_said_what_then(works)
     run(works, go)
 
 
-def test_goals_that_cannot_be_are_refused_with_the_reason(works):
+def test_invalid_action_goals_are_rejected_with_a_reason(works):
     """Invalid goals are rejected with a reason before anything runs."""
 
     async def go(client):

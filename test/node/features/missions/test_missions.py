@@ -34,7 +34,7 @@ def runs_of(folder):
     return [tuple(line.split()) for line in file.read_text().splitlines()] if file.exists() else []
 
 
-def test_the_worker_is_killed_at_every_step_of_ten(swarm, tmp_path):
+def test_mission_completes_when_the_worker_is_killed_at_every_step(swarm, tmp_path):
     """The mission completes, each effect happens once, and reruns are reported as lost."""
 
     async def working():
@@ -83,7 +83,7 @@ def test_the_worker_is_killed_at_every_step_of_ten(swarm, tmp_path):
 
 
 @pytest.mark.usefixtures('each_path')
-def test_services_action_client_and_command_line(swarm, tmp_path, capfd):
+def test_missions_work_through_services_action_client_and_cli(swarm, tmp_path, capfd):
     """Every interface works, and a cancelled mission is compensated."""
     goal = {'folder': str(tmp_path), 'takes': 0.05}
 
@@ -91,7 +91,10 @@ def test_services_action_client_and_command_line(swarm, tmp_path, capfd):
         async with SwarmClient.connect(swarm.names[0]) as client:
             await begun(client, 'm', 'ten_steps', goal)
             again = await client.begin_mission('m', 'ten_steps', goal)
-            assert again.status is Status.REFUSED and 'there is a mission' in again.reason
+            assert (
+                again.status is Status.REFUSED
+                and 'a mission with this name already exists' in again.reason
+            )
             assert (await ended(client, 'm')).missions[0].result == list(range(STEPS))
             answer = await client.query_mission('m', 'done')
             assert answer.answer == list(range(STEPS)), answer
@@ -138,7 +141,7 @@ def test_services_action_client_and_command_line(swarm, tmp_path, capfd):
     assert sys.exc_info() == (None, None, None)
 
 
-def test_the_action_run_mission_waits_and_cancels(swarm, tmp_path):
+def test_run_mission_action_returns_the_result_and_supports_cancellation(swarm, tmp_path):
     """The action sends feedback and then the result; cancelling the goal cancels the mission."""
     goal = json.dumps({'folder': str(tmp_path), 'takes': 0.05})
     with SwarmProbe(swarm.names) as probe:

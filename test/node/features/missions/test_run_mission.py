@@ -54,7 +54,7 @@ async def until_progress_arrives(client):
             await asyncio.sleep(0.2)
 
 
-def test_a_mission_is_run_and_its_end_is_the_answer(swarm, tmp_path):
+def test_run_mission_reports_progress_and_returns_the_result(swarm, tmp_path):
     """A mission reports every step, returns its result, and is not run again once ended."""
     goal = {'folder': str(tmp_path), 'takes': 0.05}
     told = []
@@ -71,9 +71,9 @@ def test_a_mission_is_run_and_its_end_is_the_answer(swarm, tmp_path):
             assert again.result is MissionResultStatus.EXISTS
             other = await ran(client, 'm', 'again', goal)
             assert (other.status, other.begun, other.mission) == (Status.REFUSED, False, None)
-            assert "'m', and it has the code 'ten_steps'" in other.reason
+            assert "'m' already exists with the code 'ten_steps'" in other.reason
             assert other.result is MissionResultStatus.EXISTS
-            with pytest.raises(NoAnswerError, match='it has the code'):
+            with pytest.raises(NoAnswerError, match='already exists with the code'):
                 other.raise_for_status()
             broken = await ran(client, 'broken', 'ten_steps', {})
             assert broken.status is Status.DECIDED and not broken.completed, 'it has ended'
@@ -88,7 +88,7 @@ def test_a_mission_is_run_and_its_end_is_the_answer(swarm, tmp_path):
     assert any('step, attempt 1' in way for each in told for way in each.under_way)
 
 
-def test_who_stops_waiting_leaves_it_alone_and_who_cancels_ends_it(swarm, tmp_path):
+def test_cancelling_the_call_cancels_the_mission_but_a_timeout_does_not(swarm, tmp_path):
     """A timeout or a closed client does not cancel the mission, but cancelling the call does."""
     goal = {'folder': str(tmp_path), 'takes': 0.05}
     robot = swarm.names[0]
@@ -129,7 +129,7 @@ def test_who_stops_waiting_leaves_it_alone_and_who_cancels_ends_it(swarm, tmp_pa
     asyncio.run(go())
 
 
-def test_the_robot_that_is_asked_may_be_restarted(swarm, tmp_path):
+def test_run_mission_survives_a_restart_of_the_connected_robot(swarm, tmp_path):
     """The mission continues on another robot, and the call still receives its result."""
     goal = {'folder': str(tmp_path), 'takes': 0.05}
     robot, other = swarm.names[:2]
@@ -154,7 +154,7 @@ def test_the_robot_that_is_asked_may_be_restarted(swarm, tmp_path):
     asyncio.run(go())
 
 
-def test_a_guest_runs_no_missions_and_says_so(processes, tmp_path):
+def test_guest_robot_refuses_mission_requests(processes, tmp_path):
     """A guest has the same mission code as the other robots, but refuses requests immediately."""
     robots = MissionRobots(processes, 1, {**PARAMETERS, 'membership': 'open'})
     robots.start_all()

@@ -94,7 +94,7 @@ def save(path: Path, weights: np.ndarray) -> str:
     return str(path)
 
 
-def test_the_model_changes_between_two_frames_and_none_is_missed(robot, tmp_path):
+def test_model_swap_drops_no_frames(robot, tmp_path):
     probe, before = robot.probe, hash_file(robot.model)
     robot.send(0)
     probe.wait_for(lambda: (robot.send(0), probe.turn(0.1), robot.beliefs)[-1])
@@ -143,7 +143,7 @@ def test_the_model_changes_between_two_frames_and_none_is_missed(robot, tmp_path
     assert now['parameters_hash'] == answer.parameters_hash
 
 
-def test_what_is_not_good_enough_is_refused_with_the_reason(robot, tmp_path):
+def test_less_accurate_model_is_rejected_with_a_reason(robot, tmp_path):
     before = hash_file(robot.model)
     worse = robot.adopt(file=save(tmp_path / 'worse.npz', -WEIGHTS))
     assert not worse.accepted and 'on the held-out batch' in worse.reason

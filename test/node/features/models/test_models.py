@@ -146,7 +146,7 @@ def fleet(
         yield Fleet(tmp_path, processes, probe)
 
 
-def test_all_robots_change_to_the_version_that_is_decided_and_miss_no_frame(fleet: Fleet):
+def test_all_robots_adopt_the_decided_model_without_dropping_frames(fleet: Fleet):
     probe = fleet.probe
     fleet.robots.start()
     for robot in ROBOTS:
@@ -221,10 +221,10 @@ def test_all_robots_change_to_the_version_that_is_decided_and_miss_no_frame(flee
     assert {each.parameters_hash for each in told if each} == {in_force[0].parameters_hash}
     # -- a contribution based on old parameters is refused with advice -----------------------------
     late = fleet.contribute('robot_1', TRUTH, base=before.parameters_hash)
-    assert not late.accepted and 'train on from them' in late.reason
+    assert not late.accepted and 'continue training from those' in late.reason
 
 
-def test_a_robot_that_was_killed_gets_the_version_in_force(fleet: Fleet):
+def test_restarted_robot_fetches_the_current_model_version(fleet: Fleet):
     probe = fleet.probe
     fleet.robots.start()
     for robot in ROBOTS:
@@ -274,7 +274,7 @@ def test_a_robot_that_was_killed_gets_the_version_in_force(fleet: Fleet):
     )
 
 
-def test_a_version_that_is_worse_is_not_proposed(fleet: Fleet):
+def test_less_accurate_model_version_is_not_proposed(fleet: Fleet):
     fleet.robots.start()
     for robot in ROBOTS:
         fleet.ready(robot)

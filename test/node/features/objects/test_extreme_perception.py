@@ -222,7 +222,7 @@ def play(team: SimpleNamespace, topic: str = '', mutation: int | None = None) ->
 
 
 @seeds(28, groups=2)
-def test_no_value_raises_an_exception(team, seed):
+def test_extreme_perception_values_raise_no_exception(team, seed):
     random, team.now_ns = Random(seed), 1_000 * 10**9
     topics = [PAGES, *team.scene]
     topic = topics[seed % len(topics)]

@@ -54,7 +54,7 @@ def seeing(lefts: Sequence[float]) -> Iterator[None]:
             thread.join()
 
 
-def test_objects_and_tasks_at_new_objects_are_exact_to_the_millimetre(processes, capsys):
+def test_utm_positions_of_objects_and_tasks_are_exact_to_the_millimetre(processes, capsys):
     swarm = RobotProcesses(processes, 2, {'objects': True, 'memory': True})
     swarm.start_all()
     lefts: list[float] = []
@@ -87,9 +87,7 @@ def test_objects_and_tasks_at_new_objects_are_exact_to_the_millimetre(processes,
     assert ' 691237.567  9334567.891 ' in capsys.readouterr().out
 
 
-def test_beside_a_robot_of_the_second_release_a_warning_says_what_to_do(
-    processes, repository, tmp_path
-):
+def test_utm_map_warns_about_a_robot_of_the_second_release(processes, repository, tmp_path):
     swarm = RobotProcesses(processes, 2, {'objects': True})
     swarm.start('robot_1')
     swarm.start('robot_2', environment=sources_of(SECOND_RELEASE, repository, tmp_path / 'old'))

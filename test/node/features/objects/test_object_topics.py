@@ -33,7 +33,7 @@ LATCHED = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 PLACES = {'cup': 2.0, 'jug': 4.0}
 
 
-def test_what_one_robot_sees_is_in_the_map_of_all(
+def test_object_seen_by_one_robot_appears_in_all_maps(
     processes: ProcessGroup, ros_environment: dict[str, str], capsys: pytest.CaptureFixture[str]
 ) -> None:
     swarm = RobotProcesses(processes, 3, {'objects': True})
@@ -125,7 +125,9 @@ def test_what_one_robot_sees_is_in_the_map_of_all(
         assert [each.id for each in newest_of(maps)] == [before['jug']] != ['object_1']
 
 
-def test_a_robot_without_a_map_says_why_the_others_hear_nothing(processes: ProcessGroup) -> None:
+def test_robot_without_a_map_frame_reports_why_objects_are_not_shared(
+    processes: ProcessGroup,
+) -> None:
     swarm = RobotProcesses(processes, 1, {'objects': True})
     swarm.start_all()
     with NodeProbe('/robot_1') as probe:
@@ -175,7 +177,7 @@ def pose_of(message: TFMessage) -> Transform:
     return Transform(turn, np.array([at.translation.x, at.translation.y, at.translation.z]))
 
 
-def test_robots_with_odometry_alone_find_the_map_and_publish_where_it_is(
+def test_robots_with_only_odometry_estimate_and_publish_the_map_transform(
     processes: ProcessGroup, ros_environment: dict[str, str], capsys: pytest.CaptureFixture[str]
 ) -> None:
     """The map transform is published only once known, and only if no other node publishes it."""

@@ -149,9 +149,7 @@ def probe(ros_environment: dict[str, str]) -> Iterator[NodeProbe]:
 @pytest.mark.parametrize(
     ('way', 'topic'), [('depth', ''), ('depth', COMPRESSED), ('scan', ''), ('cloud', '')]
 )
-def test_what_a_detector_finds_is_tracked_where_it_stands(
-    probe: NodeProbe, way: str, topic: str
-) -> None:
+def test_detection_is_tracked_at_its_true_position(probe: NodeProbe, way: str, topic: str) -> None:
     host, camera = Host(probe, places=way, places_topic=topic), Camera(probe)
     tracker = PartHost(probe, ObjectPart, tracks=True)
     tracks: list[Any] = probe.collect(Detection3DArray, 'tracks')
@@ -199,7 +197,7 @@ def black_image() -> Image:
     return picture
 
 
-def test_inference_node_publishes_the_places_of_what_its_detector_finds(
+def test_inference_node_publishes_3d_positions_of_detections(
     probe: NodeProbe, tmp_path: Path
 ) -> None:
     node, picture = detector(probe, tmp_path), black_image()
@@ -218,7 +216,7 @@ def test_inference_node_publishes_the_places_of_what_its_detector_finds(
     node.end()
 
 
-def test_the_depth_of_an_image_is_kept_while_the_model_runs(
+def test_depth_image_is_buffered_during_inference(
     probe: NodeProbe, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr('swarm_consensus.inference.places.locating.KEPT_MAX', 4)
@@ -275,7 +273,7 @@ def test_missing_data_is_reported_with_its_resolved_topic(probe: NodeProbe) -> N
     host.end()
 
 
-def test_an_assumed_floor_is_a_warning(probe: NodeProbe) -> None:
+def test_assumed_ground_plane_raises_a_warning(probe: NodeProbe) -> None:
     host, camera = Host(probe, places='ground'), Camera(probe)
 
     def warning() -> Any:
@@ -289,7 +287,7 @@ def test_an_assumed_floor_is_a_warning(probe: NodeProbe) -> None:
     host.end()
 
 
-def test_a_depth_topic_without_a_publisher_is_a_finding(probe: NodeProbe) -> None:
+def test_depth_topic_without_a_publisher_is_reported(probe: NodeProbe) -> None:
     camera = Camera(probe)
     host = Host(probe, places='depth', places_wait=0.1, places_topic='other/depth')
 
@@ -303,7 +301,7 @@ def test_a_depth_topic_without_a_publisher_is_a_finding(probe: NodeProbe) -> Non
     host.end()
 
 
-def test_what_has_no_place_is_said_with_its_reason(probe: NodeProbe) -> None:
+def test_detection_without_a_3d_position_is_reported_with_a_reason(probe: NodeProbe) -> None:
     host, camera = Host(probe, places='depth', places_wait=0.1), Camera(probe)
 
     def complaint() -> Any:
@@ -318,7 +316,7 @@ def test_what_has_no_place_is_said_with_its_reason(probe: NodeProbe) -> None:
     host.end()
 
 
-def test_what_is_found_while_the_node_is_cleaned_up_does_no_harm(probe: NodeProbe) -> None:
+def test_detection_during_node_cleanup_raises_no_error(probe: NodeProbe) -> None:
     host = Host(probe, places='ground')
     host.detect(Time(sec=5), BOX)
     host.end()
@@ -326,6 +324,6 @@ def test_what_is_found_while_the_node_is_cleaned_up_does_no_harm(probe: NodeProb
 
 
 @pytest.mark.parametrize('heights', [[], ['person'], ['person=tall'], ['=1.7'], ['person=-1']])
-def test_heights_that_are_none_are_refused(heights: list[str]) -> None:
+def test_invalid_object_heights_are_rejected(heights: list[str]) -> None:
     with pytest.raises(ValueError, match=r'person=1\.7'):
         settings_from(DEFAULTS | {'places': 'size', 'places_heights': heights})

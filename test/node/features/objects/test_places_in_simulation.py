@@ -98,7 +98,9 @@ def errors_of(
     return errors, named
 
 
-def test_things_are_where_they_are_found(processes: ProcessGroup, repository: Path) -> None:
+def test_estimated_positions_match_simulated_ground_truth(
+    processes: ProcessGroup, repository: Path
+) -> None:
     """The median error at 3 m is below 5 cm with depth and 15 cm with the ground plane."""
     defaults: Mapping[str, Any] = {each.name: each.default for each in SIMULATION_PARAMETERS}
     arena = arena_from({**defaults, **WORLD})

@@ -83,7 +83,9 @@ async def until_one_map() -> None:
             await asyncio.sleep(0.5)
 
 
-def test_what_three_robots_see_is_one_map_on_all(processes: ProcessGroup, tmp_path: Path) -> None:
+def test_three_simulated_robots_build_the_same_object_map(
+    processes: ProcessGroup, tmp_path: Path
+) -> None:
     (tmp_path / 'depot.yaml').write_text(FILE)
     command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'sim']
     process = processes.start([*command, str(tmp_path / 'depot.yaml'), '--ros'], 'swarm sim')

@@ -95,7 +95,7 @@ def probe(ros_environment: dict[str, str]) -> Iterator[NodeProbe]:
         yield it
 
 
-def test_what_a_driver_detects_is_tracked_in_the_map_until_it_is_gone(probe: NodeProbe) -> None:
+def test_detection_is_tracked_in_the_map_frame_until_it_disappears(probe: NodeProbe) -> None:
     host = PartHost(probe, ObjectPart, tracks=True, tracks_camera_info=['camera/camera_info'])
     driver = Driver(probe)
     driver.move()
@@ -117,7 +117,7 @@ def values(driver: Driver) -> dict[str, str]:
     return {pair.key: pair.value for pair in driver.diagnostics[-1].status[0].values}
 
 
-def test_a_whole_consensus_node_tracks_them_under_its_names(
+def test_consensus_node_publishes_tracks_in_its_namespace(
     processes: ProcessGroup, probe: NodeProbe
 ) -> None:
     RobotProcesses(processes, 1, {'tracks': True}).start_all()
@@ -125,9 +125,7 @@ def test_a_whole_consensus_node_tracks_them_under_its_names(
     assert cup.results[0].hypothesis.class_id == 'cup'
 
 
-def test_a_robot_that_does_not_know_where_it_is_knows_no_better_where_things_are(
-    probe: NodeProbe,
-) -> None:
+def test_robot_pose_uncertainty_propagates_to_track_covariance(probe: NodeProbe) -> None:
     host = PartHost(probe, ObjectPart, tracks=True, tracks_frame='map')
     driver = Driver(probe)
     pose = PoseWithCovarianceStamped()
@@ -143,7 +141,7 @@ def test_a_robot_that_does_not_know_where_it_is_knows_no_better_where_things_are
     host.end()
 
 
-def test_what_cannot_be_used_is_said_with_its_reason(probe: NodeProbe) -> None:
+def test_unusable_detections_are_reported_with_a_reason(probe: NodeProbe) -> None:
     host = PartHost(probe, ObjectPart, tracks=True, tracks_wait=0.1)
     driver = Driver(probe)
     driver.see_until(2.0, things=1)
@@ -155,7 +153,7 @@ def test_what_cannot_be_used_is_said_with_its_reason(probe: NodeProbe) -> None:
 
     status = probe.wait_for(complaint)
     assert status.name == 'robot_1/host: tracks'
-    assert 'nothing was heard of nowhere' in status.message
+    assert 'no transform was received for nowhere' in status.message
     assert int(values(driver)['not used: no_transform'].partition(';')[0]) >= 1
     host.end()
 
@@ -174,7 +172,7 @@ def another_robot(probe: NodeProbe) -> None:
     probe.node.create_timer(0.04, publish)
 
 
-def test_two_robots_with_the_same_frames_on_one_topic_are_an_error(probe: NodeProbe) -> None:
+def test_conflicting_tf_frames_of_two_robots_are_reported_as_an_error(probe: NodeProbe) -> None:
     host, driver = PartHost(probe, ObjectPart, tracks=True), Driver(probe)
     another_robot(probe)
 
@@ -201,7 +199,7 @@ def test_the_transforms_in_the_namespace_of_the_robot_take_precedence(probe: Nod
     host.end()
 
 
-def test_a_robot_without_tracks_has_no_part_for_them(probe: NodeProbe) -> None:
+def test_disabled_tracking_creates_no_publisher_or_tf_subscription(probe: NodeProbe) -> None:
     def part(context):
         names = [manifest.name for manifest, _ in enabled_parts(context.values)]
         return ObjectPart(context) if 'objects' in names else _Nothing()

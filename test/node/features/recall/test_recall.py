@@ -24,9 +24,9 @@ from swarm_consensus.client import MemoryList, Status, SwarmClient
 BAD_NOTES = (
     ('', {}, 'text is empty'),
     ('x', {'relations': [('on', 'shelf')]}, 'needs about'),
-    ('x', {'about': 'x', 'relations': [('above', 'shelf')]}, 'is no relation'),
+    ('x', {'about': 'x', 'relations': [('above', 'shelf')]}, 'is not a relation'),
     ('x', {'confidence': float('nan')}, 'give 0 to 1'),
-    ('x', {'picture': b'GIF89a'}, 'no JPEG'),
+    ('x', {'picture': b'GIF89a'}, 'not a JPEG'),
 )
 BAD_QUESTIONS = (
     ({'steps': 'above(x)'}, "'above(x)' is no step"),
@@ -51,7 +51,9 @@ def swarm(processes: ProcessGroup) -> RobotProcesses:
 
 
 @pytest.mark.usefixtures('each_path')
-def test_robots_answer_as_one_and_keep_their_secrets(swarm, probe, capsys, tmp_path):
+def test_recall_merges_results_across_robots_and_hides_private_memories(
+    swarm, probe, capsys, tmp_path
+):
     async def everything() -> None:
         async with SwarmClient.connect('robot_1') as one, SwarmClient.connect('robot_2') as two:
 

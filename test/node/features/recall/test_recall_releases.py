@@ -35,9 +35,7 @@ async def wait_until_found(robot: str, question: str) -> None:
         await asyncio.sleep(0.2)
 
 
-def test_robots_accept_each_others_answers_and_change_over_together(
-    processes, repository, tmp_path
-):
+def test_recall_works_across_releases_and_after_the_upgrade(processes, repository, tmp_path):
     swarm = RobotProcesses(processes, 2, {'memory': True, 'name_probe': 0.5}, steady=False)
     swarm.start(OLD, environment=sources_of(SECOND_RELEASE, repository, tmp_path / 'old'))
     swarm.start(NEW)

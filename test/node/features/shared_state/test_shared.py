@@ -36,7 +36,7 @@ async def until(condition) -> None:
         await asyncio.sleep(0.02)
 
 
-def test_what_one_robot_writes_the_others_read_and_watch_and_a_kill_loses_nothing(swarm, probe):
+def test_shared_state_writes_replicate_and_survive_a_kill(swarm, probe):
     """Writes reach readers and watchers, and survive a kill even on an isolated robot."""
 
     async def everything():
@@ -115,7 +115,7 @@ def test_what_one_robot_writes_the_others_read_and_watch_and_a_kill_loses_nothin
     asyncio.run(everything())
 
 
-def test_the_command_line_does_what_it_says(swarm, probe, capfd):
+def test_state_commands_read_write_and_reject_invalid_input(swarm, probe, capfd):
     def state(*words: str):
         code = main(['state', *words, '--timeout', str(WAIT_S)])
         return (code, *capfd.readouterr())
@@ -124,7 +124,7 @@ def test_the_command_line_does_what_it_says(swarm, probe, capfd):
     probe.wait_for(client.service_is_ready)
     asked = client.call_async(SharedChange.Request(operation=0, key='k'))
     probe.wait_for(asked.done)
-    assert asked.result().reason == '0 is no operation of the shared state'
+    assert asked.result().reason == '0 is not an operation of the shared state'
     assert state('put', 'a', 'text', '--robot', 'robot_1') == (0, '', '')
     assert state('put', 'a', 'more', '--all', '--robot', 'robot_1') == (0, '', '')
     assert state('add', 'b', 'x', '--robot', 'robot_1') == (0, '', '')
@@ -162,7 +162,7 @@ def fleet(processes) -> Iterator[Fleet]:
 
 
 @pytest.mark.alone
-def test_six_robots_cut_in_halves_write_on_and_agree_two_seconds_after_the_heal(fleet):
+def test_shared_state_converges_within_two_seconds_after_a_partition_heals(fleet):
     """
     No write from either half is lost during a partition of 20 s.
 

@@ -117,7 +117,7 @@ def new_id():
     return goal_id
 
 
-def test_a_change_needs_its_right_and_is_audited_under_the_name_of_the_key(fleet):
+def test_write_needs_permission_and_is_audited_under_the_key_name(fleet):
     decision = fleet.pia.ask('propose', subject='mode/night', choice='on', timeout=20.0).decision
     assert decision.status == Status.DECIDED
     before = int(counters(fleet)['calls refused'])
@@ -135,13 +135,13 @@ def test_a_change_needs_its_right_and_is_audited_under_the_name_of_the_key(fleet
     assert (outcome['call'], outcome['outcome']['status']) == (request['call'], 'decided')
 
 
-def test_an_operator_cannot_write_the_audit(fleet):
+def test_operator_cannot_append_to_the_audit_stream(fleet):
     response = fleet.olga.ask('append_records', stream='audit', data=b'{}', sizes=[2])
     assert response.status == Status.REFUSED
     assert audit_of(fleet, 'append_records')[1]['outcome']['status'] == 'refused'
 
 
-def test_a_reserved_name_needs_the_right_of_its_feature(fleet):
+def test_reserved_name_needs_the_permission_of_its_feature(fleet):
     with refused('lacks the right `change_models:signs`'):
         fleet.pia.ask('propose', subject='model/signs', choice='old')
 
@@ -149,7 +149,7 @@ def test_a_reserved_name_needs_the_right_of_its_feature(fleet):
 @pytest.mark.parametrize(
     'reserved', [each for each in RESERVED_NAMES if not each.right], ids=lambda each: each.form
 )
-def test_an_operator_cannot_change_a_name_that_is_reserved_for_the_robots(fleet, reserved):
+def test_operator_cannot_write_names_reserved_for_robots(fleet, reserved):
     name = reserved.form.replace('...', 'x')
     if reserved.space is NameSpace.STREAM:
         for stream in (name, f'@robot_1/{name}'):
@@ -163,10 +163,10 @@ def test_an_operator_cannot_change_a_name_that_is_reserved_for_the_robots(fleet,
             fleet.olga.ask('key_value', operation=operation, key=name),
             fleet.olga.ask('transaction', operations=[change]),
         ):
-            assert response.status == Status.REFUSED and "the package's own" in response.reason
+            assert response.status == Status.REFUSED and 'are reserved' in response.reason
 
 
-def test_an_observer_reads_nothing_private(fleet):
+def test_observer_role_cannot_read_private_data(fleet):
     fleet.olga.ask('key_value', operation=KeyValue.Request.PUT, key='a', value=b'pin', timeout=20.0)
     assert 'pin' not in json.dumps(audit_of(fleet, 'key_value'))
     for key, right in [('range', 'read_keys'), ('read_records', 'read_events'), ('recall',) * 2]:
@@ -177,7 +177,7 @@ def test_an_observer_reads_nothing_private(fleet):
             next(fleet.otto.listen(key, WITH_HISTORY))
 
 
-def test_everybody_may_stop_and_gets_the_truth_but_a_release_needs_the_right(fleet):
+def test_any_role_can_stop_but_release_needs_permission(fleet):
     stop = fleet.pia.ask('stop', timeout=0.3)
     # The robot has no velocity_gate, so nobody knows whether it is at rest.
     assert not stop.at_rest and [each.motion for each in stop.robots] == [RobotMotion.UNKNOWN]
@@ -190,7 +190,7 @@ def test_everybody_may_stop_and_gets_the_truth_but_a_release_needs_the_right(fle
     assert fleet.olga.ask('release_stop', timeout=20.0).stops == stop.stops
 
 
-def test_a_topic_comes_with_its_history_only_on_request(fleet):
+def test_gateway_sends_topic_history_only_on_request(fleet):
     fleet.olga.ask('propose', subject='door', choice='open', timeout=20.0)
     with (
         closing(fleet.olga.listen('decision', WITH_HISTORY)) as whole,
@@ -201,7 +201,7 @@ def test_a_topic_comes_with_its_history_only_on_request(fleet):
         assert [next(doors), next(doors), next(live).choice] == ['open', 'shut', 'shut']
 
 
-def test_a_camera_is_subscribed_to_only_while_a_station_looks(fleet):
+def test_gateway_subscribes_to_a_camera_only_while_a_station_requests_it(fleet):
     # Best effort, and created after the call: the gateway must follow the publisher's QoS.
     images = fleet.olga.listen(CAMERA)
     wait_until(lambda: fleet.node.count_subscribers('/camera/image'))
@@ -224,13 +224,13 @@ def test_a_camera_is_subscribed_to_only_while_a_station_looks(fleet):
     wait_until(lambda: not fleet.node.count_subscribers('/camera/image'))
 
 
-def test_a_topic_that_only_other_nodes_use_follows_its_new_name(fleet):
+def test_gateway_follows_the_remapping_of_a_topic_used_by_other_nodes(fleet):
     call = fleet.otto.open('odom')
     wait_until(lambda: fleet.node.count_subscribers('/robot_1/wheel/odom'))
     fleet.otto.cancel(call)
 
 
-def test_a_topic_of_another_type_is_refused_with_both_types(fleet):
+def test_topic_type_mismatch_is_refused_and_names_both_types(fleet):
     publisher = fleet.node.create_publisher(String, 'detections_image', 1)
     with refused('published as std_msgs/msg/String, not sensor_msgs/msg/Image'):
         next(fleet.olga.listen('detections_image'))
@@ -263,7 +263,7 @@ def test_a_goal_is_seen_and_cancelled_only_by_its_own_station(fleet):
     fleet.otto.cancel(feedback)
 
 
-def test_cancelling_the_goal_of_a_mission_needs_the_right_to_cancel_the_mission(fleet):
+def test_cancelling_a_mission_goal_needs_the_cancel_mission_permission(fleet):
     goal_id, goal = (
         new_id(),
         RunMission.Goal(mission='m1', name='decide_each', input='[]', timeout=20.0),
@@ -280,7 +280,7 @@ def test_cancelling_the_goal_of_a_mission_needs_the_right_to_cancel_the_mission(
     assert (request['station'], outcome['outcome']['state']['mission']) == ('pia', 'm1')
 
 
-def test_a_subscription_ends_when_its_key_gets_a_role_without_the_right(fleet):
+def test_subscription_ends_when_a_role_change_removes_the_permission(fleet):
     events = fleet.tom.listen('task_events')
     assert fleet.tom.ask('list_tasks').status == Status.DECIDED
     change = ('--admit', 'tom', holder('tom').key.hex(), '--role', 'visitor', '--as', 'olga')

@@ -173,7 +173,7 @@ def test_a_topic_is_requested_only_while_subscribed_and_has_no_stale_history(ben
     bench.until(lambda: got == [2, 3])
 
 
-def test_a_cut_repeats_nothing_and_a_reboot_begins_a_new_history(bench):
+def test_mirror_has_no_duplicates_after_reconnect_and_resets_history_on_reboot(bench):
     _, got = bench.decisions(bench.user)
     bench.send(bench.call('decision'), *numbered(1, 2))
     bench.until(lambda: got == [1, 2])
@@ -192,7 +192,7 @@ def test_a_cut_repeats_nothing_and_a_reboot_begins_a_new_history(bench):
     assert (got, later) == ([1, 2, 3, 4], [4])
 
 
-def test_the_state_of_a_lost_robot_is_not_served(bench):
+def test_mirror_does_not_serve_cached_state_of_a_lost_robot(bench):
     early, late = [], []
     bench.user.create_subscription(SwarmStatus, '/r1/swarm_status', early.append, latched_qos(1))
     bench.send(bench.call('swarm_status'), STATUS)
@@ -217,7 +217,7 @@ def test_a_volatile_subscriber_gets_no_history(bench):
     assert bench.calls('decision') == [call]
 
 
-def test_a_node_that_also_asks_for_the_history_gets_it(bench):
+def test_mirror_requests_history_when_a_node_adds_a_durable_subscription(bench):
     bench.decisions(bench.user, latched=False)
     bench.call('decision')
     bench.decisions(bench.user)
@@ -253,7 +253,7 @@ def test_a_refusal_reaches_the_client_for_services_goals_and_topics(bench):
 
 
 @pytest.mark.parametrize('first', [CallStatus.INTERRUPTED, None])
-def test_a_refused_repetition_of_a_request_that_may_have_run_is_unknown(bench, first):
+def test_refused_retry_of_a_possibly_executed_request_returns_unknown(bench, first):
     client = SwarmClient(bench.user, robot='r1')
     asked = client.propose('mode', 'a', timeout=2.0)
     call = bench.call('propose')
@@ -266,7 +266,7 @@ def test_a_refused_repetition_of_a_request_that_may_have_run_is_unknown(bench, f
     client.close()
 
 
-def test_a_waiting_request_holds_few_calls_and_every_retry_gets_a_response(bench):
+def test_pending_request_limits_open_calls_and_answers_every_retry(bench):
     client = bench.user.create_client(Propose, '/r1/propose')
     bench.until(client.service_is_ready)
     retries = [client.call_async(Propose.Request(request_id='same')) for _ in range(10)]
@@ -279,7 +279,7 @@ def test_a_waiting_request_holds_few_calls_and_every_retry_gets_a_response(bench
     bench.until(lambda: all(each.done() for each in retries))
 
 
-def test_a_robot_on_the_same_graph_is_not_mirrored_and_a_guest_is(bench):
+def test_mirror_skips_local_robots_and_includes_guests(bench):
     bench.node('consensus_node', '/r1')
     bench.mirrors.deliver(RobotHeard('no namespace', 1, guest=True))
     bench.mirrors.deliver(RobotHeard('visitor', 1, guest=True))
@@ -289,7 +289,7 @@ def test_a_robot_on_the_same_graph_is_not_mirrored_and_a_guest_is(bench):
     assert [each.node_name for each in publishers] == ['station_node']
 
 
-def test_a_press_is_sent_again_in_order_after_its_call_has_failed(bench):
+def test_stop_button_messages_are_resent_in_order_after_a_failed_call(bench):
     button = bench.user.create_publisher(Bool, '/r1/stop_button', 1000)
     bench.until(button.get_subscription_count)
     button.publish(Bool(data=True))

@@ -83,7 +83,7 @@ async def put_without_a_channel():
         assert not client._bridge._running().client.node.count_publishers('/r1/local_channel')
 
 
-def test_a_camera_a_stop_a_release_alone_and_their_audit(tmp_path):
+def test_camera_stop_and_release_of_one_robot_work_and_are_audited(tmp_path):
     with shared_processes(tmp_path) as group, camera(), ExitStack() as stack:
         text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)
         keys = write_keys_section(tmp_path, 'pair', ['r1', 'r2'])
@@ -117,10 +117,10 @@ def test_a_camera_a_stop_a_release_alone_and_their_audit(tmp_path):
 
         assert robots.consensus('r1').interrupt() == 0
         (recording,) = (tmp_path / 'recordings').glob('r1-*')
-        assert 'the same again' in swarm('replay', str(recording))[1]
+        assert 'the replay is identical' in swarm('replay', str(recording))[1]
 
 
-def test_a_role_without_rights_can_stop_although_the_audit_cannot_be_written(tmp_path):
+def test_role_without_permissions_can_stop_even_if_the_audit_write_fails(tmp_path):
     with shared_processes(tmp_path) as group:
         text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)
         keys = write_keys_section(
@@ -145,7 +145,7 @@ def test_a_role_without_rights_can_stop_although_the_audit_cannot_be_written(tmp
         )
 
 
-def test_the_history_shows_the_streams_of_a_role_and_names_the_right_for_the_others(tmp_path):
+def test_history_shows_permitted_streams_and_names_missing_permissions(tmp_path):
     with shared_processes(tmp_path) as group:
         text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)
         roles = {'visitor': ('read_status', 'read_events:members')}

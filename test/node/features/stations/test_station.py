@@ -112,7 +112,7 @@ def test_the_client_and_the_commands_work_through_a_running_station(yard):
         assert 'acts with the key of olga' in station.output
 
 
-def test_an_observer_is_told_the_missing_right(yard):
+def test_observer_refusal_names_the_missing_permission(yard):
     async def use() -> None:
         async with SwarmClient.connect('r1') as client:
             refused = await client.propose('mode', 'a')
@@ -127,7 +127,7 @@ def test_an_observer_is_told_the_missing_right(yard):
         station.wait_for_output('lacks the right')
 
 
-def test_commands_start_their_own_stations_side_by_side_and_leave_no_process(yard):
+def test_concurrent_commands_start_their_own_stations_and_leave_no_process(yard):
     own = ('--swarm-file', yard.file, '--as', OPERATOR)
     watch = yard.start('kv', 'watch', 'side', '--past', '--robot', 'r1', *own)
     put = yard.start('kv', 'put', 'side', 'by_side', '--robot', 'r2', '--timeout', '60', *own)
@@ -142,7 +142,7 @@ def test_commands_start_their_own_stations_side_by_side_and_leave_no_process(yar
         time.sleep(0.05)
 
 
-def test_an_assistant_and_the_views_work_with_the_file(yard, tmp_path):
+def test_mcp_server_and_views_work_through_a_station(yard, tmp_path):
     # Imported late: this takes seconds, and the test is a long one.
     import aiohttp
     from mcap.reader import make_reader
@@ -175,7 +175,7 @@ def test_an_assistant_and_the_views_work_with_the_file(yard, tmp_path):
     assert any(topic.endswith('/swarm_status') for topic in topics)
 
 
-def test_a_station_with_an_unknown_key_says_so(yard):
+def test_station_reports_that_its_key_is_not_admitted(yard):
     write_own_key(Path(yard.file).with_name('keys'), 'yard', 'eve', secret_of('eve'))
     with reserve_domain_id() as domain:
         station = yard.start('station', yard.file, '--name', 'eve', '--domain', str(domain))
@@ -216,7 +216,7 @@ def user_node():
         context.shutdown()
 
 
-def test_beliefs_published_at_a_station_decide_and_do_not_come_back(yard):
+def test_beliefs_published_at_a_station_count_and_are_not_echoed_back(yard):
     with yard.station(OPERATOR), user_node() as (node, until):
         decisions, seen = [], []
         node.create_subscription(Decision, '/r3/decision', decisions.append, 100)
@@ -264,7 +264,7 @@ def test_a_latched_button_at_a_station_stops_until_it_is_released(yard):
         until(lambda: not stopped_again())
 
 
-def test_an_observer_can_press_a_button_but_not_report_it_unpressed(yard):
+def test_observer_can_press_the_stop_button_but_not_release_it(yard):
     with yard.station(OBSERVER) as station, user_node() as (node, until):
         states = []
         node.create_subscription(StopState, '/r2/stop_state', states.append, latched_qos(1))
@@ -277,7 +277,7 @@ def test_an_observer_can_press_a_button_but_not_report_it_unpressed(yard):
     assert run_swarm('stop', '--release', '--as', OPERATOR, yard.file)[0] == 0
 
 
-def test_a_killed_robot_looks_gone_and_returns(yard):
+def test_station_reports_a_killed_robot_as_unreachable_until_it_restarts(yard):
     async def fail_over() -> None:
         async with SwarmClient.connect(['r1', 'r2']) as client:
             yard.robots.kill('r1')

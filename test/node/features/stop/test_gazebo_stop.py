@@ -93,7 +93,7 @@ async def stop_and_release(truth):
         await send_off(swarm, truth, 'back', NEAR)
 
 
-def test_no_robot_moves_after_at_rest_or_after_the_shutdown(processes, tmp_path):
+def test_no_robot_moves_after_reporting_at_rest_or_after_shutdown(processes, tmp_path):
     file = tmp_path / 'swarm.yaml'
     file.write_text(FILE)
     (tmp_path / 'trips.py').write_text(MISSION)

@@ -61,7 +61,7 @@ def press(robot: str) -> None:
 
 
 @pytest.mark.usefixtures('each_path')
-def test_a_retry_at_the_deadline_does_not_report_reachable_robots_as_not_heard(swarm):
+def test_retry_at_the_deadline_does_not_report_reachable_robots_as_unreachable(swarm):
     async def stop_repeatedly():
         async with SwarmClient.connect('robot_1') as client:
             await client.fleet.motion(timeout=WAIT_S)
@@ -74,7 +74,7 @@ def test_a_retry_at_the_deadline_does_not_report_reachable_robots_as_not_heard(s
 
 
 @pytest.mark.usefixtures('each_path')
-def test_stops_by_all_ways_and_their_release(swarm):
+def test_stop_and_release_work_by_service_button_and_cli(swarm):
     async def by_client():
         async with SwarmClient.connect('robot_1') as client:
             free = await client.fleet.motion(timeout=WAIT_S)
@@ -141,7 +141,7 @@ class Base:
         return lambda: self._node.destroy_publisher(publisher)
 
 
-def test_the_gate_holds_the_base(processes):
+def test_velocity_gate_blocks_commands_during_a_stop(processes):
     robots = RobotProcesses(processes, 1)
     robots.start_all()
     command = [
@@ -179,7 +179,7 @@ def test_the_gate_holds_the_base(processes):
 
         base.wanted = math.nan
         base.run_until(lambda: base.speed == 0.0)
-        gate.wait_for_output('velocity that is no number')
+        gate.wait_for_output('velocity that is not finite')
         base.wanted = 0.5
         base.run_until(lambda: base.speed == 0.5)
 

@@ -45,7 +45,7 @@ def release(robot: NodeProbe, state: StopState) -> None:
 
 
 @pytest.mark.parametrize(('sent', 'taken'), [(Twist, TwistStamped), (TwistStamped, Twist)])
-def test_the_gate_converts_between_controller_and_base(processes, robot, sent, taken):
+def test_velocity_gate_converts_between_twist_message_types(processes, robot, sent, taken):
     """The gate converts message types, even with its input remapped to `cmd_vel`."""
     start_gate(processes, '-p', 'silence:=0.0', '-r', 'cmd_vel_in:=cmd_vel', '-r', 'cmd_vel:=base')
     robot.publisher(StopState, 'stop_state', LATCHED).publish(StopState(incarnation=1))
@@ -56,7 +56,7 @@ def test_the_gate_converts_between_controller_and_base(processes, robot, sent, t
     assert taken is Twist or base[-1].header.stamp.sec
 
 
-def test_the_gate_reads_the_pose_and_promises_no_rest_with_a_bypass(processes, robot):
+def test_gate_reads_the_pose_and_reports_unknown_motion_when_bypassed(processes, robot):
     start_gate(processes)
     states, odometry = robot.collect(GateState, 'gate_state'), robot.publisher(Odometry, 'odom')
     message = Odometry()
@@ -72,7 +72,7 @@ def test_the_gate_reads_the_pose_and_promises_no_rest_with_a_bypass(processes, r
     robot.wait_for(lambda: reports(RobotMotion.UNKNOWN))
 
 
-def test_each_fault_of_the_wiring_reaches_the_worker_and_the_views(processes, robot):
+def test_gate_wiring_faults_are_reported_to_the_worker_and_the_views(processes, robot):
     RobotProcesses(processes, 1).start_all()
     start_gate(processes, '-p', 'message:=twist')
     states = robot.collect(StopState, 'stop_state', LATCHED)
@@ -92,7 +92,7 @@ def test_each_fault_of_the_wiring_reaches_the_worker_and_the_views(processes, ro
             robot.wait_for(lambda: not (states[-1].held or listener.look().alarms))
 
 
-def test_a_latched_button_holds_from_the_start_until_it_is_let_go(processes, robot):
+def test_latched_stop_button_holds_from_startup_until_released(processes, robot):
     button = robot.publisher(Bool, 'stop_button', LATCHED)
     button.publish(Bool(data=True))
     # A second publisher with a weaker QoS must not hide the latched value.
@@ -110,12 +110,12 @@ def test_a_latched_button_holds_from_the_start_until_it_is_let_go(processes, rob
     robot.wait_for(lambda: other.publish(Bool(data=True)) or states[-1].stops)
 
 
-def test_a_worker_may_publish_with_best_effort(processes, robot):
+def test_worker_state_is_accepted_with_best_effort_qos(processes, robot):
     RobotProcesses(processes, 1).start_all()
     robot.wait_for_subscriber(robot.publisher(WorkerState, 'worker', BEST_EFFORT))
 
 
-def test_the_silence_of_a_button_with_a_timeout_is_a_stop(processes, robot):
+def test_stop_button_timeout_triggers_a_stop(processes, robot):
     states = robot.collect(StopState, 'stop_state', LATCHED)
     node = RobotProcesses(processes, 1, {'stop_button_timeout': 0.5}).start('robot_1')
     robot.wait_for(lambda: states and states[-1].held)

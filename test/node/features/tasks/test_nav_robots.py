@@ -144,7 +144,7 @@ async def add(client: AsyncioSwarmClient, names: list[str], far_m: float) -> Non
         assert added.status is Status.DECIDED, added
 
 
-def test_every_task_is_done_once_whatever_dies(
+def test_each_task_runs_once_despite_navigator_faults_and_process_kills(
     processes: ProcessGroup, robots: RobotProcesses, hall: Hall
 ) -> None:
     workers = {robot: start_worker(processes, robot) for robot in robots.names}

@@ -90,7 +90,7 @@ def scene(ros_environment: dict[str, str], request: pytest.FixtureRequest) -> It
         scene.worker.destroy_node()
 
 
-def test_a_task_is_done_at_its_place_and_handed_back_on_stop(scene: Scene) -> None:
+def test_worker_runs_a_task_at_its_position_and_returns_it_on_stop(scene: Scene) -> None:
     assert scene.carried_out('t1', 2.0, capabilities=['grip']) == (DONE, '')
     assert scene.grips == [pytest.approx(2.0)]
     state = scene.orders.states[-1]
@@ -110,7 +110,7 @@ def test_a_task_is_done_at_its_place_and_handed_back_on_stop(scene: Scene) -> No
     assert scene.body.x_m == x_m < 100.0
 
 
-def test_a_robot_follows_a_task_that_moves_and_works_where_it_ends(scene: Scene) -> None:
+def test_worker_follows_a_moving_task_and_works_at_its_final_position(scene: Scene) -> None:
     scene.probe.wait_for(lambda: scene.orders.on_duty)
     scene.orders.give('t', 40.0, capabilities=['grip'])
     scene.probe.wait_for(lambda: scene.body.x_m > 1.0)
@@ -125,7 +125,7 @@ def test_a_robot_follows_a_task_that_moves_and_works_where_it_ends(scene: Scene)
     assert scene.grips == [pytest.approx(8.0)]
 
 
-def test_a_topic_gets_the_data_of_the_task_and_the_work_takes_its_time(scene: Scene) -> None:
+def test_topic_step_publishes_task_data_and_waits_for_the_work_duration(scene: Scene) -> None:
     said = scene.probe.collect(String, 'said')
     scene.probe.wait_for(lambda: scene.orders.on_duty)
     scene.orders.give('order_7', 1.0, capabilities=['say'], work=1.0)
@@ -137,7 +137,7 @@ def test_a_topic_gets_the_data_of_the_task_and_the_work_takes_its_time(scene: Sc
     assert scene.orders.reports == [('order_7', DONE, '')]
 
 
-def test_a_stop_of_all_robots_hands_the_task_back(scene: Scene) -> None:
+def test_fleet_stop_makes_the_worker_return_its_task(scene: Scene) -> None:
     scene.probe.wait_for(lambda: scene.orders.on_duty)
     stop = scene.probe.publisher(StopState, 'stop_state', STOP)
     scene.probe.wait_for_subscriber(stop)
@@ -153,7 +153,7 @@ def test_a_stop_of_all_robots_hands_the_task_back(scene: Scene) -> None:
     scene.probe.wait_for(lambda: scene.orders.on_duty)
 
 
-def test_a_person_who_drives_the_robot_is_left_alone(scene: Scene) -> None:
+def test_worker_yields_to_a_navigation_goal_from_an_operator(scene: Scene) -> None:
     scene.probe.wait_for(lambda: scene.orders.on_duty)
     scene.orders.give('t', 4000.0)
     scene.probe.wait_for(lambda: scene.body.x_m > 1.0)
@@ -164,7 +164,7 @@ def test_a_person_who_drives_the_robot_is_left_alone(scene: Scene) -> None:
     sent = person.send_goal_async(goal)
     scene.probe.wait_for(lambda: scene.orders.free and sent.done())
     # Nav2 aborted the first goal, which does not count as a failure of the task.
-    told = 'the navigator was told by somebody else to stop'
+    told = 'the navigator was cancelled by another client'
     assert scene.orders.reports == [('t', STOPPED, told)]
     scene.probe.turn(2 * PARAMETERS['failure_pause'])
     assert scene.carried_out('t', 5.0) == (STOPPED, TAKEN_OVER)
@@ -175,7 +175,7 @@ def test_a_person_who_drives_the_robot_is_left_alone(scene: Scene) -> None:
     person.destroy()
 
 
-def test_a_battery_state_that_was_latched_before_the_start_counts(scene: Scene) -> None:
+def test_battery_state_latched_before_startup_is_used(scene: Scene) -> None:
     scene.worker.trigger_deactivate()
     scene.worker.trigger_cleanup()
     scene.probe.publisher(BatteryState, 'battery_state', STOP).publish(BatteryState(percentage=0.1))
@@ -184,7 +184,7 @@ def test_a_battery_state_that_was_latched_before_the_start_counts(scene: Scene) 
     scene.probe.wait_for(lambda: any('battery' in d.status[0].message for d in diagnostics))
 
 
-def test_a_robot_takes_tasks_only_where_it_is_located_and_charged(scene: Scene) -> None:
+def test_worker_takes_tasks_only_when_localized_and_charged(scene: Scene) -> None:
     scene.probe.wait_for(lambda: scene.orders.on_duty)
     battery = scene.probe.publisher(BatteryState, 'battery_state')
     scene.probe.wait_for_subscriber(battery)
@@ -213,7 +213,7 @@ def test_a_robot_takes_tasks_only_where_it_is_located_and_charged(scene: Scene) 
         ('hangs', FAILED, 'has not moved for 10 s'),
     ],
 )
-def test_a_task_is_done_once_whatever_the_navigator_does_first(
+def test_task_runs_once_after_an_initial_navigation_failure(
     scene: Scene, fault: str, kind: int, reason: str
 ) -> None:
     """No work is done after a failed drive, and the robot takes tasks again once it can drive."""
@@ -235,7 +235,7 @@ def test_a_task_is_done_once_whatever_the_navigator_does_first(
     assert scene.grips == [pytest.approx(5.0)]
 
 
-def test_a_robot_has_stopped_when_it_stands_whatever_its_navigator_says(scene: Scene) -> None:
+def test_worker_reports_stopped_only_when_the_robot_is_stationary(scene: Scene) -> None:
     scene.navigator.faults.append('deaf')
     scene.probe.wait_for(lambda: scene.orders.on_duty)
     scene.orders.give('t', 12.0, capabilities=['grip'])
@@ -247,7 +247,7 @@ def test_a_robot_has_stopped_when_it_stands_whatever_its_navigator_says(scene: S
     scene.probe.wait_for(lambda: not scene.orders.on_duty)
 
 
-def test_a_new_worker_stops_what_a_killed_one_has_begun(scene: Scene) -> None:
+def test_restarted_worker_cancels_the_goal_of_the_killed_worker(scene: Scene) -> None:
     """A new worker cancels the old goal before taking tasks, as it may have been reassigned."""
     scene.probe.wait_for(lambda: scene.orders.on_duty)
     scene.orders.give('t', 200.0)
@@ -264,7 +264,7 @@ def test_a_new_worker_stops_what_a_killed_one_has_begun(scene: Scene) -> None:
     old.destroy_node()
 
 
-def test_a_fault_of_the_robot_hands_the_task_back_once_it_stands(scene: Scene) -> None:
+def test_robot_fault_returns_the_task_once_the_robot_is_stationary(scene: Scene) -> None:
     diagnostics = scene.probe.collect(DiagnosticArray, '/diagnostics')
     navigator = scene.worker._navigator
     assert navigator is not None

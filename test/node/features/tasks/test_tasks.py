@@ -126,7 +126,7 @@ async def until(client, tasks, status=TaskStatus.DONE):
         await asyncio.sleep(0.2)
 
 
-def test_seven_tasks_in_a_burst_are_each_begun_once_and_done(swarm, probe):
+def test_burst_of_seven_tasks_runs_each_task_once(swarm, probe):
     with Crew(swarm.names, work_s=0.5) as crew:
         names = [f't{number}' for number in range(7)]
 
@@ -146,7 +146,7 @@ def test_seven_tasks_in_a_burst_are_each_begun_once_and_done(swarm, probe):
         assert [len(crew.begun(name)) for name in names] == [1] * 7
 
 
-def test_the_task_of_a_robot_that_is_killed_is_done_by_another(swarm, probe):
+def test_task_of_a_killed_robot_is_reassigned(swarm, probe):
     with Crew(swarm.names, work_s=3600.0) as crew:
 
         async def begun():
@@ -175,7 +175,7 @@ def test_the_task_of_a_robot_that_is_killed_is_done_by_another(swarm, probe):
 @pytest.mark.parametrize(
     'swarm', [{'tasks_duty': 10 * WAIT_S, 'tasks_leave_time': 60.0}], indirect=True, ids=['long']
 )
-def test_a_robot_that_is_told_to_end_hands_its_task_back_first(swarm, probe):
+def test_robot_returns_its_task_before_graceful_shutdown(swarm, probe):
     with Crew(swarm.names, work_s=3600.0) as crew:
 
         async def begun():
@@ -216,7 +216,7 @@ def test_a_robot_that_is_told_to_end_hands_its_task_back_first(swarm, probe):
         assert robots == (crew.begun('t')[1],) and robots != (leaves,)
 
 
-def test_tasks_are_listed_by_pages(swarm, probe):
+def test_task_listing_is_paginated(swarm, probe):
     names = [f't{number:02}' for number in range(25)]
 
     async def everything():
@@ -244,7 +244,7 @@ def test_tasks_are_listed_by_pages(swarm, probe):
     asyncio.run(everything())
 
 
-def test_a_swarm_that_is_rebooted_during_an_allocation_ends_every_task(swarm, probe):
+def test_all_tasks_finish_after_a_swarm_reboot_during_allocation(swarm, probe):
     with Crew(swarm.names, work_s=0.5) as crew:
         names = [f't{number}' for number in range(5)]
 
@@ -266,7 +266,7 @@ def test_a_swarm_that_is_rebooted_during_an_allocation_ends_every_task(swarm, pr
         assert all(crew.begun(name) for name in names)
 
 
-def test_a_bid_that_comes_late_changes_nothing_of_what_was_awarded(swarm, probe):
+def test_late_bid_does_not_reassign_an_awarded_task(swarm, probe):
     """A task stays with its holder when a closer robot goes on duty later."""
     with Crew(swarm.names, work_s=3600.0, silent=['robot_3']) as crew:
 

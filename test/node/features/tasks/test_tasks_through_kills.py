@@ -184,7 +184,9 @@ async def add(swarm: AsyncioSwarmClient, name: str, place: tuple[float, float]) 
     assert added.status is Status.DECIDED, added
 
 
-def test_every_task_is_done_once_whoever_is_killed(processes: ProcessGroup, tmp_path: Path) -> None:
+def test_each_task_runs_once_despite_kills_of_robots_leader_and_navigator(
+    processes: ProcessGroup, tmp_path: Path
+) -> None:
     (tmp_path / 'depot.yaml').write_text(FILE)
     command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'sim']
     with grippers() as hands:

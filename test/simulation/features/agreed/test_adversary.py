@@ -48,13 +48,13 @@ def fought(seed: int) -> tuple[AdversaryReport | None, Exception | None]:
 
 
 @seeds(150)
-def test_no_adversary_breaks_a_promise(seed: int) -> None:
+def test_agreement_invariants_hold_against_an_adversary(seed: int) -> None:
     _, error = fought(seed)
     if error is not None:
         pytest.fail(failure_text(seed, error), pytrace=False)
 
 
-def test_the_seeds_hold_every_size_strategy_and_style() -> None:
+def test_seeds_cover_every_size_strategy_and_style() -> None:
     """The seeds cover every size, strategy and style, so none passes untested."""
     plans = [draw(seed) for seed in range(1, SEEDS + 1)]
     sizes = Counter((plan.lies, plan.robots) for plan in plans)
@@ -76,7 +76,7 @@ def test_the_seeds_hold_every_size_strategy_and_style() -> None:
         assert lied[name, True] and lied[name, False], (name, lied)
 
 
-def test_adversaries_are_adversaries() -> None:
+def test_adversary_runs_actually_inject_faults() -> None:
     """The drawn faults really occur, so the guarantees do not hold trivially."""
     reports: list[AdversaryReport] = []
     for seed in range(1, 121):
@@ -94,15 +94,17 @@ def test_adversaries_are_adversaries() -> None:
 
 
 @pytest.mark.parametrize('faults', [1, 2, 3, 4])
-def test_three_robots_for_each_liar_are_refused(faults: int) -> None:
+def test_quorum_sizes_reject_too_few_robots_for_the_fault_count(faults: int) -> None:
     """The guarantees cannot hold with n = 3f for liars or n = 2f for crashes."""
-    with pytest.raises(AgreementConfigError, match=f'it takes {3 * faults + 1} robots'):
+    with pytest.raises(AgreementConfigError, match=f'; {3 * faults + 1} robots are needed'):
         QuorumSizes(3 * faults, faults, lies=True)
-    with pytest.raises(AgreementConfigError, match=f'it takes {2 * faults + 1} robots'):
+    with pytest.raises(AgreementConfigError, match=f'; {2 * faults + 1} robots are needed'):
         QuorumSizes(2 * faults, faults, lies=False)
 
 
-def test_what_is_refused_would_break(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_three_robots_with_one_byzantine_robot_lose_liveness(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """With the size check disabled, three robots with one silent liar wait forever."""
     monkeypatch.setattr(quorum, 'quorum_problem', lambda robots, faults, lies: '')
     plan = next(
@@ -115,7 +117,7 @@ def test_what_is_refused_would_break(monkeypatch: pytest.MonkeyPatch) -> None:
         AdversaryRun(1, plan, AgreementTrace()).run()
 
 
-def test_two_runs_of_a_seed_are_equal_to_the_last_byte() -> None:
+def test_adversary_run_is_deterministic_across_processes() -> None:
     """A seed gives the same digest in processes with different string hashing."""
     program = (
         'from swarm_consensus.simulation.adversary.arena import run_seed\n'

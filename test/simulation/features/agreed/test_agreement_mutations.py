@@ -56,7 +56,9 @@ def catch(first: int) -> tuple[int, str]:
 
 
 @pytest.mark.parametrize('mutation', mutations.MUTATIONS, ids=lambda each: each.__name__)
-def test_a_mistake_is_caught(mutation: object, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_adversary_detects_each_injected_agreement_bug(
+    mutation: object, monkeypatch: pytest.MonkeyPatch
+) -> None:
     mutation(monkeypatch)
     seed, found = catch(CAUGHT_AT[mutation.__name__])
     print(f'seed {seed}: {found}')

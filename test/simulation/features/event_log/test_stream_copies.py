@@ -13,12 +13,12 @@ from swarm_testing.simulations.event_log.storm import run_seed
 
 
 @seeds(2, soak=20)
-def test_what_enough_robots_have_outlives_all_others(seed: int) -> None:
+def test_acknowledged_records_survive_robot_losses(seed: int) -> None:
     report = run_seed(seed)
     assert report.records >= 2 * report.robots and report.losses > 0
 
 
-def test_a_robot_that_catches_up_takes_what_is_left_and_holds_up_nothing() -> None:
+def test_stream_catch_up_uses_spare_bandwidth_and_does_not_delay_commits() -> None:
     report = CatchingUp(1, 100_000, 6).run()
     assert 0.8 < report.share < 1.0
     assert report.elections == 0

@@ -17,7 +17,7 @@ from swarm_consensus.simulation.checks.facts import InvariantBroken
 
 
 @seeds(10, soak=10)
-def test_nobody_is_said_to_be_at_rest_who_moves_and_only_releases_end_a_stop(seed: int) -> None:
+def test_moving_robot_is_never_reported_at_rest_and_only_release_ends_a_stop(seed: int) -> None:
     report = StopStorm(seed).run()
     assert report.stops > 0 and report.at_rest > 0
     assert report.goals > 0
@@ -31,7 +31,9 @@ def test_nobody_is_said_to_be_at_rest_who_moves_and_only_releases_end_a_stop(see
         (GoalJournal, 'orphans', lambda _: {}, 'outlives its mission|not at rest in time'),
     ],
 )
-def test_a_mistake_with_goals_is_found(monkeypatch, owner, method, mistake, finding) -> None:
+def test_stop_simulation_detects_injected_goal_handling_bugs(
+    monkeypatch, owner, method, mistake, finding
+) -> None:
     monkeypatch.setattr(owner, method, mistake)
     with pytest.raises(InvariantBroken, match=finding):
         for seed in range(30):

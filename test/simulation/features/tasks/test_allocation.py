@@ -28,14 +28,14 @@ TROUBLED_NS = 30 * SECOND
 
 
 @seeds(2, soak=2)
-def test_no_task_is_with_two_robots_and_none_is_forgotten(seed: int) -> None:
+def test_no_task_is_assigned_twice_or_lost_under_faults(seed: int) -> None:
     report = Storm(seed, TROUBLED_NS).run()
     # The run included both faults and completed tasks.
     assert report.crashes + report.splits > 0
     assert report.ended['DONE'] > 5
 
 
-def test_two_runs_of_a_seed_are_equal() -> None:
+def test_allocation_simulation_is_deterministic() -> None:
     assert Storm(12, 5 * SECOND).run() == Storm(12, 5 * SECOND).run()
 
 
@@ -63,17 +63,17 @@ def cut_off_at_work() -> Crew:
     return crew
 
 
-def test_a_robot_that_is_cut_off_is_at_rest_when_another_begins() -> None:
+def test_partitioned_robot_stops_before_its_task_is_reassigned() -> None:
     assert len(cut_off_at_work().busy) == 1
 
 
-def test_a_robot_that_does_not_watch_its_duty_is_found_out(monkeypatch) -> None:
+def test_checker_detects_a_partitioned_robot_that_keeps_its_task(monkeypatch) -> None:
     monkeypatch.setattr(TaskFeature, '_watch_duty', lambda *args: None)
     with pytest.raises(InvariantBroken, match='and it is with'):
         cut_off_at_work()
 
 
-def test_a_log_that_gives_tasks_away_too_early_is_found_out(monkeypatch) -> None:
+def test_checker_detects_premature_task_reassignment(monkeypatch) -> None:
     apply = TaskBook.apply
 
     def hasty(book: TaskBook, index: int, now_ms: int, operation):

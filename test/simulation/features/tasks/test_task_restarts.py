@@ -150,11 +150,11 @@ def play(seed: int) -> int:
 
 
 @seeds(4)
-def test_a_task_is_done_once_at_whichever_step_its_consensus_node_is_killed(seed: int) -> None:
+def test_task_runs_once_when_consensus_node_is_killed_at_any_step(seed: int) -> None:
     play(seed)
 
 
-def test_a_robot_that_forgets_what_its_earlier_boot_had_is_found_out(monkeypatch) -> None:
+def test_checker_detects_task_state_lost_across_a_restart(monkeypatch) -> None:
     """Some kills happen after the work is done but before its report is committed."""
     assert play(1) > 0
 

@@ -38,7 +38,7 @@ def routed(streams, consumers, *topics: str) -> dict[str, str]:
     return {route.topic: route.stream.name for route in found.routes}
 
 
-def test_one_camera_goes_to_every_robot_whatever_its_name():
+def test_single_camera_is_routed_to_every_robot_regardless_of_topic_name():
     found = routed(camera('/front'), [robot('a'), robot('b')])
     assert found == {
         f'/{name}/camera/{topic}': f'/front/{topic}'
@@ -47,7 +47,7 @@ def test_one_camera_goes_to_every_robot_whatever_its_name():
     }
 
 
-def test_each_robot_gets_its_own_topics_of_a_recording_of_several():
+def test_multi_robot_recording_routes_each_robot_its_own_topics():
     streams = [*camera('/a/camera'), *camera('/b/camera')]
     streams += [SourceTopic(f'/{name}/odom', 'odometry', SensorRole.ODOMETRY) for name in 'ab']
     found = routed(streams, [robot('a'), robot('b')])
@@ -57,7 +57,7 @@ def test_each_robot_gets_its_own_topics_of_a_recording_of_several():
     assert len(found) == 4 and all(name.startswith('/b/') for name in found.values())
 
 
-def test_of_two_cameras_the_user_chooses_one():
+def test_two_cameras_require_the_topic_option():
     streams = [*camera('/front'), *camera('/rear')]
     with pytest.raises(FeedError, match='choose one with --topic: /front/image_raw, /rear/image'):
         routed(streams, [robot('a')])
@@ -65,7 +65,7 @@ def test_of_two_cameras_the_user_chooses_one():
     assert len(found) == 3 and all(name.startswith('/rear/') for name in found.values())
 
 
-def test_of_raw_and_compressed_images_the_type_of_the_model_is_taken():
+def test_feed_picks_raw_or_compressed_images_to_match_the_model_input():
     streams = [
         *camera('/c'),
         SourceTopic('/c/image_raw/compressed', COMPRESSED_IMAGE, SensorRole.IMAGE),

@@ -63,7 +63,7 @@ def test_a_video_gives_every_frame_at_its_time(tmp_path):
     assert open_source(path, 5.0).duration_ns == SECOND
 
 
-def test_the_video_of_a_phone_is_turned_upright(tmp_path):
+def test_rotated_video_is_turned_upright(tmp_path):
     frame = gray(0)
     frame[:8] = 255
     (item,) = played(write_video(tmp_path / 'phone.mp4', [frame], rotation=90))
@@ -82,7 +82,7 @@ def test_a_truncated_video_is_an_error(tmp_path, name):
         played(path)
 
 
-def test_images_come_in_natural_order_and_upright(tmp_path):
+def test_image_files_are_read_in_natural_order_and_upright(tmp_path):
     for number in (10, 2):
         PIL.Image.fromarray(gray(number)).save(tmp_path / f'view{number}.png')
     PIL.Image.fromarray(np.full((32, 48), 100 << 8, np.uint16)).save(tmp_path / 'view11.png')
@@ -119,7 +119,7 @@ def test_a_webcam_that_stops_is_an_error():
 
 
 @pytest.mark.parametrize('suffix', ['.mp4', '.mkv', '.mov', '.webm'])
-def test_the_written_video_has_every_image_whatever_its_size(tmp_path, suffix):
+def test_video_writer_keeps_all_frames_of_differing_sizes(tmp_path, suffix):
     writer = VideoWriter(tmp_path / f'out{suffix}')
     for image, time_s in ((gray(50, 31, 47), 0), (gray(100, 64, 96), 0), (gray(150, 31, 47), 2)):
         writer.write(image, time_s * SECOND)
@@ -130,7 +130,7 @@ def test_the_written_video_has_every_image_whatever_its_size(tmp_path, suffix):
     assert [frame.mean() for frame in frames] == pytest.approx([50, 100, 150], abs=4)
 
 
-def test_images_are_converted_to_the_type_of_the_model():
+def test_images_are_converted_to_the_model_input_type():
     image = stamped(image_message(gray(90)), 7)
     back = converted(converted(image, COMPRESSED_IMAGE), IMAGE)
     assert back.header == image.header and (pixels(back) == 90).all()
@@ -234,7 +234,7 @@ def test_the_files_of_a_split_bag_are_played_in_order(tmp_path):
         played(tmp_path)
 
 
-def test_the_stamps_set_the_pace_also_across_a_jump_of_their_clock(tmp_path):
+def test_message_stamps_set_playback_timing_across_a_clock_jump(tmp_path):
     """The recorded simulation ran at half speed and was reset after the third image."""
     stamps_s = [100.0, 100.5, 101.0, 1.0, 1.5]
     messages = [
@@ -246,7 +246,7 @@ def test_the_stamps_set_the_pace_also_across_a_jump_of_their_clock(tmp_path):
     assert [(item.origin_ns + item.time_ns) / SECOND for item in items] == stamps_s
 
 
-def test_a_damaged_message_is_named(tmp_path):
+def test_corrupt_message_error_names_topic_and_time(tmp_path):
     messages = [('/scan', LOGGED_NS, LaserScan()), ('/scan', LOGGED_NS + 2 * SECOND, b'\0\1\0\0x')]
     with pytest.raises(FeedError, match='the message on /scan at 2.0 s is no .*/LaserScan'):
         played(write_bag(tmp_path / 'bag', messages))
@@ -278,13 +278,13 @@ def test_durations_and_rates_take_units():
             parser.parse_args(['in.mp4', wrong])
 
 
-def test_what_cannot_be_played_gets_a_clear_error(tmp_path, bag):
+def test_unplayable_source_gives_a_clear_error(tmp_path, bag):
     assert 'no such file or directory' in error_of(tmp_path / 'none.mp4')
     assert 'has neither images nor the metadata.yaml' in error_of(tmp_path)
     for name, expected in {
         'x.mp4': 'cannot be read as a video',
-        'x.mcap': 'is damaged or no ROS 2 recording',
-        'x.db3': 'is damaged or no ROS 2 recording',
+        'x.mcap': 'is damaged or not a ROS 2 recording',
+        'x.db3': 'is damaged or not a ROS 2 recording',
         'x.bag': 'is a ROS 1 bag; convert it first',
         'y.BAG': 'is a ROS 1 bag; convert it first',
     }.items():
@@ -311,13 +311,13 @@ def test_a_wrong_output_or_model_is_refused_before_anything_runs(tmp_path, video
     assert 'none.onnx: no such file' in error_of(video, '--model', tmp_path / 'none.onnx')
 
 
-def test_a_missing_extra_is_named(video, bag, monkeypatch):
+def test_missing_feed_extra_gives_an_install_hint(video, bag, monkeypatch):
     for module, path in (('av', video), ('mcap', bag)):
         monkeypatch.setitem(sys.modules, module, None)
         assert f'needs {module}, of the extra `feed`: pip install av mcap' in error_of(path)
 
 
-def test_replay_points_to_feed(tmp_path, video, bag):
+def test_replay_of_a_topic_recording_suggests_swarm_feed(tmp_path, video, bag):
     (tmp_path / 'images').mkdir()
     PIL.Image.fromarray(gray(0)).save(tmp_path / 'images' / '1.png')
     for path in (video, bag, *bag.glob('*.mcap'), tmp_path / 'images'):

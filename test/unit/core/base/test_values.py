@@ -59,7 +59,7 @@ def frozen_pair() -> type[Any]:
     return Pair
 
 
-def test_it_compares_hashes_and_shows_as_a_frozen_dataclass_does() -> None:
+def test_value_class_compares_hashes_and_prints_like_frozen_dataclass() -> None:
     assert issubclass(Pair, msgspec.Struct)
     assert Pair(1, 'x') == Pair(a=1, b='x') != Pair(2, 'x')
     assert hash(Pair(1, 'x')) == hash(Pair(1, 'x'))
@@ -72,7 +72,7 @@ def test_it_compares_hashes_and_shows_as_a_frozen_dataclass_does() -> None:
             assert (a, b) == (1, 'x')
 
 
-def test_nothing_in_it_changes() -> None:
+def test_value_class_is_immutable() -> None:
     """Mutation raises AttributeError, as it does for a frozen dataclass."""
     pair: Any = Pair(1)
     assert issubclass(FrozenInstanceError, AttributeError)
@@ -85,7 +85,7 @@ def test_nothing_in_it_changes() -> None:
     assert is_immutable(Pair) and is_immutable(frozen_pair())
 
 
-def test_those_who_ask_for_a_dataclass_find_one() -> None:
+def test_value_class_works_with_dataclass_functions() -> None:
     assert is_dataclass(Pair)
     assert [each.name for each in fields(Pair)] == ['a', 'b']
     assert fields(Pair)[1].default == ''
@@ -95,7 +95,7 @@ def test_those_who_ask_for_a_dataclass_find_one() -> None:
         replace(Pair(1), c=2)  # type: ignore[call-arg]
 
 
-def test_what_is_derived_from_one_has_its_fields_first() -> None:
+def test_value_subclass_lists_inherited_fields_first() -> None:
     assert Named(1, 'x') == Named(1, 'x', 'n')
     assert [each.name for each in fields(Named)] == ['a', 'b', 'name']
     assert replace(Named(1), name='m') == Named(1, '', 'm')
@@ -104,7 +104,7 @@ def test_what_is_derived_from_one_has_its_fields_first() -> None:
         Named(1).name = 'm'  # type: ignore[misc]
 
 
-def test_defaults_are_made_or_shared_as_they_say() -> None:
+def test_value_class_supports_defaults_and_default_factories() -> None:
     first, second = Holder[int](1), Holder[int](1)
     assert first == second and first.seen is not second.seen
     assert (first.limit, [each.name for each in fields(Holder)]) == (
@@ -114,14 +114,14 @@ def test_defaults_are_made_or_shared_as_they_say() -> None:
     assert fields(Holder)[1].default_factory is list
 
 
-def test_it_is_judged_whenever_it_is_made() -> None:
+def test_value_class_validates_on_every_construction() -> None:
     with pytest.raises(ValueError, match='not above 0'):
         Positive(0)
     with pytest.raises(ValueError, match='not above 0'):
         replace(Positive(1), number=-1)
 
 
-def test_it_is_copied_pickled_and_put_on_the_wire() -> None:
+def test_value_class_supports_copy_pickle_and_encoding() -> None:
     for each in (Pair(1, 'x'), Named(1, 'x', 'y')):
         sent = pickle.loads(pickle.dumps(each))  # noqa: S301
         assert copy.copy(each) == copy.deepcopy(each) == sent == each
@@ -130,8 +130,8 @@ def test_it_is_copied_pickled_and_put_on_the_wire() -> None:
     assert decoded == Pair(1, 'x') and type(decoded) is Pair
 
 
-def test_what_a_struct_cannot_do_is_refused() -> None:
-    with pytest.raises(TypeError, match='not to be compared, shown or given'):
+def test_value_class_rejects_unsupported_field_definitions() -> None:
+    with pytest.raises(TypeError, match='must not disable compare, repr or init'):
 
         @value
         class Secret:

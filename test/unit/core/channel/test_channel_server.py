@@ -75,7 +75,7 @@ def wait_for(condition: Callable[[], object]) -> None:
         time.sleep(0.005)
 
 
-def test_a_payload_larger_than_the_buffers_of_the_socket_arrives_whole(served: Served) -> None:
+def test_payload_larger_than_socket_buffers_arrives_intact(served: Served) -> None:
     payload = Random(1).randbytes(REQUEST_BYTES_MAX)
     assert served.connect().call(ECHO, payload) == (CallStatus.OK, payload)
 
@@ -91,8 +91,8 @@ def test_a_wrong_secret_ends_the_connection_before_any_call_or_answer(served: Se
     ('kind', 'size', 'warning'),
     [
         (UnitKind.OPEN, OPENING.size + LARGE_REQUEST_BYTES_MAX + 1, 'and the limit is'),
-        (UnitKind.OPEN, OPENING.size - 1, 'does not open a call'),
-        (UnitKind.ITEM, OPENING.size, 'does not open a call'),
+        (UnitKind.OPEN, OPENING.size - 1, 'of a call is not a request'),
+        (UnitKind.ITEM, OPENING.size, 'of a call is not a request'),
     ],
 )
 def test_an_invalid_unit_ends_the_connection_at_its_first_chunk(
@@ -131,7 +131,7 @@ def test_only_the_client_that_does_not_read_is_disconnected(served: Served) -> N
     assert 'has not read' in served.warnings[0]
 
 
-def test_connections_without_the_secret_do_not_keep_a_client_out(served: Served) -> None:
+def test_unauthenticated_connections_do_not_block_a_client(served: Served) -> None:
     for _ in range(CLIENTS_MAX):
         served.connect(b'')
     for _ in range(CLIENTS_MAX):
@@ -152,7 +152,7 @@ def test_closing_ends_the_connections_and_frees_the_address() -> None:
             late.connect(f'\0{served.server.offer.address}')
 
 
-def test_a_client_gives_up_a_robot_that_does_not_read(served: Served) -> None:
+def test_client_disconnects_from_robot_that_does_not_read(served: Served) -> None:
     with closing(asyncio.new_event_loop()) as loop:
         client = ChannelSocket(served.server.offer, lambda: loop, lambda: None)
         for number in range(2 * HELD_BYTES_MAX >> 20):
@@ -170,7 +170,7 @@ def test_one_large_request_does_not_pause_its_client(served: Served) -> None:
     assert client.call(ECHO, b'small') == (CallStatus.OK, b'small')
 
 
-def test_a_client_sends_a_request_above_its_usual_bound(served: Served) -> None:
+def test_client_sends_request_larger_than_its_buffer_limit(served: Served) -> None:
     with closing(asyncio.new_event_loop()) as loop:
         client = ChannelSocket(served.server.offer, lambda: loop, lambda: None)
         client.send(1, HOLD, bytes(HELD_BYTES_MAX + 1), gather=False)
@@ -194,7 +194,7 @@ def test_a_large_request_for_an_older_robot_ends_without_being_sent(served: Serv
 
 
 @seeds(200)
-def test_calls_arrive_in_order_whatever_the_size_of_the_chunks(seed: int) -> None:
+def test_calls_arrive_in_order_for_any_chunk_size(seed: int) -> None:
     random = Random(seed)
     calls = [(n, UnitKind.OPEN, random.randbytes(random.choice((0, 1, 16, 90)))) for n in range(20)]
     units, reader = UnitQueue(in_order=True), UnitReader(b'secret', 90)
@@ -223,7 +223,7 @@ def test_an_offer_cannot_name_the_socket_of_another_program(address: str) -> Non
         ChannelOffer.from_text(text)
 
 
-def test_there_is_no_offer_under_dds_security(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_local_channel_is_not_offered_under_dds_security(monkeypatch: pytest.MonkeyPatch) -> None:
     assert is_offered({'local_channel': True}) and not is_offered({'local_channel': False})
     monkeypatch.setenv('ROS_SECURITY_ENABLE', 'true')
     assert not is_offered({'local_channel': True})

@@ -57,7 +57,7 @@ def test_rejection_ends_a_call_only_when_all_attempts_are_rejected(rejection):
     assert attempts.answered(rejection) is rejection
 
 
-def test_outcome_in_the_log_ends_a_call_at_once():
+def test_committed_outcome_ends_call_immediately():
     command = Command('id', 'r1', 'door', 3, Status.DECIDED, 'open', b'', 1.0, (), 0)
     other_revision, _ = Ledger().apply(1, 1, command)
     for outcome in (DONE, CONFLICT, other_revision):
@@ -74,7 +74,7 @@ def test_rejection_after_a_lost_attempt_is_unknown_unless_the_request_is_invalid
         assert attempts.answered(DISK_FULL, lambda x=invalid: x).status is status
 
 
-def test_no_quorum_of_an_older_robot_for_a_sent_ballot_is_unknown():
+def test_legacy_no_quorum_response_to_sent_vote_becomes_unknown():
     old = no_answer('door', Level.AGREED, Status.NO_QUORUM, f'2 are heard; {MAY_BE_DECIDED}')
     assert sent(1).answered(old) == unknown('2 are heard')
 
@@ -136,7 +136,7 @@ def test_call_waits_for_the_paused_robot_when_the_next_one_refuses(client):
     assert answer.result() is DONE
 
 
-def test_program_that_repeats_an_unknown_call_gets_no_rejection(client):
+def test_repeating_a_call_with_unknown_outcome_is_not_reported_as_rejected(client):
     first = client.put()
     client.wait(6)
     assert first.result().status is Status.UNKNOWN
@@ -161,7 +161,7 @@ def test_program_that_repeats_an_unknown_call_gets_no_rejection(client):
     ],
     ids=['any', 'same', 'never', 'large', 'medium'],
 )
-def test_retries_follow_the_policy_and_the_size(client, retry, key, expected):
+def test_retries_depend_on_retry_policy_and_request_size(client, retry, key, expected):
     client.put(retry, key)
     client.wait(4)
     assert (len(client.one.asked), len(client.two.asked)) == expected

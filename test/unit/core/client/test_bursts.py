@@ -21,7 +21,7 @@ from swarm_consensus.srv import Propose
 COUNT = 300
 
 
-def test_a_burst_of_requests_is_answered_without_asking_again(
+def test_request_burst_is_answered_without_retries(
     ros_environment: dict[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(calls, 'RESEND_S', 10 * WAIT_S)

@@ -38,7 +38,7 @@ class Node:
         timer.destroyed = True
 
 
-def test_a_tick_that_was_on_its_way_when_the_client_was_closed_does_nothing() -> None:
+def test_timer_tick_after_client_close_is_ignored() -> None:
     calls = OpenCalls(Node(), None)
     calls._tick()
     calls.close()
@@ -99,7 +99,7 @@ def test_the_last_retry_has_time_to_poll_the_robots(methods, name, timeout, expe
 
 
 @pytest.mark.parametrize('answered', [True, False])
-def test_an_answer_that_waits_where_the_program_was_held_up_is_taken(
+def test_queued_response_takes_precedence_over_late_timeout(
     monkeypatch: pytest.MonkeyPatch, answered: bool
 ) -> None:
     """A late timer tick that runs before a queued response does not time out the call."""

@@ -18,7 +18,7 @@ from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 
 
-def test_calls_of_a_node_that_nobody_awaits_end_in_silence(
+def test_close_ends_unawaited_calls_without_warnings(
     ros_environment: dict[str, str], capfd: pytest.CaptureFixture[str]
 ) -> None:
     """Unawaited calls and coroutines end silently; an awaited call raises an error."""
@@ -44,9 +44,7 @@ def test_calls_of_a_node_that_nobody_awaits_end_in_silence(
     assert 'never retrieved' not in capfd.readouterr().err
 
 
-def test_a_call_that_is_cancelled_after_it_has_failed_ends_in_silence(
-    capfd: pytest.CaptureFixture[str],
-) -> None:
+def test_cancelling_a_failed_call_logs_no_warning(capfd: pytest.CaptureFixture[str]) -> None:
     """This happens when a closed watch cancels its request to a missing robot."""
     call: PollingFuture[None] = PollingFuture()
     call.set_exception(RobotNotFoundError('nobody is there'))
@@ -56,7 +54,7 @@ def test_a_call_that_is_cancelled_after_it_has_failed_ends_in_silence(
     assert 'never retrieved' not in capfd.readouterr().err
 
 
-def test_a_program_that_gives_up_and_closes_hears_nothing_more(
+def test_cancelling_calls_during_close_logs_no_warning(
     ros_environment: dict[str, str], capfd: pytest.CaptureFixture[str]
 ) -> None:
     async def main() -> None:
@@ -77,7 +75,7 @@ def test_a_program_that_gives_up_and_closes_hears_nothing_more(
     assert 'never retrieved' not in capfd.readouterr().err
 
 
-def test_what_was_answered_before_is_asked_in_the_event_loop_itself(
+def test_only_first_request_to_a_service_uses_client_thread(
     ros_environment: dict[str, str],
 ) -> None:
     """The first request to a service uses the thread, since creating ROS entities is slow."""
@@ -111,7 +109,7 @@ def test_what_was_answered_before_is_asked_in_the_event_loop_itself(
     asyncio.run(main())
 
 
-def test_what_waits_for_the_thread_is_done_in_the_order_of_asking(
+def test_client_thread_runs_queued_work_in_fifo_order(
     ros_environment: dict[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The order holds even if the executor runs its newest task first, as in Jazzy."""
@@ -127,9 +125,7 @@ def test_what_waits_for_the_thread_is_done_in_the_order_of_asking(
     assert order == [0, 1, 2]
 
 
-def test_a_watch_may_end_as_it_is_told_that_another_robot_takes_over(
-    ros_environment: dict[str, str],
-) -> None:
+def test_watch_can_be_closed_from_its_failover_callback(ros_environment: dict[str, str]) -> None:
     context = make_context()
     node = Node('moving', context=context, enable_rosout=False, start_parameter_services=False)
     client = SwarmClient(node, robot=['robot_1', 'robot_2'])

@@ -38,7 +38,9 @@ def follower(told: list[Thing], past: bool = False) -> Follower[Thing]:
 
 
 @pytest.mark.parametrize('past', [False, True])
-def test_what_was_missed_is_read_and_told_once(past: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_follower_reads_missed_updates_and_reports_each_once(
+    past: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Failed reads are retried, and outdated updates are not reported."""
     for name in ('SETTLE_S', 'RETRY_S', 'LOOK_PERIOD_S'):
         monkeypatch.setattr(follow, name, 0.01)
@@ -94,11 +96,11 @@ REPORT = MissionReport('m', 'code', MissionStatus.RUNNING, 1, 'r1', '', False, N
         ({'worker': 'r2'}, True),
     ],
 )
-def test_reports_of_a_mission_have_an_order(changes: dict[str, Any], news: bool) -> None:
+def test_mission_report_ordering_detects_newer_reports(changes: dict[str, Any], news: bool) -> None:
     assert follows(replace(REPORT, **changes), REPORT) is news
 
 
-def test_a_mission_may_have_the_name_of_one_that_has_ended() -> None:
+def test_reused_mission_name_is_distinguished_from_stale_report() -> None:
     """A new mission with a reused name is distinguished from a lagging robot's report."""
     ended = replace(REPORT, status=MissionStatus.COMPLETED, history_length=9)
     assert follows(replace(REPORT, history_length=1), ended)
@@ -113,7 +115,7 @@ class Time:
         monkeypatch.setattr(failover.time, 'monotonic', lambda: self.now)
 
 
-def test_another_robot_is_asked_when_one_is_silent_or_cut_off(
+def test_client_fails_over_when_robot_is_silent_or_partitioned(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     clock = Time(monkeypatch)
@@ -143,7 +145,7 @@ def test_another_robot_is_asked_when_one_is_silent_or_cut_off(
     assert robots.current == 0 and moves == [1, 2]
 
 
-def test_a_request_goes_round_the_robots_that_are_there() -> None:
+def test_request_retries_rotate_over_available_robots() -> None:
     robots = Robots(['/a', '/b', '/c'])
     there = {'a', 'c'}
     asked = [robots.choose(('a', 'b', 'c'), there.__contains__, n) for n in range(3)]
@@ -153,7 +155,7 @@ def test_a_request_goes_round_the_robots_that_are_there() -> None:
     assert robots.choose(('a', 'b', 'c'), lambda _: False, 1) == 'a'
 
 
-def test_members_are_told_once_whoever_tells_of_them() -> None:
+def test_member_changes_are_deduplicated_across_robots() -> None:
     def status(robot: str, incarnation: int, **peers: tuple[bool, int]) -> SwarmStatus:
         return SwarmStatus(
             robot=robot,

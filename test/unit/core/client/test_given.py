@@ -80,14 +80,14 @@ ASK: dict[str, Callable[[SwarmClient], Future]] = {
 }
 
 
-def test_every_method_takes_whole_numbers_and_text(client: SwarmClient) -> None:
+def test_client_methods_accept_int_seconds_and_str_values(client: SwarmClient) -> None:
     for name, ask in ASK.items():
         asked = ask(client)
         assert not asked.done(), name
         asked.cancel()
 
 
-def test_every_method_that_asks_is_tried_here() -> None:
+def test_argument_tests_cover_every_request_method() -> None:
     """Every request method is listed in ASK, so new methods are tested too."""
     of_all = {
         name
@@ -100,16 +100,16 @@ def test_every_method_that_asks_is_tried_here() -> None:
     assert of_all == {name for name in ASK if '.' not in name}
 
 
-def test_a_client_of_several_robots_serves_none_of_them(client: SwarmClient) -> None:
+def test_multi_robot_client_rejects_worker_updates_and_empty_names(client: SwarmClient) -> None:
     several = SwarmClient(client.node, robot=['robot_1', 'robot_2'])
-    with pytest.raises(ValueError, match='the client is of /robot_1, /robot_2'):
+    with pytest.raises(ValueError, match='the client is connected to /robot_1, /robot_2'):
         several.tasks._tell(WorkerState(on_duty=False))
     several.close()
     with pytest.raises(ValueError, match='is empty'):
         SwarmClient(client.node, robot=['robot_1', ''])
 
 
-def test_a_text_is_stored_as_utf_8() -> None:
+def test_str_value_is_encoded_as_utf8() -> None:
     assert octets('é').tobytes() == octets('é'.encode()).tobytes() == b'\xc3\xa9'
     assert octets(b'\0\xff').tobytes() == b'\0\xff'
     with pytest.raises(TypeError):

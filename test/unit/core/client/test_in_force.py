@@ -101,7 +101,7 @@ def told(watch: InForce | FromNow, decisions: list[Decision]) -> list[str]:
 
 
 @pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED, Level.FUSED])
-def test_the_decision_in_force_of_each_subject_and_what_follows(level: Level) -> None:
+def test_watch_reports_current_decision_per_subject_then_updates(level: Level) -> None:
     robot = Robot('sign/1', 'sign/2', 'sign/1', 'sign/1', 'sign/2', level=level)
     watch = InForce(robot, '')
     assert sorted(told(watch, list(robot.made))) == ['sign/1 3', 'sign/2 2']
@@ -112,7 +112,7 @@ def test_the_decision_in_force_of_each_subject_and_what_follows(level: Level) ->
     ]
 
 
-def test_a_robot_that_starts_with_the_watch_tells_its_log_as_if_it_were_news() -> None:
+def test_watch_skips_superseded_decisions_of_starting_robot() -> None:
     """Without a leader, the robot has not applied any of its log yet."""
     robot = Robot()
     robot.has_quorum = False
@@ -125,7 +125,7 @@ def test_a_robot_that_starts_with_the_watch_tells_its_log_as_if_it_were_news() -
     assert told(watch, [robot.decide('mode'), robot.decide('mode')]) == ['mode 4', 'mode 5']
 
 
-def test_a_robot_that_comes_long_after_the_watch_is_asked_all_the_same() -> None:
+def test_watch_queries_robot_that_appears_late() -> None:
     robot = Robot('mode', 'mode')
     robot.there = False
     watch = InForce(robot, 'mode')
@@ -134,25 +134,25 @@ def test_a_robot_that_comes_long_after_the_watch_is_asked_all_the_same() -> None
     assert told(watch, []) == ['mode 2'] and not watch.waiting
 
 
-def test_a_robot_that_restarts_under_a_watch_tells_nothing_twice() -> None:
+def test_watch_reports_no_duplicates_after_robot_restart() -> None:
     robot = Robot('mode', 'mode')
     watch = InForce(robot, 'mode')
     assert told(watch, [*robot.made, robot.decide('mode')]) == ['mode 2', 'mode 3']
     assert told(watch, [replace(each, stamp_ns=10**6) for each in robot.made]) == []
 
 
-def test_without_a_quorum_what_the_robot_knows_has_to_do() -> None:
+def test_watch_uses_local_decisions_without_quorum() -> None:
     robot = Robot('mode', 'mode')
     robot.has_quorum = False
     assert told(InForce(robot, 'mode'), list(robot.made)) == ['mode 2']
 
 
-def test_a_decision_that_is_not_published_any_more_is_told_all_the_same() -> None:
+def test_watch_reports_current_decision_that_is_no_longer_published() -> None:
     robot = Robot('mode', *['sign'] * 200)
     assert told(InForce(robot, 'mode'), []) == ['mode 1']
 
 
-def test_a_robot_without_a_quorum_tells_at_once_what_needs_none() -> None:
+def test_watch_reports_fused_decisions_immediately_without_quorum() -> None:
     robot = Robot()
     robot.has_quorum = False
     doubted = replace(MADE, index=0, level=Level.FUSED, status=Status.NOT_ROBUST, choice='doubted')
@@ -161,7 +161,7 @@ def test_a_robot_without_a_quorum_tells_at_once_what_needs_none() -> None:
     assert told(watch, [robot.decide('sign', Level.FUSED)]) == ['sign 1']
 
 
-def test_what_named_no_answer_is_over() -> None:
+def test_watch_skips_past_undecided_results() -> None:
     robot = Robot('sign')
     alone = replace(MADE, index=0, revision=0, status=Status.NO_QUORUM, choice='alone')
     watch = InForce(robot, 'sign')
@@ -170,7 +170,7 @@ def test_what_named_no_answer_is_over() -> None:
 
 
 @pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED, Level.FUSED])
-def test_who_wants_none_that_is_past_gets_none(level: Level) -> None:
+def test_watch_without_history_skips_past_decisions(level: Level) -> None:
     """Cyclone DDS may still deliver past decisions, and a restarted robot republishes its log."""
     robot = Robot('mode', 'sign')
     robot.decide('mode', level)
@@ -180,7 +180,7 @@ def test_who_wants_none_that_is_past_gets_none(level: Level) -> None:
     assert told(watch, [replace(each, stamp_ns=10**6) for each in robot.made[:2]]) == []
 
 
-def test_who_gets_no_answer_gets_all_that_is_published() -> None:
+def test_watch_reports_all_published_decisions_if_query_fails() -> None:
     robot = Robot('mode', 'mode')
     robot.there = False
     watch = FromNow(robot)

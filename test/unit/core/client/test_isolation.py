@@ -72,7 +72,7 @@ def test_an_error_in_any_step_fails_only_its_call(step: str) -> None:
     assert send.called and not good.done()
 
 
-def test_an_iterator_raises_the_error_of_its_background_reads(probe: NodeProbe) -> None:
+def test_iterator_raises_error_of_background_read(probe: NodeProbe) -> None:
     client = SwarmClient(probe.node)
     client._connection.ask = broken  # type: ignore[method-assign]
     stream = client.mission_changes()
@@ -100,7 +100,7 @@ def test_an_error_in_the_filter_of_an_iterator_fails_only_that_iterator(bridge: 
     asyncio.run(asyncio.wait_for(main(), WAIT_S))
 
 
-def test_a_failed_thread_fails_open_and_later_calls(bridge: Bridge) -> None:
+def test_client_thread_failure_fails_pending_and_later_calls(bridge: Bridge) -> None:
     def kill(client: SwarmClient) -> Any:
         client.node.create_timer(0.01, lambda: {}['broken'])
         return client.get('key')
@@ -117,7 +117,7 @@ def test_a_failed_thread_fails_open_and_later_calls(bridge: Bridge) -> None:
     asyncio.run(asyncio.wait_for(main(), WAIT_S))
 
 
-def test_closing_fails_a_call_that_the_thread_has_not_begun(bridge: Bridge) -> None:
+def test_close_fails_call_that_has_not_started(bridge: Bridge) -> None:
     async def main() -> None:
         await bridge.open()
         bridge._running()._tasks = Mock()
@@ -130,7 +130,7 @@ def test_closing_fails_a_call_that_the_thread_has_not_begun(bridge: Bridge) -> N
     asyncio.run(asyncio.wait_for(main(), WAIT_S))
 
 
-def test_a_cancelled_opening_leaves_no_thread(bridge: Bridge) -> None:
+def test_cancelled_client_open_leaks_no_thread(bridge: Bridge) -> None:
     async def main() -> None:
         opening = asyncio.create_task(bridge.open())
         await asyncio.sleep(0)

@@ -94,7 +94,7 @@ def play(monkeypatch: pytest.MonkeyPatch) -> Play:
     return Play(monkeypatch)
 
 
-def test_the_result_comes_after_days_and_few_requests(play: Play) -> None:
+def test_long_running_goal_returns_result_with_few_polls(play: Play) -> None:
     handle = play.accepted()
     play.run(3600)
     assert len(play.robot.sent) == 1 and not play.call.ended
@@ -104,7 +104,7 @@ def test_the_result_comes_after_days_and_few_requests(play: Play) -> None:
     assert play.call.future.result() == 'ended: well' and handle.cancelled == 0
 
 
-def test_a_robot_that_does_not_know_the_goal_is_sent_it_anew(play: Play) -> None:
+def test_goal_is_resent_if_robot_does_not_know_it(play: Play) -> None:
     first = play.accepted()
     first.asked[-1].set_result(Response('', GoalStatus.STATUS_UNKNOWN))
     play.run(0.5)
@@ -115,7 +115,7 @@ def test_a_robot_that_does_not_know_the_goal_is_sent_it_anew(play: Play) -> None
     assert play.call.future.result() == 'ended: well'
 
 
-def test_what_was_sent_twice_is_awaited_once(play: Play) -> None:
+def test_goal_sent_twice_is_awaited_once(play: Play) -> None:
     play.run(1.5)
     assert len(play.robot.sent) == 2, 'the first got no answer within a second'
     first, second = Handle(), Handle()
@@ -124,14 +124,14 @@ def test_what_was_sent_twice_is_awaited_once(play: Play) -> None:
     assert len(first.asked) == 1 and not second.asked and second.cancelled == 0
 
 
-def test_a_timeout_does_not_cancel(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_timeout_does_not_cancel_goal(monkeypatch: pytest.MonkeyPatch) -> None:
     play = Play(monkeypatch, timeout=8.0)
     handle = play.accepted()
     play.run(8.0 + GRACE_S + 1)
     assert play.call.future.result() == 'unknown' and handle.cancelled == 0
 
 
-def test_who_waits_cancels_also_where_the_goal_is_still_on_its_way(play: Play) -> None:
+def test_caller_can_cancel_goal_before_it_is_accepted(play: Play) -> None:
     play.run(0.25)
     play.call.future.cancel()
     handle = Handle()
@@ -139,7 +139,7 @@ def test_who_waits_cancels_also_where_the_goal_is_still_on_its_way(play: Play) -
     assert handle.cancelled == 1
 
 
-def test_who_waits_cancels(play: Play) -> None:
+def test_cancelling_the_call_cancels_the_goal(play: Play) -> None:
     handle = play.accepted()
     play.call.future.cancel()
     # There is no executor here to run the future's done callback, so call it directly.
@@ -147,13 +147,13 @@ def test_who_waits_cancels(play: Play) -> None:
     assert handle.cancelled == 1
 
 
-def test_a_goal_that_is_not_taken_ends_the_call(play: Play) -> None:
+def test_rejected_goal_ends_the_call(play: Play) -> None:
     play.run(0.25)
     play.robot.sent[-1].set_result(Handle(accepted=False))
     assert play.call.future.result() == 'rejected'
 
 
-def test_a_robot_that_stays_away_ends_the_call_and_one_that_returns_is_asked(play: Play) -> None:
+def test_goal_survives_short_robot_absence_and_fails_after_long_one(play: Play) -> None:
     handle = play.accepted()
     play.robot.there = False
     play.run(AWAY_S - 3)

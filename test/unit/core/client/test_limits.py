@@ -77,7 +77,7 @@ LIMITS: list[tuple[str, int, Callable[[SwarmClient, str], Future]]] = [
 
 
 @pytest.mark.parametrize(('what', 'limit', 'call'), LIMITS)
-def test_input_is_refused_past_its_limit_only(
+def test_input_is_rejected_only_above_its_size_limit(
     client: SwarmClient, what: str, limit: int, call: Callable[[SwarmClient, str], Future]
 ) -> None:
     refused = call(client, 'x' * (limit + 1))
@@ -89,7 +89,7 @@ def test_input_is_refused_past_its_limit_only(
     assert not call(client, 'x' * limit).done()
 
 
-def test_a_limit_in_characters_does_not_count_bytes(client: SwarmClient) -> None:
+def test_character_limit_does_not_count_bytes(client: SwarmClient) -> None:
     assert not client.put('\u68da' * 256, 'v').done()
     assert not client.cancel_mission('m', '\u68da' * 1000).done()
 
@@ -100,7 +100,7 @@ def test_a_contribution_larger_than_any_model_is_refused(client: SwarmClient) ->
     assert 'the limit is 150,994,944' in answer.reason
 
 
-def test_the_robot_also_limits_an_append_as_a_whole() -> None:
+def test_robot_limits_total_size_of_an_append() -> None:
     request = AppendRecords.Request(
         stream='s', data=array('B', bytes(64 * MIB)), sizes=[MIB] * 64, keys=['k'] * 64
     )

@@ -50,7 +50,7 @@ def home(request: pytest.FixtureRequest, ros_environment: dict[str, str]) -> Ite
     home.context.try_shutdown()
 
 
-def test_a_coroutine_begins_before_the_node_spins_and_ends_with_its_result(home: Home) -> None:
+def test_coroutine_can_start_before_node_spins_and_returns_result(home: Home) -> None:
     foreign: Future[str] = Future()
 
     async def work() -> tuple[str, float]:
@@ -69,7 +69,7 @@ def test_a_coroutine_begins_before_the_node_spins_and_ends_with_its_result(home:
     assert text == 'here' and slept >= 0.1
 
 
-def test_a_coroutine_is_cancelled_where_it_waits_and_cleans_up(home: Home) -> None:
+def test_cancelled_coroutine_stops_at_await_and_cleans_up(home: Home) -> None:
     home.executor.add_node(home.node)
     seen: list[str] = []
 
@@ -101,9 +101,7 @@ def test_a_coroutine_is_cancelled_where_it_waits_and_cleans_up(home: Home) -> No
         job.result()
 
 
-def test_a_coroutine_that_is_cancelled_while_its_node_has_no_executor_ends_in_the_next_one(
-    home: Home,
-) -> None:
+def test_coroutine_cancelled_without_executor_ends_in_next_executor(home: Home) -> None:
     home.executor.add_node(home.node)
     seen: list[str] = []
 
@@ -121,9 +119,7 @@ def test_a_coroutine_that_is_cancelled_while_its_node_has_no_executor_ends_in_th
     assert job.cancelled()
 
 
-def test_a_coroutine_that_is_cancelled_just_as_another_thread_begins_it_never_runs(
-    home: Home,
-) -> None:
+def test_coroutine_cancelled_while_starting_never_runs(home: Home) -> None:
     class Coroutine:
         def close(self) -> None:
             job.step(0)
@@ -137,7 +133,7 @@ def test_a_coroutine_that_is_cancelled_just_as_another_thread_begins_it_never_ru
     assert job.cancelled()
 
 
-def test_who_waits_for_a_job_that_was_cancelled_just_now_goes_on(home: Home) -> None:
+def test_awaiting_already_cancelled_job_does_not_hang(home: Home) -> None:
     """In Jazzy, a callback added to an already cancelled future is never called."""
     home.executor.add_node(home.node)
 
@@ -155,7 +151,7 @@ def test_who_waits_for_a_job_that_was_cancelled_just_now_goes_on(home: Home) -> 
     home.turn(waiting.done)
 
 
-def test_a_deadline_may_be_put_off(home: Home) -> None:
+def test_timeout_deadline_can_be_extended(home: Home) -> None:
     home.executor.add_node(home.node)
     deadline = Deadline(0.05)
     began = time.monotonic()

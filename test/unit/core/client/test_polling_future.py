@@ -93,7 +93,9 @@ def rests(monkeypatch: pytest.MonkeyPatch) -> list[float]:
 
 
 @pytest.mark.parametrize('count', [1, 50])
-def test_who_waits_is_resumed_seldom(home: Home, kind: str, rests: list[float], count: int) -> None:
+def test_awaiting_coroutine_is_resumed_only_once(
+    home: Home, kind: str, rests: list[float], count: int
+) -> None:
     futures = [home.future() for _ in range(count)]
     waits = [Counted(future) for future in futures]
     answers: list[object] = []
@@ -120,7 +122,7 @@ def test_who_waits_is_resumed_seldom(home: Home, kind: str, rests: list[float], 
     assert bool(rests) == (kind == 'events' and not RCLPY_PARKS)
 
 
-def test_it_may_be_set_by_another_thread(home: Home) -> None:
+def test_future_can_be_set_from_another_thread(home: Home) -> None:
     future = home.future()
 
     async def wait() -> object:
@@ -133,7 +135,7 @@ def test_it_may_be_set_by_another_thread(home: Home) -> None:
     assert task.result() == 'set'
 
 
-def test_errors_pass_on_and_what_is_cancelled_has_no_result(home: Home) -> None:
+def test_future_propagates_errors_and_returns_none_if_cancelled(home: Home) -> None:
     failing, cancelled = home.future(), home.future()
     seen: list[object] = []
 
@@ -153,7 +155,7 @@ def test_errors_pass_on_and_what_is_cancelled_has_no_result(home: Home) -> None:
     assert seen == [error, None]
 
 
-def test_what_is_done_already_is_not_waited_for(home: Home) -> None:
+def test_awaiting_completed_future_does_not_suspend(home: Home) -> None:
     future = home.future()
     future.set_result(1)
     counted = Counted(future)
@@ -166,7 +168,7 @@ def test_what_is_done_already_is_not_waited_for(home: Home) -> None:
     assert (task.result(), counted.resumed) == (1, 0)
 
 
-def test_calls_and_watches_of_a_client_are_awaited_so(home: Home, kind: str) -> None:
+def test_client_calls_and_watches_do_not_busy_wait(home: Home, kind: str) -> None:
     """Waiting for a missing robot to be discovered does not busy-wait either."""
     client = SwarmClient(home.node, robot='nobody', discovery_timeout=WAIT_S)
     asked = Counted(client.propose('sign', 'stop'))

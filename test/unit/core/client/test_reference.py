@@ -7,6 +7,6 @@ from pathlib import Path
 from swarm_consensus.client.reference import reference
 
 
-def test_the_page_is_up_to_date(repository: Path) -> None:
+def test_client_reference_page_is_up_to_date(repository: Path) -> None:
     """If this fails, run `python -m swarm_consensus.client.reference > docs/client.md`."""
     assert (repository / 'docs' / 'client.md').read_text() == reference()

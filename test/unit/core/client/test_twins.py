@@ -36,7 +36,7 @@ def with_twins() -> list[Any]:
 
 
 @pytest.mark.parametrize(('method', 'returned', 'owner'), with_twins())
-def test_a_twin_has_the_arguments_and_the_text_of_its_method(
+def test_asyncio_method_has_same_signature_and_docstring(
     method: Any, returned: Any, owner: type
 ) -> None:
     name = method.__name__
@@ -77,7 +77,7 @@ async def ask(client: SwarmClient, twin: AsyncioSwarmClient) -> None:
 """
 
 
-def test_a_type_checker_sees_wrong_arguments_of_both(tmp_path: Path) -> None:
+def test_type_checker_flags_wrong_arguments_of_both_clients(tmp_path: Path) -> None:
     program = tmp_path / 'program.py'
     program.write_text(PROGRAM)
     # Use the options of `make lint` to reuse its cache.

@@ -48,23 +48,25 @@ def run(coroutine: Coroutine[Any, Any, Any]) -> Any:
         ('sign/7', 'sign', False),
     ],
 )
-def test_a_subject_stands_for_its_instances(asked: str, subject: str, wanted: bool) -> None:
+def test_subject_filter_matches_instances_of_subject(
+    asked: str, subject: str, wanted: bool
+) -> None:
     assert DecisionFilter(asked, True).wants(replace(MADE, subject=subject)) is wanted
 
 
-def test_a_place_in_the_log_is_passed_on_once() -> None:
+def test_filter_passes_each_log_index_once() -> None:
     chosen = DecisionFilter('', True)
     given = [replace(MADE, index=index) for index in (3, 5, 3, 5, 6)]
     assert [decision.index for decision in given if chosen.wants(decision)] == [3, 5, 6]
 
 
-def test_fused_answers_have_no_place_and_are_all_passed_on() -> None:
+def test_filter_passes_all_fused_decisions() -> None:
     chosen = DecisionFilter('', True)
     fused = replace(MADE, level=Level.FUSED, index=0)
     assert chosen.wants(fused) and chosen.wants(fused)
 
 
-def test_no_answer_is_passed_on_only_where_it_is_wanted() -> None:
+def test_filter_passes_undecided_results_only_on_request() -> None:
     lost = with_stamp(no_answer('sign', Level.COMMITTED, Status.NO_QUORUM, 'cut off'))
     assert not DecisionFilter('', True).wants(lost)
     assert DecisionFilter('', False).wants(lost)
@@ -72,7 +74,7 @@ def test_no_answer_is_passed_on_only_where_it_is_wanted() -> None:
         lost.raise_for_status()
 
 
-def test_a_decision_survives_the_way_through_its_message() -> None:
+def test_decision_round_trips_through_message() -> None:
     message = decision_to_message(MADE, DecisionMessage().stamp)
     assert decision_from(message) == replace(MADE, stamp_ns=0)
     message.status = 99
@@ -80,7 +82,7 @@ def test_a_decision_survives_the_way_through_its_message() -> None:
         decision_from(message)
 
 
-def test_a_stream_gives_what_came_in_order_and_ends_with_its_watch() -> None:
+def test_stream_yields_in_order_and_ends_when_watch_closes() -> None:
     stopped: list[int] = []
     stream: WatchIterator[int] = WatchIterator(lambda: stopped.append(1), newest_only=False)
     for number in (1, 2):
@@ -93,14 +95,14 @@ def test_a_stream_gives_what_came_in_order_and_ends_with_its_watch() -> None:
         run(stream.__anext__())
 
 
-def test_a_stream_of_status_holds_the_newest() -> None:
+def test_status_stream_keeps_only_newest_value() -> None:
     stream: WatchIterator[int] = WatchIterator(lambda: None, newest_only=True)
     for number in range(5):
         stream.push(number)
     assert run(stream.__anext__()) == 4
 
 
-def test_a_stream_wakes_who_waits() -> None:
+def test_stream_push_wakes_waiting_consumer() -> None:
     stream: WatchIterator[int] = WatchIterator(lambda: None, newest_only=False)
     step = stream.__anext__()
     step.send(None)
@@ -109,7 +111,7 @@ def test_a_stream_wakes_who_waits() -> None:
     assert run(step) == 7
 
 
-def test_too_slow_is_said_after_what_is_held(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_stream_raises_overrun_after_buffered_values(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(watches, 'BACKLOG_MAX', 2)
     stream: WatchIterator[int] = WatchIterator(lambda: None, newest_only=False)
     for number in range(3):
@@ -121,7 +123,7 @@ def test_too_slow_is_said_after_what_is_held(monkeypatch: pytest.MonkeyPatch) ->
     assert run(stream.__anext__()) == 3
 
 
-def test_a_watch_stops_what_feeds_it_once() -> None:
+def test_watch_close_stops_its_source_once() -> None:
     stopped: list[int] = []
     watch = Watch(lambda: stopped.append(1))
     assert not watch.closed
@@ -130,7 +132,7 @@ def test_a_watch_stops_what_feeds_it_once() -> None:
     assert watch.closed and stopped == [1]
 
 
-def test_a_callback_keeps_its_kind_and_gets_what_is_wanted() -> None:
+def test_filtered_callback_stays_sync_or_async_and_gets_matching_values() -> None:
     seen: list[int] = []
 
     async def keep(value: int) -> None:
@@ -147,7 +149,7 @@ def test_a_callback_keeps_its_kind_and_gets_what_is_wanted() -> None:
     assert seen == [2, 2]
 
 
-def test_a_value_that_comes_as_one_begins_to_wait_is_taken(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_stream_yields_value_pushed_just_as_wait_starts(monkeypatch: pytest.MonkeyPatch) -> None:
     """In a MultiThreadedExecutor, another thread may push a value just as the wait starts."""
     stream: WatchIterator[int] = WatchIterator(lambda: None, newest_only=False)
     make = watches.PollingFuture

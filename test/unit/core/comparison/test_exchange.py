@@ -101,7 +101,7 @@ def sent(monkeypatch: pytest.MonkeyPatch) -> Counter[type]:
         ('name_probe: 0', 'name_probe: 0, agreed_window: 2', 'agreed_window is 2, not 4'),
     ],
 )
-def test_all_robots_name_the_key_and_the_robot(tmp_path, old, new, named) -> None:
+def test_settings_mismatch_finding_names_key_and_robot(tmp_path, old, new, named) -> None:
     files = {'r1': FILE.replace(old, new), 'r2': FILE, 'r3': FILE}
     swarm = started([config_of(tmp_path, robot, text) for robot, text in files.items()])
     for robot in swarm.robots:
@@ -110,14 +110,14 @@ def test_all_robots_name_the_key_and_the_robot(tmp_path, old, new, named) -> Non
         assert found.text == f'the settings of r1 differ from those of r2 ({named})'
 
 
-def test_roles_are_compared_but_not_keys_which_may_be_replaced() -> None:
+def test_roles_are_compared_but_member_keys_are_not() -> None:
     given = {'roles': ['pilot'], 'role.pilot.rights': ['look'], 'members': ['ann']}
     compared = ConsensusSettings.compared_values(with_defaults(given))
     assert (compared['roles.pilot.rights'], compared['members.ann.role']) == (('look',), 'robot')
     assert not {'members', 'members.ann.key'} & compared.keys()
 
 
-def test_a_finding_ends_when_the_robot_restarts_with_the_same_file(tmp_path) -> None:
+def test_finding_clears_when_robot_restarts_with_matching_file(tmp_path) -> None:
     files = {'r1': FILE, 'r2': FILE, 'r3': FILE.replace('0.9', '0.5')}
     swarm = started([config_of(tmp_path, robot, text) for robot, text in files.items()])
     assert findings(swarm)
@@ -128,7 +128,7 @@ def test_a_finding_ends_when_the_robot_restarts_with_the_same_file(tmp_path) -> 
     assert not findings(swarm)
 
 
-def test_what_may_differ_is_neither_reported_nor_sent(tmp_path, sent) -> None:
+def test_per_robot_settings_are_neither_reported_nor_sent(tmp_path, sent) -> None:
     own = 'weight: 0.5, priority: 3, election_ticks: 50, tasks_duty: 9, memory: true, tracks: true'
     other = FILE.replace('name_probe: 0', f'name_probe: 0, {own}') + 'storage: {folder: here}\n'
     other = other.replace('copies: 2', 'copies: 2, bytes_max: 5 MB').replace('0.9', '0.90')
@@ -139,7 +139,7 @@ def test_what_may_differ_is_neither_reported_nor_sent(tmp_path, sent) -> None:
 
 
 @pytest.mark.parametrize(('name', 'entry'), [('eye', 'eye.onnx'), ('new', 'inference[0].model')])
-def test_one_model_with_other_content_is_named(tmp_path, name, entry) -> None:
+def test_model_hash_mismatch_is_reported(tmp_path, name, entry) -> None:
     configs = [config_of(tmp_path, robot, WITH_MODEL, eye=b'a') for robot in ('r1', 'r2')]
     configs.append(config_of(tmp_path, 'r3', WITH_MODEL.replace('eye', name), **{name: b'b'}))
     (found,) = findings(started(configs))
@@ -149,7 +149,7 @@ def test_one_model_with_other_content_is_named(tmp_path, name, entry) -> None:
 
 
 @pytest.mark.parametrize('content', [b'big', b'other'])
-def test_robots_may_have_other_models_and_lack_those_of_the_others(tmp_path, content) -> None:
+def test_models_missing_on_other_robots_are_not_a_mismatch(tmp_path, content) -> None:
     robots = (
         'r1, {name: r2, inference: {model: big.onnx}}, {name: r3, inference: {model: big.onnx}}'
     )
@@ -163,7 +163,7 @@ def test_robots_may_have_other_models_and_lack_those_of_the_others(tmp_path, con
     ('version', 'commit', 'differs'),
     [('1.1.0', '', True), ('1.0.0', '1234567', True), ('1.0.0', '', False)],
 )
-def test_another_version_is_named(version: str, commit: str, differs: bool) -> None:
+def test_version_mismatch_is_reported(version: str, commit: str, differs: bool) -> None:
     own = {'r2': {'profile': Profile(version, commit)}}
     swarm = Swarm(3, profile=Profile('1.0.0', 'abcdef0'), own=own)
     swarm.run(3)
@@ -173,7 +173,7 @@ def test_another_version_is_named(version: str, commit: str, differs: bool) -> N
 
 
 @pytest.mark.parametrize('format_max', [1, 12, 16])
-def test_a_robot_that_says_nothing_does_not_pass_as_agreeing(format_max: int) -> None:
+def test_robot_without_profile_is_reported_as_not_compared(format_max: int) -> None:
     swarm = Swarm(3, own={'r2': {'format_max': format_max}})
     swarm.run(3)
     (found,) = swarm.status('r1').status.findings
@@ -192,7 +192,7 @@ def test_a_large_profile_arrives_despite_loss(seed: int) -> None:
 
 
 @pytest.mark.parametrize('size', [8, 16])
-def test_a_large_swarm_finds_a_learner_and_then_sends_only_to_neighbours(size, sent) -> None:
+def test_large_swarm_detects_learner_mismatch_with_neighbor_only_traffic(size, sent) -> None:
     own = {f'r{size}': {'profile': Profile(settings={'voters_max': 3})}}
     swarm = Swarm(size, crowd=True, profile=Profile(settings={'voters_max': 5}), own=own)
     swarm.run(8)
@@ -205,7 +205,7 @@ def test_a_large_swarm_finds_a_learner_and_then_sends_only_to_neighbours(size, s
 
 
 @seeds(8)
-def test_a_damaged_profile_is_read_or_refused(seed: int) -> None:
+def test_corrupt_profile_is_decoded_or_rejected_cleanly(seed: int) -> None:
     random = Random(seed)
     whole = Profile('1.0.0', 'abcdef0', {'robots': ('r1',), 'a': 1.5}, {'m': 'ab'}, (policy(3),))
     assert decoded(encoded(whole)) == whole

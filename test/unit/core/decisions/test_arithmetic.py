@@ -24,12 +24,12 @@ some = st.lists(finite, min_size=1, max_size=9).map(sorted)
 
 
 @given(st.floats(-745.0, 0.0))
-def test_exponential_is_within_two_units_of_the_last_place(x: float) -> None:
+def test_exp_is_accurate_to_two_ulps(x: float) -> None:
     truth = math.exp(x)
     assert abs(exp(x) - truth) <= 2 * math.ulp(truth)
 
 
-def test_exponential_has_the_bits_that_it_has_had() -> None:
+def test_exp_matches_golden_values() -> None:
     """Golden values: changing them would split a swarm that runs mixed releases."""
     assert [exp(x).hex() for x in (-0.0, -1e-300, -0.3, -1.0, -2.5, -80.0, -708.0, -745.0)] == [
         '0x1.0000000000000p+0',
@@ -45,7 +45,7 @@ def test_exponential_has_the_bits_that_it_has_had() -> None:
 
 
 @given(st.lists(st.floats(-1e308, 1e308), min_size=1, max_size=8), st.randoms())
-def test_probabilities_sum_to_one_in_any_order_with_the_same_bits(
+def test_normalise_sums_to_one_and_is_order_independent(
     values: list[float], chance: object
 ) -> None:
     first = dict(zip(values, normalise(values), strict=True))
@@ -55,7 +55,7 @@ def test_probabilities_sum_to_one_in_any_order_with_the_same_bits(
 
 
 @given(some)
-def test_median_is_that_of_the_definition_and_never_outside(ordered: list[float]) -> None:
+def test_median_matches_definition_and_stays_within_inputs(ordered: list[float]) -> None:
     exact = statistics.median(map(Fraction, ordered))
     assert median(ordered) == pytest.approx(float(exact), rel=1e-15, abs=5e-324)
     half = len(ordered) // 2
@@ -63,7 +63,7 @@ def test_median_is_that_of_the_definition_and_never_outside(ordered: list[float]
 
 
 @given(some)
-def test_mean_is_that_of_the_definition_and_never_outside(ordered: list[float]) -> None:
+def test_mean_matches_definition_and_stays_within_inputs(ordered: list[float]) -> None:
     exact = float(sum(map(Fraction, ordered)) / len(ordered))
     assert mean(ordered) == pytest.approx(exact, rel=1e-15, abs=5e-324)
     assert ordered[0] <= mean(ordered) <= ordered[-1]
@@ -76,7 +76,7 @@ def test_mean_of_equal_numbers_is_that_number() -> None:
     assert mean([number] * 3) == number
 
 
-def test_largest_numbers_do_not_overflow() -> None:
+def test_mean_and_median_do_not_overflow() -> None:
     top = math.nextafter(math.inf, 0)
     assert median([top, top]) == mean([top, top, top]) == top
     assert mean([-top, top, top]) == pytest.approx(top / 3)
@@ -89,5 +89,5 @@ def test_trimmed_mean_leaves_out_both_ends(ordered: list[float], trim: int) -> N
         assert trimmed_mean(ordered, trim) == mean(middle)
 
 
-def test_shares_keep_their_proportions() -> None:
+def test_scaling_to_unit_sum_preserves_proportions() -> None:
     assert scaled([1.0, 3.0, 0.0]) == [0.25, 0.75, 0.0]

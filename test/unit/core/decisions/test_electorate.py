@@ -59,7 +59,7 @@ def restart(swarm: Swarm, robot: str, new: Policy) -> None:
 
 
 @LEVELS
-def test_a_loose_leader_decides_only_what_the_majority_would(level: Level) -> None:
+def test_leader_with_loose_policy_follows_majority_policy(level: Level) -> None:
     swarm = swarm_of(strict(level), strict(level), loose(level))
     swarm.transfer(swarm.elect(), 'r3')
     swarm.run(1)
@@ -75,7 +75,7 @@ def test_a_loose_leader_decides_only_what_the_majority_would(level: Level) -> No
 
 
 @pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED])
-def test_a_strict_leader_does_not_block_the_majority(level: Level) -> None:
+def test_leader_with_strict_policy_does_not_block_majority(level: Level) -> None:
     swarm = swarm_of(loose(level), loose(level), strict(level))
     swarm.transfer(swarm.elect(), 'r3')
     swarm.run(1)
@@ -85,7 +85,7 @@ def test_a_strict_leader_does_not_block_the_majority(level: Level) -> None:
 
 
 @LEVELS
-def test_a_guess_of_the_majority_is_not_published_as_firm(level: Level) -> None:
+def test_low_confidence_under_majority_policy_is_not_published_as_decided(level: Level) -> None:
     guessing = strict(level, decide_at_deadline=True, quorum=1)
     swarm = swarm_of(guessing, guessing, loose(level))
     swarm.run(2)
@@ -107,7 +107,7 @@ def test_a_guess_of_the_majority_is_not_published_as_firm(level: Level) -> None:
     ],
     ids=['quorum', 'confidence', 'fusion', 'labels', 'subject'],
 )
-def test_an_incomparable_policy_decides_nothing_by_itself(level, usual, odd, believers, belief):
+def test_incomparable_minority_policy_cannot_decide_alone(level, usual, odd, believers, belief):
     alike = swarm_of(*[strict(level, **odd)] * 3)
     mixed = swarm_of(strict(level, **usual), strict(level, **usual), strict(level, **odd))
     for swarm in (alike, mixed):
@@ -119,7 +119,7 @@ def test_an_incomparable_policy_decides_nothing_by_itself(level, usual, odd, bel
     assert not answers(mixed)
 
 
-def test_a_robot_does_not_fuse_what_the_majority_commits() -> None:
+def test_majority_committed_level_overrides_local_fused_level() -> None:
     swarm = swarm_of(strict(), strict(), strict(Level.FUSED))
     swarm.run(2)
     all_believe(swarm, STRONG)
@@ -138,7 +138,7 @@ def test_a_final_decision_is_not_revised_by_a_minority() -> None:
     assert {each.choice for each in answers(swarm).values()} == {'cat'}
 
 
-def test_a_proposal_needs_a_label_of_the_majority() -> None:
+def test_proposal_requires_label_from_majority_policy() -> None:
     swarm = swarm_of(strict(), strict(), strict(labels=(*LABELS, 'owl')))
     swarm.run(2)
     keys = [swarm.propose('r3', choice, 'animal') for choice in ('owl', 'cat')]
@@ -146,7 +146,7 @@ def test_a_proposal_needs_a_label_of_the_majority() -> None:
     assert [swarm.proposed(key).status for key in keys] == [Status.REFUSED, Status.DECIDED]
 
 
-def test_an_even_split_at_the_level_agreed_decides_what_both_sides_accept() -> None:
+def test_even_policy_split_at_agreed_level_requires_both_policies() -> None:
     swarm = swarm_of(*[strict(Level.AGREED)] * 2, *[loose(Level.AGREED)] * 2)
     swarm.run(2)
     swarm.believe('r4', *WEAK)
@@ -158,7 +158,7 @@ def test_an_even_split_at_the_level_agreed_decides_what_both_sides_accept() -> N
     assert len(answers(swarm)) == 4
 
 
-def test_an_open_epoch_ends_when_the_third_policy_is_known() -> None:
+def test_agreed_level_decides_once_third_policy_is_known() -> None:
     swarm = swarm_of(loose(Level.AGREED), strict(Level.AGREED), loose(Level.AGREED))
     swarm.world.crash('r1')
     swarm.run(2)
@@ -171,7 +171,7 @@ def test_an_open_epoch_ends_when_the_third_policy_is_known() -> None:
 
 
 @pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED])
-def test_a_robot_that_was_away_during_the_change_decides_nothing_on_its_return(level) -> None:
+def test_robot_with_outdated_policy_decides_nothing_on_return(level) -> None:
     swarm = swarm_of(*[loose(level)] * 3)
     swarm.run(2)
     swarm.world.network.split([['r3'], ['r1', 'r2']])
@@ -187,7 +187,7 @@ def test_a_robot_that_was_away_during_the_change_decides_nothing_on_its_return(l
     assert Status.NO_QUORUM in {each.status for each in swarm.decisions('r3')}
 
 
-def test_a_cut_off_robot_fuses_by_the_last_policies_that_it_heard() -> None:
+def test_isolated_robot_fuses_with_last_known_policies() -> None:
     """Without any, it has only its own: the level fused never waits for a majority."""
     swarm = swarm_of(strict(Level.FUSED), strict(Level.FUSED), loose(Level.FUSED))
     swarm.run(3)
@@ -204,7 +204,7 @@ def test_a_cut_off_robot_fuses_by_the_last_policies_that_it_heard() -> None:
 
 @LEVELS
 @pytest.mark.parametrize('format_max', [12, 16])
-def test_a_robot_among_older_releases_decides(level: Level, format_max: int) -> None:
+def test_robot_decides_among_peers_of_older_releases(level: Level, format_max: int) -> None:
     older = {'format_max': format_max, 'policies': (strict(level, name='other'),)}
     if level is Level.AGREED:
         older['policies'] = (loose(level),)
@@ -216,7 +216,7 @@ def test_a_robot_among_older_releases_decides(level: Level, format_max: int) -> 
 
 
 @LEVELS
-def test_the_first_decision_comes_no_later_than_without_the_comparison(level: Level) -> None:
+def test_policy_comparison_does_not_delay_first_decision(level: Level) -> None:
     def first_s(seed: int, format_max: int) -> float:
         swarm = Swarm(
             3, seed, policies=[strict(level)], name_probe_ns=SECOND, format_max=format_max
@@ -261,7 +261,7 @@ def test_a_minority_with_a_loose_policy_never_prevails(seed: int) -> None:
 
 
 @seeds(12)
-def test_decisions_go_on_while_the_policy_changes_robot_by_robot(seed: int) -> None:
+def test_decisions_continue_during_rolling_policy_change(seed: int) -> None:
     random = Random(seed)
     level, size = list(Level)[seed % 3], random.choice((3, 4, 5))
     old = strict(level, quorum=2, confidence=0.7)

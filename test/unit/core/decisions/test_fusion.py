@@ -37,7 +37,7 @@ def slow_linear(rows: list[list[float]], weights: list[float]) -> list[float]:
 @pytest.mark.parametrize(
     ('rule', 'slow'), [('log_linear', slow_log_linear), ('linear', slow_linear)]
 )
-def test_rule_equals_its_definition(rule: str, slow: object, seed: int) -> None:
+def test_fusion_rule_matches_naive_implementation(rule: str, slow: object, seed: int) -> None:
     """On random evidence the vectorised rule and the slow one agree."""
     draw = random.Random(seed)
     robots, labels = draw.randint(1, 7), draw.randint(2, 12)
@@ -49,7 +49,7 @@ def test_rule_equals_its_definition(rule: str, slow: object, seed: int) -> None:
 
 
 @pytest.mark.parametrize('rule', sorted(RULES))
-def test_order_of_robots_and_offset_of_a_robot_do_not_matter(rule: str) -> None:
+def test_fusion_is_invariant_to_robot_order_and_likelihood_scale(rule: str) -> None:
     """Scaling a robot's likelihood or reordering the robots does not change the result."""
     rows = np.log(np.array([[0.7, 0.2, 0.1], [0.1, 0.6, 0.3]]))
     weights = np.array([1.0, 2.0])
@@ -59,7 +59,7 @@ def test_order_of_robots_and_offset_of_a_robot_do_not_matter(rule: str) -> None:
     assert fuse(rule, rows[::-1], weights[::-1]) == pytest.approx(fused)
 
 
-def test_normalise_survives_extremes() -> None:
+def test_normalise_handles_overflow_and_underflow() -> None:
     """Neither overflow nor underflow gives a nan."""
     for values in ([-1e4, 0.0], [1e4, -1e4], [-1e300, -1e300]):
         probabilities = normalise(np.array(values))

@@ -35,7 +35,7 @@ def put(ledger: Ledger, *commands: Command, first: int = 1) -> list[Decision]:
     return [ledger.apply(index, 1, each)[0] for index, each in enumerate(commands, start=first)]
 
 
-def test_expected_revision_lets_one_of_two_through() -> None:
+def test_expected_revision_accepts_only_one_of_two_proposals() -> None:
     """The loser of a compare-and-set gets the current decision and a reason."""
     ledger = Ledger()
     won, lost = put(ledger, command(choice='x', expected=0), command(choice='y', expected=0))
@@ -57,7 +57,7 @@ def test_slice_gives_decisions_in_log_order_from_an_index() -> None:
     assert [d.index for d in ledger.slice(5, 10, 100)] == []
 
 
-def test_slice_is_bounded_in_bytes_and_always_gets_further() -> None:
+def test_slice_is_bounded_in_bytes_and_never_empty() -> None:
     """A slice has at least one decision, so paging terminates even with large values."""
     ledger = Ledger()
     put(ledger, *(replace(command(), value=b'v' * 60) for _ in range(5)))
@@ -66,7 +66,7 @@ def test_slice_is_bounded_in_bytes_and_always_gets_further() -> None:
 
 
 @pytest.mark.parametrize(('count', 'size'), [(3, 10**9), (10**6, 3 * 1500)])
-def test_history_is_bounded_and_says_where_it_begins(
+def test_history_is_bounded_and_reports_first_index(
     monkeypatch: pytest.MonkeyPatch, count: int, size: int
 ) -> None:
     """The history is bounded by count and bytes; current decisions are kept at any age."""
@@ -91,7 +91,7 @@ def test_history_is_bounded_and_says_where_it_begins(
     assert again.image() == ledger.image()
 
 
-def test_an_image_that_contradicts_itself_is_refused() -> None:
+def test_inconsistent_ledger_snapshot_is_rejected() -> None:
     """Each inconsistent image raises an error that names the problem."""
     ledger = Ledger()
     put(ledger, command('a'), command('b'))

@@ -78,7 +78,7 @@ def random_log(draw: Random, length: int) -> Sequence[AnyCommand | None]:
     return log
 
 
-def test_repeated_request_is_applied_once_and_answered_alike() -> None:
+def test_duplicate_request_is_applied_once_with_same_outcome() -> None:
     """A retry gets the original outcome, even if the request is in the log twice."""
     state = ReplicatedState()
     first, other, again = put(
@@ -91,7 +91,7 @@ def test_repeated_request_is_applied_once_and_answered_alike() -> None:
     assert state.outcome('r1') == first.outcome
 
 
-def test_an_operation_on_a_key_is_done_once_and_its_refusal_is_remembered_too() -> None:
+def test_key_operation_is_applied_once_and_refusal_is_cached() -> None:
     """A retried compare-and-set stays refused even though it would now succeed."""
     state = ReplicatedState()
     first = keyvalue_command('s#1', Put('k', b'1'), 0, 0)
@@ -124,7 +124,7 @@ def test_a_command_of_an_unknown_session_is_refused_as_expired() -> None:
     assert state.keyvalue.get('k') is None
 
 
-def test_an_id_that_was_used_for_another_kind_gets_that_ones_outcome() -> None:
+def test_request_id_reused_for_other_command_returns_first_outcome() -> None:
     """The log treats two commands with the same ID as the same request."""
     state = ReplicatedState()
     first, second = put(state, command(), keyvalue_command('r1', Put('k', b''), 0, 0))
@@ -132,7 +132,7 @@ def test_an_id_that_was_used_for_another_kind_gets_that_ones_outcome() -> None:
     assert state.keyvalue.get('k') is None
 
 
-def test_time_passes_by_the_log_and_takes_leases_with_it() -> None:
+def test_time_commands_expire_leases() -> None:
     """A TimeCommand needs no session: of two with the same predecessor, only one counts."""
     state = ReplicatedState()
     results = put(
@@ -147,7 +147,7 @@ def test_time_passes_by_the_log_and_takes_leases_with_it() -> None:
     assert [(e.kind, e.key, e.index) for e in results[-1].events] == [(EventKind.EXPIRED, 'k', 5)]
 
 
-def test_entries_out_of_order_stop_the_robot() -> None:
+def test_log_index_gap_raises_error() -> None:
     """A gap in the log violates an invariant and is fatal."""
     state = ReplicatedState()
     state.apply(1, 1, b'', None)
@@ -168,7 +168,7 @@ def test_equal_logs_give_equal_states_and_digests(seed: int) -> None:
 
 
 @seeds(20)
-def test_a_later_state_is_told_from_one_of_another_log(seed: int) -> None:
+def test_descends_distinguishes_later_state_from_diverged_state(seed: int) -> None:
     log = random_log(Random(seed), 100)
     early, late, other = ReplicatedState(), ReplicatedState(), ReplicatedState()
     put(early, *log[:60])

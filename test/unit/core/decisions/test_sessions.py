@@ -51,14 +51,14 @@ EXPIRED = (SessionAdmission.EXPIRED, None)
         ('s#' + '9' * 19, ('s#' + '9' * 19, 1)),
     ],
 )
-def test_session_and_sequence_are_read_from_the_id(
+def test_session_and_sequence_are_parsed_from_request_id(
     request_id: str, parsed: tuple[str, int]
 ) -> None:
     """An ID without a valid sequence number forms its own session."""
     assert parse_request_id(request_id) == parsed
 
 
-def test_a_repetition_gets_the_first_outcome_also_out_of_order() -> None:
+def test_duplicate_gets_first_outcome_in_any_order() -> None:
     """A robot's commands may commit in any order and with gaps."""
     log = Log()
     assert [log.do('r', n) for n in (3, 1, 7)] == [NEW, NEW, NEW]
@@ -72,7 +72,7 @@ def test_a_repetition_gets_the_first_outcome_also_out_of_order() -> None:
     assert log.table.outcome('r#4') is None
 
 
-def test_what_is_acknowledged_is_forgotten_and_refused_from_then_on() -> None:
+def test_acknowledged_commands_are_dropped_and_duplicates_refused() -> None:
     """A late duplicate has no effect, even though its outcome has been discarded."""
     log = Log()
     for n in (1, 2, 4):
@@ -82,7 +82,7 @@ def test_what_is_acknowledged_is_forgotten_and_refused_from_then_on() -> None:
     assert log.do('r', 4) == (SessionAdmission.REPEATED, 3)
 
 
-def test_an_acknowledgement_beyond_all_bounds_costs_no_time() -> None:
+def test_huge_acknowledgement_keeps_its_own_command() -> None:
     """A huge acknowledgement is fast and does not discard the command that carries it."""
     log = Log()
     log.do('r', 1)
@@ -90,7 +90,7 @@ def test_an_acknowledgement_beyond_all_bounds_costs_no_time() -> None:
     assert log.do('r', 10**17, acked=2**62) == (SessionAdmission.REPEATED, 2)
 
 
-def test_a_client_that_keeps_no_account_opens_its_session_with_one() -> None:
+def test_client_without_acks_opens_session_only_at_sequence_one() -> None:
     """A later command of an unknown session is refused, not applied again."""
     log = Log()
     assert log.do('c', 2, acked=0) == EXPIRED
@@ -99,9 +99,7 @@ def test_a_client_that_keeps_no_account_opens_its_session_with_one() -> None:
     assert log.do('c', 2, acked=0) == NEW
 
 
-def test_a_command_of_a_session_that_was_given_up_is_refused(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_command_of_evicted_session_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     """The least recently used session is evicted, and its commands are not applied again."""
     monkeypatch.setattr(sessions_module, 'SESSIONS_MAX', 2)
     log = Log()
@@ -118,7 +116,9 @@ def test_a_command_of_a_session_that_was_given_up_is_refused(
     assert log.do('b', 8, base=3) == NEW
 
 
-def test_outcomes_are_bounded_in_a_session_and_in_all(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_cached_outcomes_are_bounded_per_session_and_in_total(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """Outcomes are bounded by count and bytes, and the active session is evicted last."""
     monkeypatch.setattr(sessions_module, 'SESSION_OUTCOMES_MAX', 4)
     log = Log()
@@ -138,7 +138,7 @@ def test_outcomes_are_bounded_in_a_session_and_in_all(monkeypatch: pytest.Monkey
 
 
 @seeds(30)
-def test_no_command_is_ever_done_twice(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_command_is_applied_twice(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """No command runs twice despite late duplicates, session eviction and image restores."""
     monkeypatch.setattr(sessions_module, 'SESSIONS_MAX', 3)
     monkeypatch.setattr(sessions_module, 'SESSION_OUTCOMES_MAX', 6)
@@ -192,7 +192,7 @@ def test_no_command_is_ever_done_twice(seed: int, monkeypatch: pytest.MonkeyPatc
         ((('a', 3, 0, 2),), ((0, 2, 5),), 'below'),
     ],
 )
-def test_an_image_that_contradicts_itself_is_refused(
+def test_inconsistent_session_snapshot_is_rejected(
     rows: tuple[tuple[str, int, int, int], ...],
     outcomes: tuple[tuple[int, int, int], ...],
     reason: str,

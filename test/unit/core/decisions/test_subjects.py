@@ -56,7 +56,7 @@ def subjects(**changes: object) -> Subjects:
 SURE = (0.9, 0.05, 0.05)
 
 
-def test_decides_at_once_when_all_that_are_alive_have_spoken() -> None:
+def test_subject_decides_immediately_when_all_live_robots_sent_evidence() -> None:
     """The `settle` delay is skipped once every live robot has sent evidence."""
     s = subjects()
     assert s.offer(evidence('a', *SURE), 0) is EvidenceResult.ACCEPTED
@@ -68,7 +68,7 @@ def test_decides_at_once_when_all_that_are_alive_have_spoken() -> None:
     assert verdict.confidence == pytest.approx(0.81 / (0.81 + 2 * 0.0025))
 
 
-def test_waits_settle_for_a_robot_that_is_alive_and_silent() -> None:
+def test_subject_waits_settle_time_for_silent_live_robot() -> None:
     """Once a quorum has sent evidence, the third robot gets at most 50 ms."""
     s = subjects()
     s.offer(evidence('a', *SURE), 0)
@@ -78,7 +78,7 @@ def test_waits_settle_for_a_robot_that_is_alive_and_silent() -> None:
     assert s.verdict('animal', 60 * MS, ALL) is not None
 
 
-def test_unsure_evidence_waits_for_the_deadline_and_says_low_confidence() -> None:
+def test_weak_evidence_gives_low_confidence_at_deadline() -> None:
     """A best label below the required confidence is reported as LOW_CONFIDENCE."""
     s = subjects()
     s.offer(evidence('a', 0.4, 0.35, 0.25), 0)
@@ -90,7 +90,7 @@ def test_unsure_evidence_waits_for_the_deadline_and_says_low_confidence() -> Non
     assert verdict.choice == 'cat'
 
 
-def test_give_up_and_too_few_robots_are_undecided() -> None:
+def test_give_up_policy_or_missing_quorum_gives_undecided() -> None:
     """The verdict is UNDECIDED under `give_up` or without a quorum of evidence."""
     s = subjects(decide_at_deadline=False)
     s.offer(evidence('a', 0.4, 0.35, 0.25), 0)
@@ -106,7 +106,7 @@ def test_give_up_and_too_few_robots_are_undecided() -> None:
 
 
 @seeds(50)
-def test_evidence_counts_once_whatever_order_it_comes_in(seed: int) -> None:
+def test_duplicate_and_reordered_evidence_counts_once(seed: int) -> None:
     """Despite duplicates and reordering, only each robot's newest evidence counts, once."""
     draw = random.Random(seed)
     newest: dict[str, RobotEvidence] = {}
@@ -145,7 +145,7 @@ def test_evidence_counts_once_whatever_order_it_comes_in(seed: int) -> None:
         ({'age_us': 2_000_001}, EvidenceResult.STALE),
     ],
 )
-def test_bad_evidence_is_refused_with_its_reason(
+def test_invalid_evidence_is_rejected_with_reason(
     change: dict[str, object], outcome: EvidenceResult
 ) -> None:
     """Invalid evidence is rejected before it reaches the fusion."""
@@ -154,7 +154,7 @@ def test_bad_evidence_is_refused_with_its_reason(
     assert not s.open
 
 
-def test_old_evidence_stops_counting() -> None:
+def test_expired_evidence_does_not_count() -> None:
     """After `evidence_age_max`, a robot's evidence no longer counts towards the quorum."""
     s = subjects(deadline_ns=10_000 * MS)
     s.offer(evidence('a', *SURE), 0)
@@ -181,7 +181,7 @@ def test_number_of_open_subjects_is_bounded() -> None:
     assert outcomes == [EvidenceResult.ACCEPTED] * 3 + [EvidenceResult.FULL] * 2
 
 
-def test_policy_of_the_longest_prefix_serves_a_subject() -> None:
+def test_subject_uses_policy_with_longest_prefix() -> None:
     """'animal/pet/7' uses the policy of 'animal/pet' if it exists."""
     pet = replace(POLICY, name='animal/pet')
     policies = Policies((POLICY, pet))
@@ -194,19 +194,19 @@ def test_policy_of_the_longest_prefix_serves_a_subject() -> None:
     ('rule', 'robots', 'quorum'),
     [('majority', 5, 3), ('majority', 4, 3), ('majority', 1, 1), ('all', 4, 4), ('2', 4, 2)],
 )
-def test_quorum_rules(rule: str, robots: int, quorum: int) -> None:
+def test_quorum_rule_gives_expected_robot_count(rule: str, robots: int, quorum: int) -> None:
     """Each quorum rule maps to the expected number of robots."""
     assert quorum_of(rule, robots) == quorum
 
 
 @pytest.mark.parametrize('rule', ['0', '5', '-1', 'most', ''])
-def test_quorum_that_cannot_be_is_refused(rule: str) -> None:
+def test_invalid_quorum_rule_is_rejected(rule: str) -> None:
     """The error for an invalid quorum rule lists the valid values."""
     with pytest.raises(ValueError, match='must be'):
         quorum_of(rule, 4)
 
 
-def test_one_robot_has_no_everlasting_veto() -> None:
+def test_overconfident_robot_cannot_veto_majority() -> None:
     """Three fairly confident robots outvote one extremely confident robot."""
     s = subjects(quorum=4)
     certain = replace(evidence('liar', 0.1, 0.8, 0.1), log_likelihood=(-1e6, 0.0, -1e6))

@@ -86,7 +86,7 @@ def random_vector(random: Random) -> np.ndarray:
 
 
 @seeds(100)
-def test_mass_is_kept_and_sums_come_out_over_random_histories(seed: int) -> None:
+def test_averaging_conserves_mass_and_converges_under_random_faults(seed: int) -> None:
     """
     Sums converge despite loss, duplicates, reordering, splits, reboots, crashes and new inputs.
     """
@@ -131,7 +131,7 @@ def test_mass_is_kept_and_sums_come_out_over_random_histories(seed: int) -> None
 
 @pytest.mark.parametrize('graph', [ring, grid, geometric, full])
 @pytest.mark.parametrize('loss', [0.0, 0.1, 0.3])
-def test_every_graph_gives_the_sums(graph: object, loss: float) -> None:
+def test_averaging_converges_on_every_topology(graph: object, loss: float) -> None:
     """Twenty robots converge to the correct sums on every graph."""
     everybody = set(range(20))
     swarm = Averages(graph(20, Random(3)), WIDTH, 3, RadioFaults(loss=loss))  # type: ignore[operator]
@@ -145,7 +145,7 @@ def test_every_graph_gives_the_sums(graph: object, loss: float) -> None:
     Ledger(swarm).conserved(everybody)
 
 
-def test_a_message_has_a_constant_size() -> None:
+def test_averaging_message_size_does_not_grow_with_swarm() -> None:
     """The message size does not grow with the number of partners."""
     sizes = {}
     for robots in (30, 120):
@@ -161,7 +161,7 @@ def test_a_message_has_a_constant_size() -> None:
     assert sizes[120] < 1.1 * sizes[30], sizes
 
 
-def test_a_robot_that_is_gone_takes_its_mass_with_it() -> None:
+def test_mass_of_departed_robot_is_removed() -> None:
     """A departed robot's mass is removed, even if it was the root of the count."""
     swarm = Averages(full(6, Random(1)), WIDTH, 1, PERFECT)
     for robot in range(6):
@@ -179,7 +179,7 @@ def test_a_robot_that_is_gone_takes_its_mass_with_it() -> None:
     assert round(swarm.averages[5].sums()[-1]) == 5  # type: ignore[index]
 
 
-def test_far_from_the_root_its_signs_are_rare_and_it_is_not_taken_for_gone() -> None:
+def test_distant_root_is_not_timed_out_despite_sparse_heartbeats() -> None:
     """Over long paths, the root's delayed heartbeats merge and arrive further apart."""
     swarm = Averages(ring(120, Random(1)), 1, 1, RadioFaults(loss=0.5), near_ticks=60)
     # Let all robots learn their neighbours, the root and its heartbeat interval.
@@ -196,7 +196,7 @@ def test_far_from_the_root_its_signs_are_rare_and_it_is_not_taken_for_gone() -> 
     assert {protocol.root for protocol in swarm.averages[1:]} == {'r0001'}
 
 
-def test_the_oldest_age_is_known_everywhere_and_forgotten_when_it_is_gone() -> None:
+def test_oldest_evidence_age_propagates_and_expires() -> None:
     """The oldest age is the maximum over the current and previous root heartbeat windows."""
     swarm = Averages(ring(8, Random(1)), WIDTH, 1, PERFECT)
     for robot in range(8):
@@ -246,7 +246,7 @@ def opened() -> Averaging:
     return average
 
 
-def test_what_is_told_again_or_late_changes_nothing() -> None:
+def test_duplicate_and_late_shares_are_ignored() -> None:
     """Flows are cumulative, so only the newest message counts."""
     average = opened()
     average.receive('a', told(average, (5 * UNIT, 0, 0), 3))
@@ -257,7 +257,7 @@ def test_what_is_told_again_or_late_changes_nothing() -> None:
     assert average.mass[0] == 7 * UNIT
 
 
-def test_what_is_told_in_another_session_does_not_count() -> None:
+def test_shares_of_outdated_session_are_ignored() -> None:
     """Shares for an outdated session of either robot are ignored."""
     average = opened()
     for stale in (
@@ -270,7 +270,7 @@ def test_what_is_told_in_another_session_does_not_count() -> None:
     assert average.mass[0] == 0
 
 
-def test_a_partner_that_restarts_gets_back_what_it_gave_and_returns_what_it_got() -> None:
+def test_partner_restart_undoes_flows_in_both_directions() -> None:
     """The flows from the partner's previous boot are undone on this side too."""
     average = opened()
     average.put(np.array([8.0]))
@@ -298,7 +298,7 @@ def test_shares_of_other_width_or_roster_are_counted_and_dropped() -> None:
     assert average.mass[0] == 0
 
 
-def test_flows_may_pass_the_end_of_their_numbers() -> None:
+def test_flow_counters_wrap_around() -> None:
     """Flow counters may wrap around, since only their differences matter."""
     average = opened()
     average.receive('a', told(average, (2**63 - 1, 0, 0), 2))

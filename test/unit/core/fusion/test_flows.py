@@ -41,7 +41,7 @@ def arriving(swarm: Averages, flows: Flows) -> NDArray[np.bool_]:
 
 @pytest.mark.parametrize(('graph', 'robots'), [('ring', 12), ('grid', 14), ('full', 6)])
 @pytest.mark.parametrize('loss', [0.0, 0.3])
-def test_it_goes_on_as_the_protocol_does(graph: str, robots: int, loss: float) -> None:
+def test_flow_model_matches_protocol_in_every_round(graph: str, robots: int, loss: float) -> None:
     """After taking over mid-run, the model matches in every round, despite loss and a split."""
     swarm = settled(graph, robots, loss)
     for _ in range(5):
@@ -64,7 +64,7 @@ def test_it_goes_on_as_the_protocol_does(graph: str, robots: int, loss: float) -
         assert sums is not None and np.abs(sums - truth).max() < 1.0
 
 
-def test_an_experiment_takes_the_same_rounds_either_way() -> None:
+def test_flow_model_takes_same_rounds_as_protocol_without_loss() -> None:
     """Without loss there is no randomness, so both take the same number of rounds."""
     real = average(Case('ring', 20, rounds_max=3000, real_max=3000))
     flowed = average(Case('ring', 20, rounds_max=3000, real_max=100))
@@ -73,7 +73,7 @@ def test_an_experiment_takes_the_same_rounds_either_way() -> None:
 
 
 @pytest.mark.parametrize('moving', [False, True])
-def test_an_experiment_in_bad_weather_takes_about_the_same_rounds(moving: bool) -> None:
+def test_flow_model_takes_similar_rounds_as_protocol_with_loss(moving: bool) -> None:
     """The round counts are only similar, because the runs draw different losses and splits."""
     weather = {'loss': 0.0 if moving else 0.3, 'moving': moving}
     real = average(Case('ring', 20, **weather, real_max=3000))  # type: ignore[arg-type]
@@ -82,7 +82,7 @@ def test_an_experiment_in_bad_weather_takes_about_the_same_rounds(moving: bool) 
     assert 0.7 <= flowed.rounds / real.rounds <= 1.4
 
 
-def test_what_does_not_stand_yet_is_refused() -> None:
+def test_flow_model_rejects_unsettled_topology() -> None:
     """`Flows` rejects isolated robots, several roots, half-open links and too many partners."""
     random = Random(1)
     fresh = Averages(ring(6, random), WIDTH, 1, RadioFaults())

@@ -14,7 +14,7 @@ def hello(neighbours: Neighbours, heard: int) -> Hello:
     )
 
 
-def test_a_guest_is_a_neighbour_and_stands_in_no_mask() -> None:
+def test_guest_is_neighbor_but_absent_from_masks() -> None:
     it = Neighbours('r1', NAMED, 100, 200)
     it.join('guest')
     assert it.greeted('r2', hello(it, 0b111), 0)
@@ -30,7 +30,7 @@ def test_a_guest_is_a_neighbour_and_stands_in_no_mask() -> None:
     assert it.signs_to_tell(1) == ((1, 1, 1),)
 
 
-def test_places_of_guests_that_left_are_used_again() -> None:
+def test_slots_of_departed_guests_are_reused() -> None:
     it = Neighbours('r1', NAMED, 100, 200)
     for number in range(100):
         it.join(f'guest {number}')
@@ -43,7 +43,7 @@ def test_places_of_guests_that_left_are_used_again() -> None:
     assert it.places['r2'] == 1
 
 
-def test_a_guest_itself_has_a_place_that_nobody_else_gets() -> None:
+def test_own_slot_of_guest_is_not_reassigned() -> None:
     it = Neighbours('guest', NAMED, 100, 200)
     it.join('other')
     assert (it.places['guest'], it.places['other']) == (3, 4)
@@ -51,7 +51,7 @@ def test_a_guest_itself_has_a_place_that_nobody_else_gets() -> None:
     assert it.places['guest'] == 3
 
 
-def test_a_mask_from_outside_cannot_name_a_guest() -> None:
+def test_received_mask_cannot_refer_to_guest() -> None:
     it = Neighbours('r1', NAMED, 100, 200)
     it.join('guest')
     it.greeted('r2', hello(it, 0b1111_1111), 0)

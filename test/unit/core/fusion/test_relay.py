@@ -26,7 +26,7 @@ ROUGH = RadioFaults(loss=0.3, repeated=0.1, delay_max=4)
 
 
 @seeds(150)
-def test_all_hold_the_same_after_random_histories(seed: int) -> None:
+def test_relay_converges_under_random_faults(seed: int) -> None:
     """
     All robots converge on the newest items despite loss, duplicates, reordering, splits and
     reboots.
@@ -57,7 +57,7 @@ def test_all_hold_the_same_after_random_histories(seed: int) -> None:
     swarm.settle(900)
 
 
-def test_an_item_crosses_a_chain_of_robots_that_do_not_hear_each_other() -> None:
+def test_item_is_relayed_one_hop_per_round() -> None:
     """An item reaches the far side of a ring at one hop per round."""
     swarm = RelaySwarm(ring(40, Random(1)), 1)
     swarm.run(30)
@@ -65,7 +65,7 @@ def test_an_item_crosses_a_chain_of_robots_that_do_not_hear_each_other() -> None
     assert swarm.settle(100) <= 25
 
 
-def test_where_all_hear_each_other_nobody_says_anything_twice() -> None:
+def test_full_mesh_relays_no_items() -> None:
     """A robot does not relay an item if its neighbours hear the origin directly."""
     swarm = RelaySwarm(full(20, Random(1)), 1)
     swarm.run(60)
@@ -77,7 +77,7 @@ def test_where_all_hear_each_other_nobody_says_anything_twice() -> None:
     assert swarm.items_sent - before == 20
 
 
-def test_where_robots_are_many_it_costs_less_than_flooding() -> None:
+def test_relay_sends_fewer_items_than_flooding_in_large_swarm() -> None:
     """Flooding would make every robot send every item once."""
     swarm = RelaySwarm(geometric(100, Random(1)), 1, spread_ticks=8)
     swarm.run(60)
@@ -88,7 +88,7 @@ def test_where_robots_are_many_it_costs_less_than_flooding() -> None:
     assert swarm.items_sent - before < 0.6 * 100 * 100
 
 
-def test_a_robot_that_starts_late_gets_everything_in_few_messages() -> None:
+def test_late_robot_catches_up_with_few_messages() -> None:
     """Only a few neighbours update a late robot, and they skip the items it already has."""
     swarm = RelaySwarm(full(30, Random(2)), 2)
     for robot in range(30):
@@ -103,7 +103,7 @@ def test_a_robot_that_starts_late_gets_everything_in_few_messages() -> None:
     assert swarm.items_sent - before <= 10 * 30
 
 
-def test_parts_go_on_apart_and_each_counts_its_own() -> None:
+def test_each_partition_holds_only_items_of_its_own_robots() -> None:
     """A robot's item disappears while it is unreachable and reappears when it returns."""
     graph = full(8, Random(3))
     swarm = RelaySwarm(graph, 3, near_ticks=40, far_ticks=80)
@@ -127,7 +127,7 @@ def test_parts_go_on_apart_and_each_counts_its_own() -> None:
     assert swarm.settle(0) == 0
 
 
-def test_the_age_of_an_item_grows_with_its_way_and_its_wait() -> None:
+def test_item_age_includes_travel_and_waiting_time() -> None:
     """The age is rounded up to whole ticks: never too low, and at most a tick per hop too high."""
     swarm = RelaySwarm(ring(12, Random(4)), 4)
     swarm.run(30)
@@ -181,7 +181,7 @@ def hello(one: Relay, *heard: str, digests: tuple[tuple[str, int], ...] = ()) ->
     return Hello(one.neighbours.roster, 1, 1, mask.to_bytes(1, 'little'), digests)
 
 
-def test_an_older_item_never_takes_the_place_of_a_newer_one() -> None:
+def test_older_item_never_replaces_newer_one() -> None:
     """Versions are compared by boot first, then by sequence number."""
     one = relay()
     one.receive('b', Items((item(sequence=3, incarnation=2),)))
@@ -192,7 +192,7 @@ def test_an_older_item_never_takes_the_place_of_a_newer_one() -> None:
     assert one.held(TOPIC)['c'].version == (3, 1)
 
 
-def test_what_is_not_by_its_origin_is_neither_held_nor_passed_on() -> None:
+def test_forged_item_is_neither_stored_nor_relayed() -> None:
     """A relay can neither modify nor forge another robot's item."""
     one = relay(vouch=lambda item: item.sequence == 1)
     one.receive('b', Items((item(sequence=2),)))
@@ -202,7 +202,7 @@ def test_what_is_not_by_its_origin_is_neither_held_nor_passed_on() -> None:
     assert one.held(TOPIC).keys() == {'c'}
 
 
-def test_what_comes_from_its_origin_unsigned_counts_here_and_goes_no_further() -> None:
+def test_unsigned_item_from_origin_is_stored_but_not_relayed() -> None:
     """The origin's frame authenticates an unsigned item only for its direct receiver."""
     one = relay(vouch=lambda item: False)
     one.receive('b', hello(one, 'a'))
@@ -212,7 +212,7 @@ def test_what_comes_from_its_origin_unsigned_counts_here_and_goes_no_further() -
     assert one.dropped['FORGED'] == 1
 
 
-def test_nobody_else_knows_anything_newer_of_this_robot() -> None:
+def test_item_in_own_name_is_forged_unless_from_earlier_boot() -> None:
     """An unknown item in this robot's name is forged, unless it is from an earlier boot."""
     one = relay()
     one.put(item('a', 1, incarnation=5))
@@ -223,7 +223,7 @@ def test_nobody_else_knows_anything_newer_of_this_robot() -> None:
     assert one.held('other')['a'].version == (4, 7)
 
 
-def test_strangers_are_counted_and_nothing_of_them_is_kept() -> None:
+def test_items_of_unknown_robots_are_counted_and_dropped() -> None:
     """Unknown robots are rejected both as senders and as origins."""
     one = relay()
     one.receive('z', Items((item(),)))
@@ -233,7 +233,7 @@ def test_strangers_are_counted_and_nothing_of_them_is_kept() -> None:
     assert one.held(TOPIC) == {}
 
 
-def test_what_is_refused_leaves_no_trace_and_what_is_known_is_not_asked_for() -> None:
+def test_refused_item_is_ignored_and_known_item_is_not_requested() -> None:
     """A REFUSED item is ignored, and a KNOWN item's version is kept so it is not resent."""
     one = relay(admit=lambda item: REFUSED if item.origin == 'c' else KNOWN)
     one.receive('b', Items((item('b'), item('c'))))
@@ -243,7 +243,7 @@ def test_what_is_refused_leaves_no_trace_and_what_is_known_is_not_asked_for() ->
     assert vector.entries == (('b', 1, 1),)
 
 
-def test_an_item_counts_for_as_long_as_it_was_let_in() -> None:
+def test_expired_item_is_dropped_and_not_accepted_again() -> None:
     """An expired item's version is remembered, so it is not accepted again."""
     one = relay(admit=lambda item: 20)
     one.receive('b', Items((item(),)))
@@ -257,7 +257,7 @@ def test_an_item_counts_for_as_long_as_it_was_let_in() -> None:
     assert one.held(TOPIC).keys() == {'c'}
 
 
-def test_topics_are_bounded_and_those_go_first_that_hold_nothing() -> None:
+def test_topics_are_bounded_and_empty_ones_are_evicted_first() -> None:
     """Memory stays bounded however many topics the peers create."""
     one = relay(topics_max=3)
     for topic in ('t1', 't2', 't3'):
@@ -269,7 +269,7 @@ def test_topics_are_bounded_and_those_go_first_that_hold_nothing() -> None:
     assert [topic for topic in ('t1', 't3', 't4', 't5') if one.held(topic)] == ['t3', 't4', 't5']
 
 
-def test_many_topics_are_compared_in_turn() -> None:
+def test_hello_digests_cycle_through_all_topics() -> None:
     """A hello has a bounded number of digests, and cycles through all topics."""
     one = relay()
     for number in range(3 * DIGESTS_MAX - 5):
@@ -282,7 +282,7 @@ def test_many_topics_are_compared_in_turn() -> None:
     assert len(seen) == 3 * DIGESTS_MAX - 5
 
 
-def test_large_answers_go_in_parts_a_tick() -> None:
+def test_large_reply_is_split_into_bounded_batches() -> None:
     """Each batch respects the size limit, and no item is omitted."""
     one = relay(batch_bytes_max=400)
     for number in range(20):
@@ -296,7 +296,7 @@ def test_large_answers_go_in_parts_a_tick() -> None:
     assert max(len(batch.items) for batch in batches) <= 8
 
 
-def test_a_stream_of_new_items_is_relayed_now_and_then() -> None:
+def test_relaying_of_frequent_updates_is_rate_limited() -> None:
     """If a robot publishes every tick, its newest item is relayed every `relay_ticks`."""
     one = relay(relay_ticks=10)
     one.receive('b', hello(one, 'a'))
@@ -310,7 +310,7 @@ def test_a_stream_of_new_items_is_relayed_now_and_then() -> None:
     assert relayed == sorted(relayed)
 
 
-def test_while_the_radio_is_full_nothing_is_said_for_others() -> None:
+def test_relaying_is_deferred_under_congestion() -> None:
     """Only hellos and the robot's own new items are sent; other messages are deferred."""
     one = relay()
     one.receive('b', hello(one, 'a', digests=((TOPIC, 1),)))
@@ -328,7 +328,7 @@ def test_while_the_radio_is_full_nothing_is_said_for_others() -> None:
     assert any(isinstance(message, Vector) for message in later)
 
 
-def test_travel_is_bounded() -> None:
+def test_travel_time_saturates_at_wire_maximum() -> None:
     """The travel time saturates at the maximum that the wire format allows."""
     one = relay()
     old = replace(item(), travel_us=TRAVEL_US_MAX)
@@ -337,7 +337,7 @@ def test_travel_is_bounded() -> None:
     assert one.held(TOPIC)['c'].travel_us == TRAVEL_US_MAX
 
 
-def test_robots_that_count_otherwise_are_told_everything() -> None:
+def test_items_are_relayed_to_robot_with_different_roster() -> None:
     """A mask for a different roster is ignored, so its sender is assumed to hear no robot."""
     one = relay()
     other = Hello(one.neighbours.roster ^ 1, 1, 1, b'\xff')
@@ -346,7 +346,7 @@ def test_robots_that_count_otherwise_are_told_everything() -> None:
     assert any(isinstance(message, Items) for message in sent(one))
 
 
-def test_settings_that_are_no_times_are_refused() -> None:
+def test_non_positive_relay_settings_are_rejected() -> None:
     """The error names the invalid setting."""
     with pytest.raises(ValueError, match='above 0'):
         relay(hello_ticks=0)

@@ -94,7 +94,7 @@ def evidence(random: Random) -> np.ndarray:
 
 
 @seeds(150)
-def test_no_lies_move_honest_robots_out_of_what_honest_ones_believe(seed: int) -> None:
+def test_faulty_robots_cannot_move_estimates_out_of_honest_range(seed: int) -> None:
     """Estimates stay in the honest range on any graph with at most f liars per neighbourhood."""
     random = Random(seed)
     robots = random.randint(3, 10)
@@ -118,7 +118,7 @@ def test_no_lies_move_honest_robots_out_of_what_honest_ones_believe(seed: int) -
 
 @pytest.mark.parametrize('lie', sorted(LIES))
 @pytest.mark.parametrize('loss', [0.0, 0.3])
-def test_on_a_graph_that_is_robust_honest_robots_agree(lie: str, loss: float) -> None:
+def test_honest_robots_converge_on_robust_graph(lie: str, loss: float) -> None:
     """Seven honest robots converge despite two liars on a full graph."""
     robots, f = 9, 2
     graph = full(robots, Random(1))
@@ -134,7 +134,7 @@ def test_on_a_graph_that_is_robust_honest_robots_agree(lie: str, loss: float) ->
     assert (apart <= 4 * ANCHOR * np.ptp(rows, axis=0)).all(), apart
 
 
-def test_on_a_graph_that_is_not_robust_a_liar_can_keep_robots_apart() -> None:
+def test_faulty_robot_prevents_convergence_on_non_robust_graph() -> None:
     """Two groups joined by a single link never converge, which justifies the warning."""
     half = full(4, Random(1))
     graph: Graph = [set(near) for near in half] + [{each + 4 for each in near} for near in half]
@@ -151,7 +151,7 @@ def test_on_a_graph_that_is_not_robust_a_liar_can_keep_robots_apart() -> None:
 
 
 @seeds(40)
-def test_without_liars_it_is_the_mean_of_what_robots_believe(seed: int) -> None:
+def test_estimate_equals_mean_without_trimming(seed: int) -> None:
     """Without trimming, a full graph gives the central mean, apart from the anchor term."""
     random = Random(seed)
     robots = random.randint(2, 12)
@@ -166,7 +166,7 @@ def test_without_liars_it_is_the_mean_of_what_robots_believe(seed: int) -> None:
     assert crowd.estimates() == pytest.approx(expected, abs=1e-4)
 
 
-def test_what_a_robot_believed_leaves_with_it_and_new_evidence_comes_in() -> None:
+def test_old_evidence_fades_and_new_evidence_enters_estimate() -> None:
     """Old evidence fades and new evidence enters at a rate of ANCHOR per round."""
     crowd = Crowd(full(5, Random(1)), {}, 0, 1)
     for robot in range(5):
@@ -186,7 +186,7 @@ def test_what_a_robot_believed_leaves_with_it_and_new_evidence_comes_in() -> Non
     assert crowd.estimates()[1:, 0] == pytest.approx(-4.0, abs=0.01)
 
 
-def test_a_robot_without_evidence_learns_from_more_than_twice_the_liars() -> None:
+def test_robot_without_evidence_needs_more_than_2f_neighbors() -> None:
     """With 2f or fewer neighbours, a robot cannot identify the honest values."""
     for robots, known in ((4, True), (3, False)):
         crowd = Crowd(full(robots, Random(1)), {}, 1, 1)
@@ -200,7 +200,7 @@ def test_a_robot_without_evidence_learns_from_more_than_twice_the_liars() -> Non
 
 
 @seeds(100)
-def test_trimming_is_what_the_rule_says(seed: int) -> None:
+def test_trimmed_matches_naive_implementation(seed: int) -> None:
     """`trimmed` matches a naive label-by-label implementation."""
     random = Random(seed)
     robots, liars = random.randint(0, 7), random.randint(0, 3)
@@ -219,7 +219,7 @@ def test_trimming_is_what_the_rule_says(seed: int) -> None:
     assert trimmed(own, others, liars) == pytest.approx(expected), f'seed {seed}'
 
 
-def test_what_does_not_fit_or_is_old_does_not_count() -> None:
+def test_invalid_or_stale_estimates_are_ignored() -> None:
     """Estimates with the wrong width, from unknown robots or out of order are ignored."""
     crowd = Crowd(full(3, Random(1)), {}, 0, 1)
     one = crowd.robots[0]

@@ -50,7 +50,7 @@ def all_digraphs(robots: int) -> Iterator[list[int]]:
 
 
 @pytest.mark.parametrize('robots', [2, 3, 4])
-def test_it_is_what_the_definition_says_on_every_graph(robots: int) -> None:
+def test_is_robust_matches_definition_on_all_small_graphs(robots: int) -> None:
     """`is_robust` matches the definition on all digraphs of up to four robots."""
     for hears in all_digraphs(robots):
         for r in range(1, robots):
@@ -59,7 +59,7 @@ def test_it_is_what_the_definition_says_on_every_graph(robots: int) -> None:
 
 
 @seeds(60)
-def test_it_is_what_the_definition_says_on_random_graphs(seed: int) -> None:
+def test_is_robust_matches_definition_on_random_graphs(seed: int) -> None:
     """`is_robust` matches the definition on sparse and dense digraphs of up to nine robots."""
     random = Random(seed)
     robots = random.randint(4, 9)
@@ -74,7 +74,7 @@ def test_it_is_what_the_definition_says_on_random_graphs(seed: int) -> None:
 
 
 @seeds(200)
-def test_what_is_tried_on_large_graphs_never_says_more(
+def test_sufficient_conditions_never_overestimate_robustness(
     seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """No sufficient condition accepts a graph that is known not to be robust."""
@@ -101,7 +101,7 @@ def test_what_is_tried_on_large_graphs_never_says_more(
         monkeypatch.setattr(robustness, 'EXACT_MAX', EXACT_MAX)
 
 
-def test_known_graphs() -> None:
+def test_robustness_of_full_graph_and_ring() -> None:
     """A full graph's robustness is half its robots, and a ring without chords has 1."""
     for robots in range(2, 13):
         best = -(-robots // 2)
@@ -112,7 +112,7 @@ def test_known_graphs() -> None:
         assert not is_robust(masks(ring(robots, Random(1))), 2)
 
 
-def test_two_crowds_that_hardly_hear_each_other_bear_no_liar() -> None:
+def test_weakly_linked_clusters_are_not_2_robust() -> None:
     """High degrees do not help if only one robot per group hears the other group."""
     half = full(8, Random(1))
     graph: Graph = [set(near) for near in half] + [{each + 8 for each in near} for near in half]
@@ -122,7 +122,7 @@ def test_two_crowds_that_hardly_hear_each_other_bear_no_liar() -> None:
     assert not is_robust(masks(graph), 2)
 
 
-def test_large_graphs_are_recognised() -> None:
+def test_large_dense_graphs_are_robust_and_sparse_ones_are_not() -> None:
     """Large dense graphs are recognised as robust, and sparse ones are not."""
     assert is_robust(masks(full(300, Random(1))), 51)
     dense = geometric_in_reach(200, 0.35)
@@ -146,7 +146,7 @@ def geometric_in_reach(robots: int, reach: float) -> Graph:
     ]
 
 
-def test_a_robot_that_hears_nobody_is_outvoted_by_nobody() -> None:
+def test_graph_with_robot_without_inbound_links_is_not_2_robust() -> None:
     """A graph is not 2-robust if one robot hears no other, even though they all hear it."""
     hears = masks(full(8, Random(1)))
     hears[3] = 0

@@ -35,7 +35,7 @@ def chosen(graph: Graph, served: int = 0) -> Graph:
 
 
 @seeds(100)
-def test_what_is_connected_stays_connected(seed: int) -> None:
+def test_spanner_is_connected_and_symmetric(seed: int) -> None:
     """Even the minimal set of partners is connected and symmetric."""
     random = Random(seed)
     robots = random.randint(2, 30)
@@ -47,7 +47,7 @@ def test_what_is_connected_stays_connected(seed: int) -> None:
         assert all(robot in links[other] for other in others)
 
 
-def test_a_bridge_between_two_crowds_is_never_left_out() -> None:
+def test_spanner_keeps_only_link_between_two_clusters() -> None:
     """The only link between two groups is chosen despite many alternatives."""
     for seed in range(30):
         half = full(20, Random(seed))
@@ -58,7 +58,7 @@ def test_a_bridge_between_two_crowds_is_never_left_out() -> None:
         assert 39 in chosen(graph)[bridge]
 
 
-def test_where_all_hear_each_other_partners_are_few_and_as_many_as_can_be_served() -> None:
+def test_partner_count_in_full_mesh_is_within_bounds() -> None:
     """A robot has about 0.9 sqrt(n) partners, and at least as many as it can serve at a time."""
     graph = full(100, Random(1))
     few = [len(others) for others in chosen(graph)]
@@ -67,7 +67,7 @@ def test_where_all_hear_each_other_partners_are_few_and_as_many_as_can_be_served
     assert min(served) == 8
 
 
-def test_robots_that_do_not_hear_back_are_no_partners() -> None:
+def test_one_way_links_are_not_chosen_as_partners() -> None:
     """Mass sent over a one-way link would never return."""
     graph: Graph = [{1, 2}, {0}, set()]
     assert chosen(graph, 8) == [{1}, {0}, set()]

@@ -45,7 +45,7 @@ class Robot:
 
 
 @pytest.mark.parametrize('global_first', [True, False])
-def test_another_robot_on_the_global_topics_is_ignored(global_first: bool) -> None:
+def test_global_tf_of_another_robot_is_ignored(global_first: bool) -> None:
     robot = Robot()
     for is_global in (global_first, not global_first, True):
         if is_global:
@@ -61,7 +61,7 @@ def test_another_robot_on_the_global_topics_is_ignored(global_first: bool) -> No
         robot.x_of('map', 'camera')
 
 
-def test_frames_that_are_only_on_the_global_topics_still_count() -> None:
+def test_frames_only_on_global_tf_are_used() -> None:
     robot = Robot()
     robot.send('/r/tf_static', ('base_link', 'camera', 0.5))
     robot.send('/tf', ('odom', 'base_link', 1))
@@ -70,7 +70,7 @@ def test_frames_that_are_only_on_the_global_topics_still_count() -> None:
 
 
 @pytest.mark.parametrize('prefix', ['/r', '/elsewhere'])
-def test_renamed_topics_are_the_only_ones(prefix: str) -> None:
+def test_remapped_tf_topics_replace_default_topics(prefix: str) -> None:
     robot = Robot({'/tf': f'{prefix}/tf', '/tf_static': f'{prefix}/tf_static'})
     assert set(robot.callbacks) == {f'{prefix}/tf', f'{prefix}/tf_static'}
     assert robot.feed.topics == ('/tf',)

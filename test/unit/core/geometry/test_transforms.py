@@ -38,19 +38,19 @@ def robot() -> TransformBuffer:
     return buffer
 
 
-def test_a_point_ahead_of_the_camera_is_ahead_of_the_robot(robot):
+def test_lookup_maps_camera_point_into_map_frame(robot):
     seen = robot.lookup('map', 'camera', 11 * S).apply(np.array([0.0, 0.3, 2.0]))
     assert np.allclose(seen, [1.0 + 0.1 + 2.0, 5.0, 0.0])
 
 
-def test_between_two_stamps_it_interpolates(robot):
+def test_lookup_interpolates_between_stamps(robot):
     assert robot.lookup('odom', 'base_link', 11 * S + 50_000_000).translation[0] == (
         pytest.approx(1.05)
     )
 
 
 @seeds(20, groups=1)
-def test_any_two_frames_of_a_random_tree_relate_as_scipy_says(seed):
+def test_lookup_matches_scipy_on_random_trees(seed):
     dice = np.random.default_rng(seed)
     buffer, parents, ends = TransformBuffer(), {}, {}
     for number in range(1, 9):
@@ -105,7 +105,7 @@ def test_static_frames_are_valid_at_all_times(robot):
         ),
     ],
 )
-def test_nothing_is_guessed_beyond_the_stamps(robot, stamp, text, may_come):
+def test_lookup_does_not_extrapolate(robot, stamp, text, may_come):
     with pytest.raises(NoTransformError) as caught:
         robot.lookup('map', 'camera', round(stamp * S))
     assert str(caught.value) == text
@@ -113,12 +113,12 @@ def test_nothing_is_guessed_beyond_the_stamps(robot, stamp, text, may_come):
     assert caught.value.counter == 'no_transform'
 
 
-def test_what_both_frames_stand_on_is_not_asked_for(robot):
+def test_lookup_ignores_transforms_above_common_ancestor(robot):
     """The base_link to camera lookup still works after localization has stopped."""
     assert robot.lookup('base_link', 'camera', 99 * S)
 
 
-def test_missing_frames_are_named(robot):
+def test_lookup_error_names_missing_frames(robot):
     with pytest.raises(NoTransformError, match='heard of lidar on /tf and /tf_static'):
         robot.lookup('map', 'lidar', 11 * S)
     robot.add('mast', 'lidar', 0, ahead(0), STILL, static=True)
@@ -133,7 +133,7 @@ def test_a_static_frame_follows_its_new_parent(robot):
     assert not robot.add('mast', 'camera', 0, ahead(0.2), STILL, static=True)
 
 
-def test_a_moving_frame_has_the_parent_that_it_had_at_the_time():
+def test_dynamic_frame_uses_parent_at_lookup_time():
     buffer = TransformBuffer()
     for tenth in range(20):
         parent, x = ('shelf', 1) if tenth < 10 else ('fork', 2)
@@ -146,7 +146,7 @@ def test_a_moving_frame_has_the_parent_that_it_had_at_the_time():
         buffer.lookup('fork', 'pallet', S // 2)
 
 
-def test_a_tree_that_was_inverted_answers_for_any_time():
+def test_lookup_in_inverted_tree_raises_no_transform_error():
     buffer = TransformBuffer()
     buffer.add('b', 'a', S, ahead(1), STILL)
     buffer.add('c', 'a', 2 * S, ahead(1), STILL)
@@ -184,7 +184,7 @@ OWN = (0.05, 0.0, lambda time: ('odom', 0.5 * time, 0.0))
         ([(0.053, 0.0, lambda time: ('map', 0.5 * time, 0.0))], 'two parents, map and odom'),
     ],
 )
-def test_contradicting_transforms_are_refused_until_they_end(others, text):
+def test_conflicting_transforms_fail_lookups_until_conflict_ends(others, text):
     buffer = publish(OWN, *others)
     for stamp in np.arange(2.0, 3.5, 0.013):
         with pytest.raises(PerceptionError, match=text) as caught:
@@ -209,13 +209,13 @@ def test_contradicting_transforms_are_refused_until_they_end(others, text):
     ],
     ids=['agreeing', 'corrections', 'outlier', 'fast', 'turning', 'spinning', 'swinging'],
 )
-def test_motion_and_corrections_are_no_contradiction(sources):
+def test_motion_and_pose_corrections_are_not_conflicts(sources):
     buffer = publish(*sources)
     for stamp in np.arange(0.1, 3.8, 0.07):
         assert buffer.lookup('odom', 'base_link', round(stamp * S))
 
 
-def test_a_noisy_localization_far_from_the_origin_of_odom_is_no_contradiction():
+def test_noisy_localization_far_from_odom_origin_is_not_a_conflict():
     buffer = TransformBuffer()
     for tenth in range(30):
         yaw, stamp = 0.01 * (-1) ** tenth, tenth * S // 10
@@ -233,7 +233,7 @@ def test_a_fast_odometry_is_kept_for_30_seconds_in_bounded_memory():
         assert found.translation[0] == pytest.approx(math.sin(stamp), abs=1e-3)
 
 
-def test_a_circle_is_refused_and_named(robot):
+def test_frame_cycle_is_rejected_and_named(robot):
     with pytest.raises(PerceptionError, match='circle: map -> odom -> base_link -> map'):
         robot.add('base_link', 'map', 12 * S, ahead(1), STILL)
     with pytest.raises(PerceptionError, match='circle: mast -> mast'):
@@ -251,18 +251,18 @@ def test_a_circle_is_refused_and_named(robot):
         (ahead(1), (0.0, 0.0, 0.5, 1.0)),
     ],
 )
-def test_what_is_no_transform_is_refused(robot, translation, rotation):
-    with pytest.raises(PerceptionError, match='odom -> base_link is none') as caught:
+def test_invalid_transform_is_rejected(robot, translation, rotation):
+    with pytest.raises(PerceptionError, match='odom -> base_link is invalid') as caught:
         robot.add('odom', 'base_link', 13 * S, translation, rotation)
     assert caught.value.counter == 'bad_transforms'
 
 
 def test_frames_without_a_name_are_refused(robot):
-    with pytest.raises(PerceptionError, match='without a name'):
+    with pytest.raises(PerceptionError, match='has an empty frame name'):
         robot.add('odom', '', 12 * S, ahead(1), STILL)
 
 
-def test_a_simulation_that_begins_anew_is_followed(robot):
+def test_buffer_handles_simulation_time_reset(robot):
     for tenth in range(20):
         robot.add('odom', 'base_link', tenth * S // 10, ahead(-tenth), STILL)
     assert robot.lookup('odom', 'base_link', 15 * S // 10).translation[0] == -15
@@ -270,14 +270,14 @@ def test_a_simulation_that_begins_anew_is_followed(robot):
         robot.lookup('odom', 'base_link', 11 * S)
 
 
-def test_a_late_transform_is_put_in_its_place(robot):
+def test_late_transform_is_inserted_in_stamp_order(robot):
     robot.add('odom', 'base_link', 11 * S + 50_000_000, ahead(7), STILL)
     robot.add('odom', 'base_link', 13 * S, ahead(3), STILL)
     assert robot.lookup('odom', 'base_link', 11 * S + 50_000_000).translation[0] == 7
     assert robot.lookup('odom', 'base_link', 12 * S).translation[0] == pytest.approx(2)
 
 
-def test_memory_is_bounded():
+def test_transform_buffer_memory_is_bounded():
     buffer = TransformBuffer(window_s=10, samples_max=100)
     for number in range(1_000):
         buffer.add('odom', 'base_link', number * S // 1_000, ahead(number), STILL)

@@ -36,7 +36,7 @@ def test_findings_follow_the_loss_of_voters():
     assert found == [[], ['no-spare-voter'], ['no-quorum']]
 
 
-def test_two_voters_beside_a_learner_have_no_spare():
+def test_two_voters_and_a_learner_report_no_spare_voter():
     swarm = Swarm(3)
     status = replace(swarm.status(swarm.elect()).status, voters=('r1', 'r2'), learners=('r3',))
     assert [each.code for each in robot_findings(status)] == ['no-spare-voter']
@@ -56,7 +56,7 @@ def test_findings_are_merged_if_only_measured_values_differ(first, second, same)
     assert [each.robots for each in found] == ([('x', 'y')] if same else [('x',), ('y',)])
 
 
-def test_findings_survive_the_diagnostics():
+def test_findings_round_trip_through_diagnostics_text():
     found = (Finding('a', 'größe "x"\n', 'fix', Severity.ERROR, ('r1',)), Finding('b', 'c'))
     assert findings_from_text(findings_to_text(found)) == found
 
@@ -67,7 +67,7 @@ def test_invalid_findings_are_rejected(text):
         findings_from_text(text)
 
 
-def test_alarms_say_how_many_are_left_out():
+def test_alarms_report_number_of_omitted_findings():
     lines = alarm_lines(Finding('a', 'slow', robots=(f'r{n}',)) for n in range(ALARMS_PER_CODE + 2))
     assert len(lines) == ALARMS_PER_CODE + 1 and lines[-1] == 'and 2 more of the kind a'
 

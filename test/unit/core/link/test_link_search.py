@@ -52,14 +52,14 @@ def brief_listening(monkeypatch):
     monkeypatch.setattr(search, 'LISTEN_S', 0.001)
 
 
-def test_only_the_first_robot_of_a_group_searches_and_ever_less_often():
+def test_only_first_robot_of_group_searches_with_backoff():
     first, second = Member('a', ('another swarm', 'c')), Member('b', ('team', 'c'))
     assert first.run(1500, 'b') == second.run(1500, 'a') == ()
     assert first.searched_at_s == [10, 40, 160, 640, 1240]
     assert second.searched_at_s == []
 
 
-def test_a_robot_that_was_found_is_named_until_it_is_heard():
+def test_robot_found_on_other_link_is_reported_until_it_connects():
     member = Member('a', ('team', 'c'))
     assert member.run(9, 'b') == ()
     assert member.run(1000, 'b') == (
@@ -70,7 +70,7 @@ def test_a_robot_that_was_found_is_named_until_it_is_heard():
     assert member.run(1, 'b', 'c') == member.run(1, 'b') == ()
 
 
-def test_a_robot_that_hears_no_other_names_its_own_link():
+def test_robot_without_peers_reports_its_link_and_domain():
     (problem,) = Member('c').run(11)
     assert problem.startswith('no robot is heard on `link: private` in domain 53 with `discovery')
 

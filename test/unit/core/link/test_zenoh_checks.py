@@ -34,7 +34,7 @@ def check(tmp_path, capsys):
     return run
 
 
-def test_the_settings_of_the_manual_are_valid(check, tls):
+def test_zenoh_settings_from_manual_are_valid(check, tls):
     routers = ['base.example.org', '[::1]:7448', 'quic/10.0.0.1:7447?mixed_rel=1']
     assert check(routers=routers, certificates='tls') == (0, '')
 
@@ -54,7 +54,7 @@ def test_the_settings_of_the_manual_are_valid(check, tls):
         ({'certificates': '$NO_SUCH_VARIABLE/tls'}, 'the environment has no $NO_SUCH_VARIABLE'),
     ],
 )
-def test_invalid_settings_are_errors(check, tls, network, cause):
+def test_check_rejects_invalid_zenoh_settings(check, tls, network, cause):
     code, printed = check(**network)
     assert code == 2 and cause in printed
 
@@ -68,13 +68,13 @@ def test_invalid_settings_are_errors(check, tls, network, cause):
         ((1, 'ca.pem'), 'ca.pem', 'is not signed by the authority'),
     ],
 )
-def test_wrong_files_are_errors(check, made, tls, source, target, cause):
+def test_check_rejects_invalid_zenoh_files(check, made, tls, source, target, cause):
     shutil.copy(made[source[0]] / source[1], tls / target)
     code, printed = check(certificates='tls')
     assert code == 2 and cause in printed
 
 
-def test_a_missing_file_is_a_warning_here_and_an_error_on_the_robot(check, tls):
+def test_missing_tls_file_warns_in_check_and_fails_on_robot(check, tls):
     (tls / 'robot_2.key').unlink()
     code, printed = check(certificates='tls')
     assert code == 0 and f'there is no file {tls}/robot_2.key' in printed
@@ -82,7 +82,7 @@ def test_a_missing_file_is_a_warning_here_and_an_error_on_the_robot(check, tls):
         zenoh_link('robot_2', certificates=str(tls))
 
 
-def test_a_missing_package_is_a_warning_here_and_an_error_on_the_robot(check, monkeypatch):
+def test_missing_zenoh_package_warns_in_check_and_fails_on_robot(check, monkeypatch):
     monkeypatch.setitem(sys.modules, 'zenoh', None)
     code, printed = check()
     assert code == 0 and 'pip install eclipse-zenoh' in printed
@@ -90,7 +90,7 @@ def test_a_missing_package_is_a_warning_here_and_an_error_on_the_robot(check, mo
         zenoh_link('robot_1')
 
 
-def test_an_expired_certificate_is_named_but_does_not_keep_the_link_from_opening(check, tls):
+def test_expired_certificate_is_only_a_warning(check, tls):
     assert date_problem(certificate_files(str(tls), 'robot_1')) == ''
     expire(tls, 'robot_1')
     code, printed = check(certificates='tls')

@@ -99,7 +99,7 @@ def test_a_direct_frame_reaches_only_its_receiver_and_listeners(member):
     assert not foreign.take(1)
 
 
-def test_a_flood_of_one_class_displaces_no_other_and_its_queue_is_bounded(member):
+def test_flooded_traffic_class_is_bounded_and_displaces_no_other(member):
     one, two = member('robot_1'), member('robot_2')
     deliver(one, frame('robot_1'), two)
     urgent = frame('robot_1', kind=TrafficClass.ELECTION)
@@ -117,7 +117,7 @@ def test_a_flood_of_one_class_displaces_no_other_and_its_queue_is_bounded(member
     assert len(got) < 1000
 
 
-def test_data_that_is_no_frame_is_reported_as_unreadable(member):
+def test_invalid_frame_is_reported_as_unreadable(member):
     one, two = member('robot_1'), member('robot_2')
     deliver(one, frame('robot_1'), two)
 
@@ -128,7 +128,7 @@ def test_data_that_is_no_frame_is_reported_as_unreadable(member):
     until(unreadable)
 
 
-def test_a_wait_ends_for_a_wake_before_it_or_during_it_and_for_a_frame(member):
+def test_wait_returns_on_wakeup_or_frame(member):
     one, two = member('robot_1'), member('robot_2')
     began = time.monotonic()
     two.wake()
@@ -156,13 +156,11 @@ def test_peers_with_tls_have_only_encrypted_connections(member, tls):
     ('certificates', 'cause'),
     [
         ('none', 'only that peer uses TLS'),
-        ('other', 'does not vouch for'),
+        ('other', 'is not signed by'),
         ('trusting', 'refuses the'),
     ],
 )
-def test_a_peer_without_a_valid_certificate_is_refused_and_told_why(
-    member, tls, certificates, cause
-):
+def test_peer_with_invalid_certificate_is_refused_with_reason(member, tls, certificates, cause):
     inside = member('robot_1', certificates=tls['own'])
     outside = member('robot_2', certificates=tls[certificates])
 
@@ -175,7 +173,7 @@ def test_a_peer_without_a_valid_certificate_is_refused_and_told_why(
     assert not inside.take(1) and not outside.take(1)
 
 
-def test_members_use_the_next_router_and_say_when_none_is_there(member, tls):
+def test_members_fail_over_to_next_router_and_report_if_none_is_reachable(member, tls):
     first, second = free_port(), free_port()
     network = {'routers': [f'127.0.0.1:{first}', f'127.0.0.1:{second}'], 'certificates': tls['own']}
     one, two = member('robot_1', **network), member('laptop', 'station', **network)
@@ -192,13 +190,13 @@ def test_members_use_the_next_router_and_say_when_none_is_there(member, tls):
     ('certificates', 'host', 'cause'),
     [
         ('none', '127.0.0.1', 'if it requires TLS, set network.certificates'),
-        ('other', '127.0.0.1', 'ca.pem does not vouch for'),
+        ('other', '127.0.0.1', 'is not signed by .*ca.pem'),
         ('trusting', '127.0.0.1', 'refuses the certificate'),
         ('expired', '127.0.0.1', 'is valid from 2000-01-01'),
         ('own', 'localhost', 'has a certificate for another name'),
     ],
 )
-def test_a_member_says_why_it_has_no_connection_to_a_router(member, tls, certificates, host, cause):
+def test_member_reports_cause_of_failed_router_connection(member, tls, certificates, host, cause):
     port = free_port()
     with open_router(tls, port) as router:
         link = member('robot_1', routers=[f'{host}:{port}'], certificates=tls[certificates])
@@ -206,7 +204,7 @@ def test_a_member_says_why_it_has_no_connection_to_a_router(member, tls, certifi
         assert not router.info.transports()
 
 
-def test_a_configuration_file_is_used_but_cannot_listen_in_plain_beside_tls(member, tls, tmp_path):
+def test_config_file_cannot_add_plaintext_listener_with_tls(member, tls, tmp_path):
     endpoint = {'endpoints': [f'tcp/127.0.0.1:{free_port()}']}
     quiet = {'scouting': {'multicast': {'enabled': False}}, 'listen': {'endpoints': []}}
     server, client = tmp_path / 'server.json5', tmp_path / 'client.json5'

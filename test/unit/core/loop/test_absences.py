@@ -55,7 +55,7 @@ def test_only_one_round_waits_for_a_dead_robot(seed: int, level: Level, victim: 
     assert {(each.status, each.voters) for each in (first, *later)} == {(Status.DECIDED, live)}
 
 
-def test_the_quorum_is_still_needed() -> None:
+def test_absent_robot_does_not_lower_quorum() -> None:
     swarm, _, (dead, *others) = started(1, quorum=4)
     live = [robot for robot in swarm.robots if robot != dead]
     swarm.world.crash(dead)
@@ -64,7 +64,7 @@ def test_the_quorum_is_still_needed() -> None:
 
 
 @pytest.mark.parametrize('seed', SEEDS)
-def test_a_robot_that_missed_a_round_but_is_heard_is_awaited(seed: int) -> None:
+def test_live_robot_that_missed_a_round_is_still_awaited(seed: int) -> None:
     swarm, leader, (slow, *others) = started(seed)
     assert slow not in decide(swarm, 'animal/0', [leader, *others]).voters
     assert decide(swarm, 'animal/1', [leader, *others], slow).voters == swarm.robots
@@ -104,14 +104,16 @@ def test_a_robot_that_is_heard_only_through_relays_is_awaited(seed: int) -> None
     assert decide(swarm, 'animal/1', [leader, *others]).latency_s >= SETTLE_S
 
 
-def test_an_absence_holds_only_for_the_policy_of_its_round() -> None:
+def test_absence_is_tracked_per_policy() -> None:
     swarm, leader, (dead, *others) = started(1)
     swarm.world.crash(dead)
     decide(swarm, 'animal/0', [leader, *others])
     assert decide(swarm, 'door', [leader, *others]).latency_s >= SETTLE_S
 
 
-def test_the_replay_of_an_earlier_release_always_waits(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_replay_of_earlier_release_always_waits_settle_time(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setitem(RobotRuntime.__init__.__kwdefaults__, 'release_format', 12)
     swarm = Swarm(3, policies=[policy(3, settle_ns=int(SETTLE_S * SECOND))], format_max=12)
     leader = swarm.elect()

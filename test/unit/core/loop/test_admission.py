@@ -67,7 +67,7 @@ def value_at(swarm: Swarm, robot: str) -> bytes | str:
     return answer.items[0].value if answer.items else answer.reason
 
 
-def test_robots_that_were_added_to_the_file_are_let_in_by_what_they_say() -> None:
+def test_robot_added_to_swarm_file_is_admitted_by_suggested_command() -> None:
     """A new robot reports the fix once in its log and in every response; the leader lists all."""
     swarm = with_another_file(*names(5))
     for robot in ('r4', 'r5'):
@@ -84,7 +84,7 @@ def test_robots_that_were_added_to_the_file_are_let_in_by_what_they_say() -> Non
     assert not any(swarm.status(robot).status.admission for robot in swarm.robots)
 
 
-def test_a_robot_serves_from_the_moment_it_is_let_in() -> None:
+def test_robot_serves_requests_immediately_after_admission() -> None:
     """An admitted robot serves requests immediately, before its next status report."""
     swarm = with_another_file(*names(4))
     swarm.change_members(swarm.leader, ['r1', 'r2', 'r3'], ['r4'])
@@ -106,9 +106,7 @@ def test_a_robot_serves_from_the_moment_it_is_let_in() -> None:
         ('r4', 'r5', 'r6', 'r7', 'r8', 'r1', 'r2', 'r3'),
     ],
 )
-def test_new_robots_that_are_a_majority_of_the_file_found_no_second_log(
-    robots: tuple[str, ...],
-) -> None:
+def test_majority_of_new_robots_does_not_bootstrap_second_log(robots: tuple[str, ...]) -> None:
     """The existing log is kept, and stays available if it has a quorum."""
     swarm = with_another_file(*robots)
     assert swarm.status('r1').status.last_index >= 2
@@ -121,7 +119,7 @@ def test_new_robots_that_are_a_majority_of_the_file_found_no_second_log(
         assert value_at(swarm, 'r1') == b'1'
 
 
-def test_a_robot_that_nobody_runs_and_no_file_names_is_not_alive() -> None:
+def test_removed_robot_is_reported_as_absent_and_unlisted() -> None:
     """With two of three robots gone, the last one shows them as absent and suggests a fix."""
     swarm = with_another_file('r1')
     status = swarm.status('r1').status
@@ -147,7 +145,7 @@ def test_a_robot_that_nobody_runs_and_no_file_names_is_not_alive() -> None:
     assert swarm.status('r1').status.voters == ('r1',)
 
 
-def test_one_obsolete_robot_leaves_while_another_one_is_still_there() -> None:
+def test_unlisted_robot_can_be_removed_while_another_remains() -> None:
     """One of two robots that no swarm.yaml lists can be removed while the other remains."""
     swarm = with_another_file(*names(3), before=5)
     key = swarm.change_members('r2', ['r1', 'r2', 'r3', 'r5'], [])
@@ -158,7 +156,7 @@ def test_one_obsolete_robot_leaves_while_another_one_is_still_there() -> None:
     assert swarm.status('r1').status.voters == names(3)
 
 
-def test_a_robot_that_the_files_of_others_do_not_name_is_told_so_by_all() -> None:
+def test_robot_unlisted_by_peers_reports_problem_and_fix() -> None:
     """A robot that its peers do not list reports the problem and a fix that works."""
     swarm = Swarm(3, own={'r1': {'robots': names(2)}, 'r2': {'robots': names(2)}})
     swarm.run(13.0)
@@ -185,18 +183,17 @@ def test_a_robot_that_the_files_of_others_do_not_name_is_told_so_by_all() -> Non
     assert value_at(swarm, 'r3') == ''
 
 
-def test_a_robot_finds_by_the_silence_of_others_that_their_files_do_not_name_it() -> None:
+def test_robot_infers_it_is_unlisted_when_peers_do_not_respond() -> None:
     """A robot infers that it is unlisted if an older format keeps peers from reporting it."""
     swarm = Swarm(3, own={'r1': {'robots': names(2), 'format_max': 1}, 'r2': {'robots': names(2)}})
     swarm.run(13.0)
     (said,) = warnings(swarm, 'r3')
     assert said == (
-        'r1, r2 can be heard, and nobody answers this robot: '
-        'does the swarm.yaml of all of them name r3?'
+        'r1, r2 can be heard, but no robot answers this one: does each swarm.yaml list r3?'
     )
 
 
-def test_a_new_swarm_waits_for_nobody_who_answers() -> None:
+def test_bootstrap_does_not_wait_if_all_robots_respond() -> None:
     """Bootstrapping the log takes only one extra round trip if all robots respond."""
     swarm = Swarm(7)
     began = swarm.world.now_ns

@@ -14,7 +14,7 @@ CONFIG = RuntimeConfig('zoo', 'r0', NAMES, (), name_probe_ns=0)
 
 
 @seeds(20)
-def test_alive_is_what_was_heard_in_time_whatever_came_between(seed: int) -> None:
+def test_cached_alive_set_matches_recomputed_set(seed: int) -> None:
     random = Random(seed)
     members = PeerTracker(CONFIG, 1, 7, 0)
     heard: dict[str, int] = {}

@@ -63,7 +63,7 @@ def check(swarm: Swarm, robots: Sequence[str], rows: Sequence[Sequence[float]], 
 
 @pytest.mark.parametrize('rule', ['log_linear', 'linear'])
 @pytest.mark.parametrize('loss', [0.0, 0.3])
-def test_a_chain_of_robots_averages_what_all_believe(rule: str, loss: float) -> None:
+def test_averaging_over_chain_includes_all_beliefs(rule: str, loss: float) -> None:
     """Robots that reach only their neighbors average all beliefs, without a list of voters."""
     swarm = Swarm(5, 1, Faults(loss=loss), [averaged(5, fusion=rule)])
     chain(swarm)
@@ -74,7 +74,7 @@ def test_a_chain_of_robots_averages_what_all_believe(rule: str, loss: float) -> 
     check(swarm, swarm.robots, ROWS, rule)
 
 
-def test_halves_average_apart_and_together_again() -> None:
+def test_partitions_average_separately_and_merge_after_healing() -> None:
     """A robot's contribution leaves the average during a partition and returns afterwards."""
     swarm = Swarm(4, policies=[averaged(4)])
     swarm.run(1.0)
@@ -112,7 +112,7 @@ def test_a_robot_that_restarts_is_counted_once() -> None:
     check(swarm, swarm.robots, ROWS[:3], 'log_linear')
 
 
-def test_a_robot_without_evidence_takes_part_and_evidence_that_is_too_old_leaves() -> None:
+def test_robot_without_evidence_averages_and_old_evidence_expires() -> None:
     """Once all evidence has expired, the subject closes and causes no more traffic."""
     swarm = Swarm(3, policies=[averaged(3, evidence_age_max_ns=20 * SECOND)])
     swarm.run(1.0)
@@ -129,7 +129,7 @@ def test_a_robot_without_evidence_takes_part_and_evidence_that_is_too_old_leaves
     assert after - before < 3 * 10 * 20
 
 
-def test_too_few_robots_are_said_to_be_too_few() -> None:
+def test_averaging_without_quorum_ends_undecided() -> None:
     """The quorum counts contributing robots; without it, the subject ends undecided."""
     swarm = Swarm(3, policies=[averaged(3, quorum=2, deadline_ns=20 * SECOND)])
     swarm.run(1.0)
@@ -143,7 +143,7 @@ def test_too_few_robots_are_said_to_be_too_few() -> None:
 
 @seeds(200)
 @pytest.mark.parametrize('rule', ['log_linear', 'linear'])
-def test_sums_say_what_a_centre_says(rule: str, seed: int) -> None:
+def test_summed_vectors_match_centralized_fusion(rule: str, seed: int) -> None:
     """The sum of the robots' vectors yields the pooled belief and the spread."""
     random = np.random.default_rng(seed)
     robots, labels = int(random.integers(1, 20)), int(random.integers(2, 12))

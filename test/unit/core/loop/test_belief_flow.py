@@ -21,13 +21,13 @@ def periods(flow: BeliefFlow, now_ns: int, count: int, hz: float, pressure: floa
     return now_ns
 
 
-def test_without_pressure_nothing_is_told() -> None:
+def test_no_rate_limit_without_backpressure() -> None:
     flow = BeliefFlow(0)
     assert periods(flow, 0, 9, 100.0, 0.0) and flow.rate_hz == 0.0
     assert flow.due_ns is None and not flow.poll(10**12, 0.0)
 
 
-def test_it_begins_below_what_was_measured_and_falls_while_it_presses() -> None:
+def test_rate_limit_starts_below_measured_rate_and_falls_under_pressure() -> None:
     flow = BeliefFlow(0)
     now_ns = periods(flow, 0, 1, 100.0, 1.0)
     assert flow.rate_hz == 70.0 and flow.due_ns == now_ns + PERIOD_NS
@@ -35,13 +35,13 @@ def test_it_begins_below_what_was_measured_and_falls_while_it_presses() -> None:
     assert 48.0 < flow.rate_hz < 50.0
 
 
-def test_it_never_asks_for_silence() -> None:
+def test_rate_limit_never_falls_below_minimum() -> None:
     flow = BeliefFlow(0)
     periods(flow, 0, 100, 0.0, 1.0)
     assert flow.rate_hz == RATE_MIN_HZ
 
 
-def test_it_rises_without_pressure_and_is_lifted_where_it_does_not_bind() -> None:
+def test_rate_limit_rises_without_pressure_and_is_lifted() -> None:
     flow = BeliefFlow(0)
     now_ns = periods(flow, 0, 1, 100.0, 1.0)
     before = flow.rate_hz
@@ -53,7 +53,7 @@ def test_it_rises_without_pressure_and_is_lifted_where_it_does_not_bind() -> Non
     assert flow.rate_hz == 0.0
 
 
-def test_it_comes_to_rest_near_what_is_carried() -> None:
+def test_rate_limit_converges_near_link_capacity() -> None:
     flow, now_ns, rates = BeliefFlow(0), 0, []
     for _ in range(200):
         hz = min(flow.rate_hz or 200.0, 200.0)

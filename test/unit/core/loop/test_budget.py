@@ -100,7 +100,7 @@ def check_counts(swarm: Swarm) -> dict[str, StatusReport]:
     return reports
 
 
-def test_a_flood_of_beliefs_leaves_the_log_as_fast_as_it_was() -> None:
+def test_belief_flood_keeps_commit_latency_low() -> None:
     radio = Radio()
     swarm = swarm_of(3, radio)
     leader = swarm.elect()
@@ -125,7 +125,7 @@ def test_a_flood_of_beliefs_leaves_the_log_as_fast_as_it_was() -> None:
     assert all(len(swarm.status(robot).status.alive) == 3 for robot in swarm.robots)
 
 
-def test_a_leader_that_is_gone_is_replaced_as_soon_in_a_flood() -> None:
+def test_belief_flood_keeps_leader_failover_fast() -> None:
     def failover(loaded: bool, seed: int) -> float:
         swarm = swarm_of(3, Radio(), seed)
         leader = swarm.elect()
@@ -146,7 +146,7 @@ def test_a_leader_that_is_gone_is_replaced_as_soon_in_a_flood() -> None:
     assert loaded[4] <= 1.5 * idle[4] and loaded[-1] <= 2 * idle[-1], (idle, loaded)
 
 
-def test_producers_are_told_a_rate_that_the_budget_carries_and_are_let_go_again() -> None:
+def test_producers_get_rate_limit_that_is_later_lifted() -> None:
     radio = Radio()
     swarm = swarm_of(3, radio)
     swarm.elect()
@@ -170,7 +170,7 @@ def test_producers_are_told_a_rate_that_the_budget_carries_and_are_let_go_again(
     assert began_ns < swarm.world.now_ns
 
 
-def test_gossip_and_signs_of_life_thin_out_under_pressure_and_nobody_is_missed() -> None:
+def test_presence_rate_drops_under_pressure_without_false_failures() -> None:
     radio = Radio()
     swarm = swarm_of(3, radio)
     swarm.elect()
@@ -185,7 +185,7 @@ def test_gossip_and_signs_of_life_thin_out_under_pressure_and_nobody_is_missed()
     assert all(len(swarm.status(robot).status.alive) == 3 for robot in swarm.robots)
 
 
-def test_proposals_beyond_the_budget_are_refused_and_nothing_is_sent_twice() -> None:
+def test_proposals_over_budget_are_refused_without_retransmissions() -> None:
     radio = Radio()
     swarm = swarm_of(3, radio)
     leader = swarm.elect()
@@ -211,7 +211,7 @@ def test_proposals_beyond_the_budget_are_refused_and_nothing_is_sent_twice() -> 
     check_counts(swarm)
 
 
-def test_a_snapshot_travels_in_small_pieces_while_the_log_goes_on() -> None:
+def test_snapshot_is_sent_in_small_chunks_while_log_advances() -> None:
     radio = Radio()
     swarm = swarm_of(3, radio, snapshot_entries=20, trailing_entries=0, bytes_per_second=0)
     leader = swarm.elect()
@@ -245,13 +245,13 @@ def test_a_snapshot_travels_in_small_pieces_while_the_log_goes_on() -> None:
     check_counts(swarm)
 
 
-def test_settings_with_which_a_robot_could_not_lead_or_send_are_refused() -> None:
+def test_invalid_budget_settings_are_rejected() -> None:
     common = {'swarm': 's', 'robot': 'r1', 'robots': ('r1', 'r2'), 'policies': ()}
     with pytest.raises(ValueError, match=r'bytes_per_second is 2000, must be 0 .* heartbeat'):
         RuntimeConfig(**common, bytes_per_second=2_000)  # type: ignore[arg-type]
     with pytest.raises(ValueError, match='burst_bytes is 30000, must be 0 or at least'):
         RuntimeConfig(**common, bytes_per_second=RATE, burst_bytes=30_000)  # type: ignore[arg-type]
-    with pytest.raises(ValueError, match='burst_bytes means nothing'):
+    with pytest.raises(ValueError, match='burst_bytes has no effect'):
         RuntimeConfig(**common, burst_bytes=30_000)  # type: ignore[arg-type]
     with pytest.raises(ValueError, match='must not be negative'):
         RuntimeConfig(**common, linger_ns=-1)  # type: ignore[arg-type]

@@ -52,7 +52,7 @@ BOTH = [
 
 @pytest.mark.parametrize(('older', 'newer'), SUPERSEDING)
 @pytest.mark.parametrize('to', [ONE, ALL])
-def test_the_newer_takes_the_place_of_the_older(
+def test_newer_message_supersedes_older_one(
     older: object, newer: object, to: tuple[str, ...]
 ) -> None:
     key = coalescing_key(older, to)
@@ -62,12 +62,12 @@ def test_the_newer_takes_the_place_of_the_older(
 
 
 @pytest.mark.parametrize(('first', 'second'), BOTH)
-def test_what_is_about_something_else_stays(first: object, second: object) -> None:
+def test_unrelated_messages_are_not_coalesced(first: object, second: object) -> None:
     key = coalescing_key(first, ALL)
     assert key is None or key != coalescing_key(second, ALL)
 
 
-def test_only_the_whole_of_what_was_said_replaces_a_statement() -> None:
+def test_only_full_retransmission_supersedes_statement() -> None:
     new = agreement.Statement('a', 1, False, ((0, b'h'),))
     # A broadcast carries only new votes; a direct reply or a retransmission carries all.
     assert coalescing_key(new, ALL) is None

@@ -20,7 +20,7 @@ def fill(swarm: Swarm, robot: str, count: int, prefix: str = 'p') -> None:
         assert decision is not None and decision.status is Status.DECIDED
 
 
-def test_the_log_is_cut_and_a_reboot_finds_the_same_state() -> None:
+def test_reboot_after_log_compaction_restores_state() -> None:
     """Entries covered by a snapshot are removed from the log, and no state is lost."""
     swarm = Swarm(3, **SMALL)
     leader = swarm.elect()
@@ -44,7 +44,7 @@ def test_the_log_is_cut_and_a_reboot_finds_the_same_state() -> None:
 
 
 @pytest.mark.parametrize('loss', [0.0, 0.3])
-def test_a_robot_that_was_away_for_long_gets_the_snapshot(loss: float) -> None:
+def test_lagging_robot_catches_up_from_snapshot(loss: float) -> None:
     """A returning robot publishes each missed decision once, then follows the log."""
     swarm = Swarm(3, seed=3, **SMALL)
     leader = swarm.elect()
@@ -69,7 +69,7 @@ def test_a_robot_that_was_away_for_long_gets_the_snapshot(loss: float) -> None:
     assert swarm.proposed(key).status is Status.DECIDED
 
 
-def test_a_large_state_travels_in_pieces() -> None:
+def test_large_snapshot_is_transferred_in_chunks() -> None:
     """A snapshot spanning many frames is transferred while the swarm keeps deciding."""
     swarm = Swarm(3, **SMALL)
     leader = swarm.elect()
@@ -88,7 +88,7 @@ def test_a_large_state_travels_in_pieces() -> None:
     assert len(set(swarm.digests().values())) == 1
 
 
-def test_a_robot_with_a_new_disk_rejoins_and_does_not_vote_before() -> None:
+def test_robot_with_lost_disk_votes_only_after_rejoining() -> None:
     """A robot that lost its disk does not vote until a majority of the others has agreed."""
     swarm = Swarm(3, **SMALL)
     leader = swarm.elect()

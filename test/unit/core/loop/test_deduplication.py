@@ -64,7 +64,7 @@ def test_ordinary_calls_do_not_evict_named_ids(mark, uuid_is):
     assert [log.put(ordinary[n]) for n in (0, -1)] == ['expired', 'repeated']
 
 
-def test_a_duplicate_is_refused_after_more_named_sessions_than_outcomes_are_cached():
+def test_duplicate_is_refused_after_its_outcome_is_evicted():
     log = Log()
     ids = [f'session {n}#1' for n in range(12_000)]
     assert {log.put(each) for each in ids} == {'applied'}
@@ -74,7 +74,7 @@ def test_a_duplicate_is_refused_after_more_named_sessions_than_outcomes_are_cach
     assert [log.put('session 0#2'), log.put(ids[0])] == ['applied', 'expired']
 
 
-def test_numbers_may_start_anywhere_and_come_in_any_order(monkeypatch):
+def test_sequence_numbers_may_start_anywhere_and_arrive_in_any_order(monkeypatch):
     monkeypatch.setattr(deduplication, 'CACHED_MAX', 3)
     log = Log()
     numbers = [*Random(1).sample(range(1, 400), 300), 10**17, 1017]
@@ -94,7 +94,7 @@ def test_cached_outcomes_are_bounded_in_bytes(monkeypatch):
 @pytest.mark.parametrize(
     ('form', 'promised'), [('s{}', 200_000), ('{:030x}00', 50_000), ('~{:030x}00', 25_000)]
 )
-def test_the_record_is_bounded_keeps_the_promised_ids_and_refuses_no_new_one(form, promised):
+def test_seen_ids_are_bounded_keep_recent_ids_and_accept_new_ones(form, promised):
     seen = SeenIds()
     positions = [position_of(form.format(n)) for n in range(promised * 3 // 2)]
     for each in positions:
@@ -105,7 +105,7 @@ def test_the_record_is_bounded_keeps_the_promised_ids_and_refuses_no_new_one(for
     assert sum(len(groups) for *_, groups in seen.rows()) <= promised * 21
 
 
-def test_a_group_that_is_used_again_is_dropped_last(monkeypatch):
+def test_id_groups_are_evicted_least_recently_used_first(monkeypatch):
     monkeypatch.setattr(seen_ids, 'BUCKETS', (1, 1, 1))
     monkeypatch.setattr(seen_ids, 'BUCKET_GROUPS_MAX', 2)
     seen, ids = SeenIds(), ('a#1', 'b#1', 'a#2', 'c#1')
@@ -123,7 +123,7 @@ def test_invalid_buckets_are_rejected(rows):
         SeenIds(rows)
 
 
-def test_ids_from_before_the_format_stay_known(monkeypatch):
+def test_request_ids_stay_known_after_format_upgrade(monkeypatch):
     monkeypatch.setattr(sessions, 'SESSION_OUTCOMES_MAX', 4)
     log = Log(17)
     ids = ['plain', UUID, 'pc:1#1', 'shop#1017', *(f'long#{n}' for n in range(1, 6))]
@@ -139,7 +139,7 @@ def test_ids_from_before_the_format_stay_known(monkeypatch):
     assert [log.put(each) for each in ('long#6', 'pc:1#2', 'shop#3')] == ['applied'] * 3
 
 
-def test_before_the_format_a_session_starts_anywhere_only_while_none_was_evicted(monkeypatch):
+def test_old_format_accepts_any_first_sequence_until_a_session_is_evicted(monkeypatch):
     monkeypatch.setattr(sessions, 'SESSIONS_MAX', 2)
     log = Log(17)
     delayed = log.command('shop#1017')

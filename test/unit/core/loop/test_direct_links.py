@@ -41,7 +41,7 @@ def link(swarm, robot, peer):
     return next(each for each in radio(swarm, robot).links if each.robot == peer)
 
 
-def test_a_robot_of_an_older_format_makes_all_broadcast_until_it_is_gone():
+def test_swarm_broadcasts_while_robot_with_older_format_is_present():
     swarm, _, _ = led(own={'r3': {'format_max': 13}})
     assert [(radio(swarm, r).direct, radio(swarm, r).legacy) for r in swarm.robots] == [
         (False, ('r3',))
@@ -56,7 +56,7 @@ def test_a_robot_of_an_older_format_makes_all_broadcast_until_it_is_gone():
 
 
 @pytest.mark.parametrize('format_max', [0, 13])
-def test_the_status_counts_what_the_radio_carries(format_max):
+def test_status_counts_sent_bytes_and_packets(format_max):
     swarm, leader, _ = led(5, format_max=format_max)
     write(swarm, leader, 5, 5_000, 1)
     network = swarm.world.network
@@ -98,7 +98,7 @@ def test_a_link_shows_its_loss_and_round_trip_time():
         assert (figures.lag, figures.problem) == (0, '')
 
 
-def test_a_robot_without_progress_is_a_warning_on_both_sides_until_it_recovers():
+def test_stalled_replication_warns_on_both_sides_until_recovery():
     swarm, leader, last = led()
     # Heartbeats fit the MTU, but pieces do not.
     swarm.world.network.mtus[last] = 600
@@ -126,7 +126,7 @@ def test_a_robot_that_sends_but_receives_nothing_is_not_alive():
 
 
 @pytest.mark.parametrize('format_max', [0, 13])
-def test_the_radio_budget_limits_all_copies_together(format_max):
+def test_radio_budget_covers_all_unicast_copies(format_max):
     rate = 60_000
     swarm, leader, _ = led(5, radio_bytes_per_second=rate, format_max=format_max)
     before = swarm.world.network.bytes_by[leader]

@@ -30,7 +30,7 @@ from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValue
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 
-def test_a_leader_stays_while_the_disks_of_all_its_followers_stall() -> None:
+def test_leader_stays_while_all_follower_disks_stall() -> None:
     """The leader outlasts a stall beyond its timeout and commits once the writes finish."""
     swarm = Swarm(3)
     leader = swarm.elect()
@@ -47,7 +47,7 @@ def test_a_leader_stays_while_the_disks_of_all_its_followers_stall() -> None:
     assert (swarm.leader, swarm.status(leader).status.term) == (leader, term)
 
 
-def test_the_others_go_on_where_the_disk_of_the_leader_stalls() -> None:
+def test_leader_with_stalled_disk_is_replaced() -> None:
     """Presence messages are not heartbeats, so a leader with a stalled disk is replaced."""
     swarm = Swarm(3)
     leader = swarm.elect()
@@ -162,7 +162,7 @@ def robots(tmp_path: Path) -> Iterator[list[Robot]]:
         robot.driver.stop()
 
 
-def test_a_thread_stands_in_for_a_robot_whose_real_disk_stalls(robots: list[Robot]) -> None:
+def test_standby_thread_keeps_robot_alive_during_disk_stall(robots: list[Robot]) -> None:
     """The leader stays in office, and followers report their slow disks."""
     until(lambda: len({robot.leader for robot in robots}) == 1 and robots[0].leader[0] != '')
     before = robots[0].leader
@@ -179,7 +179,7 @@ def test_a_thread_stands_in_for_a_robot_whose_real_disk_stalls(robots: list[Robo
     assert leader.leader == before
 
 
-def test_quick_writes_do_not_wake_the_thread_that_stands_by(tmp_path: Path) -> None:
+def test_fast_writes_do_not_wake_standby_thread(tmp_path: Path) -> None:
     """Fast writes do not wake the standby thread, which would cost the runtime the GIL."""
     disk = AttendedStorage(Mock())
     disk.writing = writing = Mock(wraps=disk.writing)
@@ -215,9 +215,7 @@ class ClearedLate(threading.Event):
         super().clear()
 
 
-def test_a_robot_that_ends_just_after_a_write_does_end(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_driver_stops_right_after_a_write(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The standby thread does not miss a stop request that directly follows a write."""
     disks: list[AttendedStorage] = []
 

@@ -17,7 +17,7 @@ from swarm_consensus.core.runtime_types.config import SECOND
     [(False, ['step', 'flush', 'published']), (True, ['step', 'published', 'step'])],
     ids=['at once', 'with the next step where a request waits'],
 )
-def test_what_waits_for_company_leaves_before_an_output_is_published(more, expected):
+def test_driver_flushes_pending_frames_before_publishing_output(more, expected):
     calls, awake = SimpleQueue(), threading.Event()
 
     def step(inputs):

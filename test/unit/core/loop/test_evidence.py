@@ -92,7 +92,7 @@ def test_a_chain_of_robots_fuses_all_evidence(rule: str, loss: float, signed: bo
     check(swarm, swarm.robots, rule)
 
 
-def test_the_age_of_evidence_grows_on_its_way_and_is_said() -> None:
+def test_reported_evidence_age_includes_time_in_transit() -> None:
     """The reported age includes the initial 0.5 s and a further 1 s of waiting."""
     swarm = Swarm(5, policies=[fused(5)])
     chain(swarm)
@@ -108,7 +108,7 @@ def test_the_age_of_evidence_grows_on_its_way_and_is_said() -> None:
         assert 1.5 <= decision.oldest_age_s <= 1.5 + 0.5
 
 
-def test_halves_go_on_apart_with_the_right_count_and_mend() -> None:
+def test_partitions_fuse_own_evidence_and_merge_after_healing() -> None:
     """Evidence of unreachable robots is dropped, and restored when they reconnect."""
     swarm = Swarm(6, policies=[fused(6)])
     everybody = swarm.robots
@@ -137,7 +137,7 @@ def test_halves_go_on_apart_with_the_right_count_and_mend() -> None:
     assert len(answers) == 1
 
 
-def test_a_robot_that_is_gone_takes_its_evidence_with_it_though_nobody_heard_it_directly() -> None:
+def test_evidence_of_crashed_robot_is_dropped_across_relays() -> None:
     """The far end of a chain detects a crash by the missing presence messages."""
     swarm = Swarm(4, policies=[fused(4)])
     chain(swarm)
@@ -169,7 +169,7 @@ def test_a_robot_that_restarts_is_counted_once() -> None:
     check(swarm, swarm.robots)
 
 
-def test_evidence_on_a_committed_subject_reaches_the_leader_through_others() -> None:
+def test_evidence_on_committed_subject_is_relayed_to_leader() -> None:
     """The decision includes all four robots, although the leader cannot reach one directly."""
     swarm = Swarm(4, policies=[policy(4, quorum=4, deadline_ns=5 * SECOND)])
     leader = swarm.elect()
@@ -187,7 +187,7 @@ def test_evidence_on_a_committed_subject_reaches_the_leader_through_others() -> 
     assert decision.oldest_age_s == decision.spread == -1.0
 
 
-def test_evidence_fades() -> None:
+def test_evidence_weight_decays_with_half_life() -> None:
     """With a half-life of 1 s, evidence that is 1 s older has half the weight."""
     swarm = Swarm(2, policies=[fused(2, half_life_ns=SECOND)])
     swarm.run(1.0)
@@ -227,7 +227,7 @@ def claim(robot: str, signer: Signer | None = None) -> RelayItem:
     return RelayItem(robot, 2**61, 1, 'animal', body, 0, signer.sign_item(swarm_hash('zoo'), item))
 
 
-def test_with_keys_no_robot_can_say_what_another_believes() -> None:
+def test_relayed_evidence_requires_signature_of_origin() -> None:
     """A robot can relay a peer's evidence only with that peer's signature."""
     keys = dict(deal('zoo', names(3), 0, Random(1).randbytes))
     swarm = Swarm(3, policies=[fused(3)], keys=keys)
@@ -243,7 +243,7 @@ def test_with_keys_no_robot_can_say_what_another_believes() -> None:
     assert newest(swarm, 'r1').voters == ('r3',)
 
 
-def test_a_contribution_is_told_by_the_robot_alone_that_has_it() -> None:
+def test_unsigned_contribution_is_accepted_only_from_origin() -> None:
     """The older, unsigned form of evidence is accepted only directly from its origin."""
     swarm = Swarm(3, policies=[fused(3)])
     swarm.run(1.0)
@@ -259,7 +259,7 @@ def test_a_contribution_is_told_by_the_robot_alone_that_has_it() -> None:
     assert newest(swarm, 'r1').choice == 'fox'
 
 
-def test_noise_in_the_place_of_evidence_is_counted() -> None:
+def test_malformed_evidence_is_counted_once() -> None:
     """A body that cannot be decoded is counted once and not requested again."""
     swarm = Swarm(2, policies=[fused(2)])
     swarm.run(1.0)
@@ -269,7 +269,7 @@ def test_noise_in_the_place_of_evidence_is_counted() -> None:
     assert not swarm.decisions('r1')
 
 
-def test_where_no_subject_needs_it_nothing_is_said() -> None:
+def test_proposal_only_subjects_send_no_belief_traffic() -> None:
     """Subjects that are decided only by proposals cause no hello messages."""
     swarm = Swarm(3, policies=[policy(3, labels=(), labels_hash=labels_hash(()))])
     sent: list[int] = []
@@ -284,7 +284,7 @@ def test_where_no_subject_needs_it_nothing_is_said() -> None:
     assert sent and TrafficClass.BELIEF not in sent
 
 
-def test_a_subject_that_is_decided_is_compared_no_more() -> None:
+def test_decided_subject_is_omitted_from_hello_digests() -> None:
     """Between decisions, a robot sends only periodic hellos without digests."""
     swarm = Swarm(3)
     swarm.elect()

@@ -114,7 +114,9 @@ def test_a_fresh_process_imports_each_feature_at_its_first_use() -> None:
 @pytest.mark.parametrize(
     ('first', 'kind'), [(WRITE, SharedFeature), (TASK, TaskFeature), (MISSION, MissionFeature)]
 )
-def test_peers_follow_by_message_log_snapshot_and_disk(first: Any, kind: type[Feature]) -> None:
+def test_peers_load_feature_on_message_log_entry_snapshot_or_restart(
+    first: Any, kind: type[Feature]
+) -> None:
     swarm = Swarm(snapshot_entries=8, trailing_entries=2)
     swarm.elect()
     swarm.world.crash('r3')
@@ -163,7 +165,7 @@ def use_everything_late(observer: Observer) -> Swarm:
     return swarm
 
 
-def test_late_loading_changes_no_frame_write_or_output() -> None:
+def test_lazy_loading_changes_no_frame_write_or_output() -> None:
     lazy, eager = Trace(), Eager()
     swarm = use_everything_late(lazy)
     use_everything_late(eager)
@@ -171,14 +173,14 @@ def test_late_loading_changes_no_frame_write_or_output() -> None:
     assert lazy.digest == eager.digest
 
 
-def test_the_first_write_does_not_wait_for_the_peers_again() -> None:
+def test_first_write_after_lazy_load_does_not_wait_for_peers() -> None:
     swarm = Swarm()
     swarm.run(5.0)
     swarm.world.put('r1', WRITE)
     assert [each.status for each in swarm.outputs('r1', SharedResponse)] == [Status.DECIDED]
 
 
-def test_the_declared_status_is_that_of_the_idle_feature() -> None:
+def test_declared_status_matches_idle_feature() -> None:
     swarm = Swarm(5, agreed_faults=2)
     runtime = swarm.world.runtime('r1')
     assert runtime is not None
@@ -207,7 +209,7 @@ def test_a_feature_that_is_not_configured_cannot_be_loaded() -> None:
         runtime.feature(AgreedFeature)
 
 
-def test_a_misspelt_argument_is_refused() -> None:
+def test_loader_rejects_unknown_feature_argument() -> None:
     host = Swarm().world._hosts['r1']
     opened = open_recovering(MemoryDisk(), robot='r1', now_ms=1)
     with pytest.raises(TypeError, match='no feature takes the arguments mission$'):

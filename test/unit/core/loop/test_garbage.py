@@ -23,20 +23,20 @@ def settings() -> Iterator[None]:
     gc.set_threshold(*thresholds)
 
 
-def test_what_is_there_is_let_be_and_new_objects_are_searched_seldom() -> None:
+def test_gc_freezes_existing_objects_and_raises_thresholds() -> None:
     with tamed_garbage_collector():
         assert gc.get_threshold() == GARBAGE_THRESHOLDS
         assert gc.get_freeze_count() > 1_000
 
 
-def test_all_is_as_before_at_the_end_also_after_an_error() -> None:
+def test_gc_settings_are_restored_after_error() -> None:
     with pytest.raises(KeyError), tamed_garbage_collector():
         raise KeyError
     assert gc.get_threshold() == BEFORE
     assert gc.get_freeze_count() == 0
 
 
-def test_an_inner_one_leaves_the_outer_as_it_was() -> None:
+def test_nested_gc_context_keeps_outer_settings() -> None:
     with tamed_garbage_collector():
         with tamed_garbage_collector():
             pass

@@ -36,8 +36,8 @@ from swarm_consensus.missions import ANY_ROBOT, Mission, Registry, Retry
 
 GUEST = 'scout'
 WORDS = (
-    "this robot is a guest of swarm 'zoo' and takes part at the level fused only; ask one of the "
-    'others, or let it into the log: `swarm members --robot r1 --add scout`'
+    "this robot is a guest of swarm 'zoo' and takes part at the level fused only; use another "
+    'robot, or add this one to the log: `swarm members --robot r1 --add scout`'
 )
 _keys = itertools.count(1)
 
@@ -73,7 +73,7 @@ def swarm() -> MissionSwarm:
     return swarm
 
 
-def test_changes_of_missions_are_refused_at_once(swarm: MissionSwarm) -> None:
+def test_guest_refuses_mission_changes_immediately(swarm: MissionSwarm) -> None:
     swarm.begin('r1', 'm', 'anywhere', 'nobody')
     for operation in (
         BeginMission('g', 'anywhere', b'null'),
@@ -97,7 +97,7 @@ def test_changes_of_missions_are_refused_at_once(swarm: MissionSwarm) -> None:
     assert row is not None and not row.cancel_asked
 
 
-def test_a_guest_runs_nothing_for_missions(swarm: MissionSwarm) -> None:
+def test_guest_runs_no_mission_activities(swarm: MissionSwarm) -> None:
     """A guest runs no activity, even if it has the code and is requested by name."""
     swarm.begin('r1', 'any', 'anywhere', ANY_ROBOT)
     swarm.begin('r2', 'guest', 'anywhere', GUEST)
@@ -117,7 +117,7 @@ def test_a_guest_runs_nothing_for_missions(swarm: MissionSwarm) -> None:
     assert swarm.finish('late') in (MissionStatus.COMPLETED, MissionStatus.FAILED)
 
 
-def test_a_guest_adds_no_tasks_and_is_given_none(swarm: MissionSwarm) -> None:
+def test_guest_can_neither_add_nor_receive_tasks(swarm: MissionSwarm) -> None:
     """A guest gets no task even if it is ready and nearest, and it reports this once."""
     operations: tuple[Operation, ...] = (AddTask(Task('g', 0.0, 0.0)), CancelTask('t', ''))
     for operation in operations:
@@ -140,7 +140,7 @@ def test_a_guest_adds_no_tasks_and_is_given_none(swarm: MissionSwarm) -> None:
     assert swarm.status(GUEST).status.last_index == 0
 
 
-def test_the_key_value_store_is_asked_elsewhere(swarm: MissionSwarm) -> None:
+def test_guest_refuses_key_value_requests(swarm: MissionSwarm) -> None:
     """A guest refuses key-value requests, because its empty store would give wrong results."""
     key = next(_keys)
     swarm.world.put(GUEST, KeyValueRequest(key, Put('k', b'v'), '', 2 * SECOND))

@@ -37,7 +37,7 @@ def lost_quorum(swarm: Swarm, robot: str) -> bool:
 
 @seeds(3)
 @pytest.mark.parametrize('robots', [2, 3, 7])
-def test_a_transfer_causes_no_warning(robots, seed):
+def test_leadership_transfer_causes_no_warning(robots, seed):
     swarm, _, others = settled(robots, seed)
     swarm.transfer(others[-1], others[0])
     swarm.run(8.0)
@@ -86,7 +86,7 @@ def test_a_crash_of_the_leader_is_reported(seed):
     assert all(lost_quorum(swarm, robot) for robot in others)
 
 
-def test_a_leader_that_leaves_no_quorum_behind_is_reported_after_one_election_timeout():
+def test_quorum_loss_after_leader_leaves_is_reported_after_election_timeout():
     swarm, leader, (other,) = settled(2)
     swarm.world.leave(leader)
     swarm.run(0.4)
@@ -95,7 +95,7 @@ def test_a_leader_that_leaves_no_quorum_behind_is_reported_after_one_election_ti
     assert lost_quorum(swarm, other)
 
 
-def test_a_handover_without_a_new_leader_becomes_a_loss():
+def test_handover_without_new_leader_is_reported_as_quorum_loss():
     # The dead voter counts as alive for longer than a handover may take.
     swarm, leader, (first, second) = settled(3, peer_timeout_ns=60 * SECOND)
     swarm.world.crash(second)

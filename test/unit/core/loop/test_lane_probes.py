@@ -43,7 +43,7 @@ def without_and_with_probes(monkeypatch, **settings):
     return totals(**settings), with_probes
 
 
-def test_writes_succeed_at_half_loss(monkeypatch):
+def test_probes_raise_write_throughput_at_50_percent_loss(monkeypatch):
     (before, _), (after, _) = without_and_with_probes(monkeypatch, loss=0.5)
     assert after >= max(1.3 * before, 24)
 
@@ -59,7 +59,7 @@ def test_writes_succeed_at_half_loss(monkeypatch):
     ],
     ids=['slow', 'slow and lossy', 'far', 'budget', 'radio budget'],
 )
-def test_slow_links_and_budgets_do_not_suffer(monkeypatch, settings):
+def test_probes_do_not_degrade_slow_or_budgeted_links(monkeypatch, settings):
     (done_before, bytes_before), (done, sent) = without_and_with_probes(monkeypatch, **settings)
     assert done >= 0.95 * done_before > 0
     assert sent <= 1.1 * bytes_before

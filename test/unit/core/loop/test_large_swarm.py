@@ -64,7 +64,7 @@ def test_the_idle_traffic_of_a_robot_does_not_grow_with_the_swarm():
     assert many < 1.2 * few < 25
 
 
-def test_a_write_costs_one_packet_for_a_learner_and_reaches_it_at_once():
+def test_write_costs_one_packet_per_learner_and_arrives_immediately():
     swarm = settled(20)
     idle = packets(swarm, 4)
     watch = swarm.watch('r20', 'key')
@@ -90,7 +90,7 @@ def test_learners_fill_their_gaps_and_serve_their_own_writes_despite_loss(seed):
     assert len(set(swarm.digests().values())) == 1
 
 
-def test_a_dead_robot_is_noticed_as_soon_as_with_broadcasts():
+def test_failure_detection_is_as_fast_as_with_broadcasts():
     def seconds(format_max, dead):
         swarm = settled(format_max=format_max, status_period_ns=50 * MILLISECOND, crowd=True)
         swarm.world.crash(dead)
@@ -105,14 +105,14 @@ def test_a_dead_robot_is_noticed_as_soon_as_with_broadcasts():
 
 
 @seeds(4)
-def test_loss_does_not_remove_robots_from_the_living(seed):
+def test_packet_loss_does_not_mark_robots_dead(seed):
     swarm = settled(seed=seed, faults=Faults(loss=0.1), crowd=True)
     for _ in range(20):
         swarm.run(1)
         assert alive(swarm) == {tuple(sorted(swarm.robots))}
 
 
-def test_the_halves_of_a_split_swarm_know_who_is_left_and_meet_again():
+def test_alive_sets_follow_partition_and_healing():
     swarm = settled(crowd=True)
     halves = swarm.robots[:7], swarm.robots[7:]
     swarm.world.network.split(halves)
@@ -124,7 +124,7 @@ def test_the_halves_of_a_split_swarm_know_who_is_left_and_meet_again():
     assert alive(swarm) == {tuple(sorted(swarm.robots))}
 
 
-def test_a_stop_reaches_all_robots_in_one_hop_and_all_report_rest():
+def test_stop_reaches_all_robots_in_one_hop_and_all_report_at_rest():
     swarm = settled()
     run_gates(swarm, 4)
     began_ns = swarm.world.now_ns
@@ -136,7 +136,7 @@ def test_a_stop_reaches_all_robots_in_one_hop_and_all_report_rest():
     assert [each.motion for each in answer.robots] == [Motion.AT_REST] * ROBOTS
 
 
-def test_gates_stay_open_through_an_election_and_close_without_a_majority():
+def test_motion_gates_stay_open_during_election_and_close_without_majority():
     swarm = settled(crowd=True)
     run_gates(swarm, 4)
     began_ns = swarm.world.now_ns
@@ -171,7 +171,7 @@ def test_evidence_on_a_fused_subject_reaches_all_robots_despite_loss():
     assert {swarm.decisions(robot)[-1].status for robot in swarm.robots} == {Status.DECIDED}
 
 
-def test_a_fleet_that_starts_together_or_loses_its_radio_does_not_congest_the_channel():
+def test_simultaneous_start_or_radio_outage_does_not_congest_channel():
     swarm = Swarm(60, faults=Faults(loss=0.1), crowd=True, name_probe_ns=SECOND)
     network = swarm.world.network
     network.bits_per_second = 12_000_000

@@ -12,7 +12,7 @@ from swarm_consensus.simulation.network import Faults
 
 
 @pytest.mark.parametrize('loss', [0.0, 0.3])
-def test_any_robot_may_be_asked_and_the_target_leads(loss: float) -> None:
+def test_any_robot_can_request_leadership_transfer(loss: float) -> None:
     """The request is forwarded to the leader and retried until it is answered."""
     swarm = Swarm(3, seed=1, faults=Faults(loss=loss))
     leader = swarm.elect()
@@ -28,9 +28,7 @@ def test_any_robot_may_be_asked_and_the_target_leads(loss: float) -> None:
 
 
 @pytest.mark.parametrize('named', [True, False])
-def test_who_is_said_to_lead_does_even_where_the_answer_comes_before_the_new_leader_is_heard(
-    named: bool,
-) -> None:
+def test_transfer_response_names_actual_new_leader(named: bool) -> None:
     decided = 0
     for seed in range(40):
         swarm = Swarm(3, seed=seed, faults=Faults(loss=0.3))
@@ -49,7 +47,7 @@ def test_who_is_said_to_lead_does_even_where_the_answer_comes_before_the_new_lea
     assert decided > 20
 
 
-def test_the_most_fit_robot_is_found_where_none_is_named() -> None:
+def test_transfer_without_target_picks_a_successor() -> None:
     """If no target is named, the leader chooses its successor."""
     swarm = Swarm(5)
     leader = swarm.elect()
@@ -61,7 +59,7 @@ def test_the_most_fit_robot_is_found_where_none_is_named() -> None:
     assert swarm.leader not in ('', leader)
 
 
-def test_a_target_that_is_down_or_unknown_is_refused_with_the_reason() -> None:
+def test_transfer_to_down_or_unknown_target_is_refused_with_reason() -> None:
     """After a refused transfer, the leader stays in office and proposals succeed."""
     swarm = Swarm(3)
     leader = swarm.elect()
@@ -72,14 +70,14 @@ def test_a_target_that_is_down_or_unknown_is_refused_with_the_reason() -> None:
     unknown, timeout = swarm.transferred(stranger), swarm.transferred(gone)
     assert unknown is not None and timeout is not None
     assert (unknown.status, timeout.status) == (Status.REFUSED, Status.REFUSED)
-    assert "'nobody' is no voter" in unknown.reason
+    assert "'nobody' is not a reachable voter" in unknown.reason
     assert f"'{down}' did not take over in time" in timeout.reason
     key = swarm.propose(third, 'go on')
     swarm.run(0.5)
     assert swarm.proposed(key).status is Status.DECIDED
 
 
-def test_without_a_quorum_the_deadline_answers() -> None:
+def test_transfer_without_quorum_ends_with_no_quorum() -> None:
     """An isolated robot cannot transfer leadership and reports NO_QUORUM."""
     swarm = Swarm(3)
     swarm.elect()
@@ -92,7 +90,7 @@ def test_without_a_quorum_the_deadline_answers() -> None:
     assert swarm.transferred(refused).reason == 'the timeout must be greater than 0 s'
 
 
-def test_the_robot_of_the_highest_rank_comes_to_lead() -> None:
+def test_highest_priority_robot_becomes_leader() -> None:
     """The first leader hands over to the highest-priority robot once that has caught up."""
     swarm = Swarm(3)
     best = swarm.robots[2]

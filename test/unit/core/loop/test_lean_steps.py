@@ -43,7 +43,7 @@ def test_a_decision_needs_few_full_steps(monkeypatch: pytest.MonkeyPatch) -> Non
     assert work['_step_features'] < 36
 
 
-def test_a_follower_that_only_hears_evidence_still_keeps_the_deadline() -> None:
+def test_follower_that_only_receives_evidence_enforces_deadline() -> None:
     swarm = Swarm(3, policies=[policy(3)], heartbeat_ticks=50, election_ticks=100)
     leader = swarm.elect()
     speaker, listener = (robot for robot in swarm.robots if robot != leader)

@@ -57,7 +57,7 @@ def write(swarm: Swarm, robot: str, key: str) -> Status:
     return answer.status
 
 
-def test_guests_that_are_let_in_serve_what_the_log_decides() -> None:
+def test_admitted_guests_serve_keys_tasks_and_beliefs() -> None:
     """Admitted guests serve keys, tasks and beliefs; until then they refuse with a hint."""
     swarm = open_swarm()
     asked = swarm.change('g1', Put('a', b'1'))
@@ -68,8 +68,8 @@ def test_guests_that_are_let_in_serve_what_the_log_decides() -> None:
     status = swarm.status('r1').status
     assert status.peers[0].robot == 'g1' and status.peers[0].guest
     assert describe(status)[-1] == (
-        'guests decide nothing that is in the log; to let them in: '
-        'swarm members --robot r1 --add g1 g2 g3'
+        'guests do not take part in committed decisions; to add them: swarm members --robot r1 '
+        '--add g1 g2 g3'
     )
 
     let_in(swarm)
@@ -99,7 +99,7 @@ def test_guests_that_are_let_in_serve_what_the_log_decides() -> None:
     assert swarm.decisions('r2')[-1].voters == ('g1', 'g2', 'r1')
 
 
-def test_a_robot_that_was_away_follows_a_leader_that_it_never_heard_of() -> None:
+def test_returning_robot_follows_previously_unknown_leader() -> None:
     """A returning robot follows a leader that was only a guest when the robot left."""
     swarm = open_swarm(replace_ns=3600 * SECOND)
     swarm.world.crash('r3')
@@ -121,7 +121,7 @@ def test_a_robot_that_was_away_follows_a_leader_that_it_never_heard_of() -> None
 
 
 @pytest.mark.parametrize('older', [False, True], ids=['new disk', 'older copy'])
-def test_a_voter_that_no_file_names_is_told_what_its_disk_has_lost(older: bool) -> None:
+def test_data_loss_of_admitted_guest_voter_is_detected(older: bool) -> None:
     """An admitted guest that lost disk state must not vote against its earlier promises."""
     swarm = open_swarm(name_probe_ns=SECOND)
     let_in(swarm)
@@ -142,14 +142,14 @@ def test_a_voter_that_no_file_names_is_told_what_its_disk_has_lost(older: bool) 
     assert write(swarm, 'g1', 'b') is Status.DECIDED
 
 
-def test_guests_with_keys_are_let_into_a_swarm_with_keys() -> None:
+def test_guests_with_keys_are_admitted_to_signed_swarm() -> None:
     keys = deal('zoo', (*names(3), *GUESTS), 0, Random(1).randbytes)
     swarm = open_swarm(keys=keys)
     let_in(swarm)
     assert [write(swarm, robot, robot) for robot in GUESTS] == [Status.DECIDED] * 3
 
 
-def test_a_member_that_no_file_names_can_leave_and_is_a_guest_again() -> None:
+def test_unlisted_member_becomes_guest_again_after_removal() -> None:
     swarm = open_swarm()
     let_in(swarm)
     assert change(swarm, 'g1', swarm.robots, ('g1', 'g2')).status is Status.DECIDED
@@ -159,7 +159,7 @@ def test_a_member_that_no_file_names_can_leave_and_is_a_guest_again() -> None:
     assert write(swarm, 'g2', 'a') is Status.DECIDED
 
 
-def test_who_is_not_there_or_in_a_closed_swarm_is_not_let_in() -> None:
+def test_admission_is_refused_for_absent_robot_or_closed_swarm() -> None:
     swarm = open_swarm()
     answer = change(swarm, 'r1', swarm.robots, ('g9',))
     assert answer.status is Status.REFUSED
@@ -170,7 +170,7 @@ def test_who_is_not_there_or_in_a_closed_swarm_is_not_let_in() -> None:
     assert 'in swarm.yaml of every robot first' in answer.reason
 
 
-def test_robots_with_a_newer_file_are_let_in_by_those_with_the_old_one() -> None:
+def test_robots_with_newer_swarm_file_are_admitted_by_existing_members() -> None:
     """Newcomers are admitted even if they form the majority in their own swarm.yaml."""
     swarm = Swarm(3, open_membership=True, replace_ns=3600 * SECOND)
     swarm.elect()

@@ -28,7 +28,7 @@ def change(
     return answer
 
 
-def test_the_first_robots_vote_and_the_others_learn() -> None:
+def test_first_robots_become_voters_and_the_rest_learners() -> None:
     """Five of seven robots vote; all replicate the log, and learners accept requests."""
     swarm = Swarm(7, replace_ns=3600 * SECOND)
     swarm.elect()
@@ -41,7 +41,7 @@ def test_the_first_robots_vote_and_the_others_learn() -> None:
     assert swarm.leader in ('r1', 'r2', 'r3', 'r4', 'r5')
 
 
-def test_a_request_changes_who_votes_from_any_robot() -> None:
+def test_any_robot_can_request_voter_change() -> None:
     """A learner can itself request to replace a voter."""
     swarm = Swarm(4, voters_max=3, replace_ns=3600 * SECOND)
     swarm.elect()
@@ -65,7 +65,7 @@ def test_a_request_changes_who_votes_from_any_robot() -> None:
         ('r1 r2 r3', 'r3 r4', "'r3' is named twice"),
     ],
 )
-def test_what_is_no_membership_is_refused_with_the_reason(
+def test_invalid_membership_change_is_refused_with_reason(
     voters: str, learners: str, reason: str
 ) -> None:
     """An invalid change is refused and leaves the current membership intact."""
@@ -77,7 +77,7 @@ def test_what_is_no_membership_is_refused_with_the_reason(
     assert members(swarm, 'r2') == (('r1', 'r2', 'r3'), ('r4',))
 
 
-def test_without_a_quorum_a_change_ends_at_its_deadline() -> None:
+def test_membership_change_times_out_without_quorum() -> None:
     """Without a quorum, the request times out and the membership is unchanged."""
     swarm = Swarm(4, voters_max=3, replace_ns=3600 * SECOND)
     swarm.elect()
@@ -90,7 +90,7 @@ def test_without_a_quorum_a_change_ends_at_its_deadline() -> None:
     assert members(swarm, 'r1') == (('r1', 'r2', 'r3'), ('r4',))
 
 
-def test_a_voter_that_stays_away_is_replaced_and_comes_back_as_a_learner() -> None:
+def test_absent_voter_is_replaced_and_returns_as_learner() -> None:
     """After an absent voter is replaced, the swarm tolerates the loss of a second one."""
     swarm = Swarm(4, voters_max=3, replace_ns=3 * SECOND)
     swarm.elect()
@@ -109,7 +109,7 @@ def test_a_voter_that_stays_away_is_replaced_and_comes_back_as_a_learner() -> No
     assert len(swarm.status('r1').status.voters) == 3
 
 
-def test_the_membership_outlives_a_reboot_and_another_swarm_yaml() -> None:
+def test_committed_membership_survives_reboot_and_changed_swarm_file() -> None:
     """The committed membership takes precedence over a later swarm.yaml."""
     swarm = Swarm(4, voters_max=3, replace_ns=3600 * SECOND)
     swarm.elect()
@@ -124,7 +124,7 @@ def test_the_membership_outlives_a_reboot_and_another_swarm_yaml() -> None:
         assert members(swarm, robot) == (('r1', 'r2', 'r4'), ('r3',))
 
 
-def test_a_swarm_that_never_decided_anything_keeps_its_first_membership() -> None:
+def test_initial_membership_persists_without_any_commit() -> None:
     """A robot keeps its initial membership even if it never reached a peer."""
     swarm = Swarm(3, replace_ns=3600 * SECOND)
     for robot in swarm.robots:

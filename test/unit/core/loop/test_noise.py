@@ -27,7 +27,7 @@ def presence() -> bytes:
     return MESSAGES.encode_batch([Presence(probing=False)])
 
 
-def test_frames_of_noise_under_our_name_are_counted_and_change_nothing() -> None:
+def test_noise_frames_with_own_name_are_counted_and_ignored() -> None:
     swarm = Swarm(3)
     swarm.elect()
     noise = random.Random(1)
@@ -43,7 +43,7 @@ def test_frames_of_noise_under_our_name_are_counted_and_change_nothing() -> None
 
 
 @pytest.mark.parametrize(('due_in_ns', 'steps'), [(0, 1), (1, 0)])
-def test_frames_for_others_are_counted_and_stir_nothing_that_can_wait(
+def test_frames_for_other_robots_are_counted_and_do_not_step_features(
     due_in_ns: int, steps: int
 ) -> None:
     """Frames for other robots, the majority in a large swarm, do not step the features."""
@@ -67,7 +67,7 @@ def test_frames_for_others_are_counted_and_stir_nothing_that_can_wait(
     assert swarm.status('r1').status.frames.not_for_us > before
 
 
-def test_frames_of_a_robot_under_our_name_are_believed() -> None:
+def test_valid_frames_with_own_name_report_name_conflict() -> None:
     swarm = Swarm(3)
     swarm.elect()
     for sequence in (1, 2):
@@ -76,7 +76,7 @@ def test_frames_of_a_robot_under_our_name_are_believed() -> None:
     assert len(swarm.outputs('r1', NameTaken)) == 1
 
 
-def test_numbers_as_large_as_a_header_holds_are_told_on() -> None:
+def test_maximum_header_values_cause_no_crash() -> None:
     """Maximum header values from an untrusted prober or name duplicate cause no crash."""
     swarm = Swarm(3)
     swarm.elect()
@@ -89,7 +89,7 @@ def test_numbers_as_large_as_a_header_holds_are_told_on() -> None:
     assert swarm.world.up('r1') and swarm.status('r1').status.frames.accepted
 
 
-def test_what_is_no_message_at_all_is_counted() -> None:
+def test_malformed_messages_are_counted() -> None:
     swarm = Swarm(3)
     swarm.elect()
     for _ in range(7):

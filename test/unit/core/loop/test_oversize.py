@@ -53,7 +53,7 @@ def test_more_labels_than_a_frame_carries_are_refused_at_start() -> None:
         RuntimeConfig(swarm='s', robot='r1', robots=('r1', 'r2', 'r3'), policies=(many,))
 
 
-def test_as_many_labels_as_are_allowed_do_fit() -> None:
+def test_maximum_label_count_fits_in_frame() -> None:
     """The maximum number of labels fits a frame, even with the longest names and numbers."""
     labels = tuple(str(n) for n in range(1_088))
     subject = 'animal/' + 'ß' * 249
@@ -69,7 +69,7 @@ def test_as_many_labels_as_are_allowed_do_fit() -> None:
               value_bytes_max=2_000)  # fmt: skip
 
 
-def test_beliefs_that_are_dropped_for_their_size_or_number_are_told_of() -> None:
+def test_oversized_and_excess_beliefs_are_dropped_with_warning() -> None:
     swarm = Swarm(3)
     swarm.elect()
     for _ in range(3):

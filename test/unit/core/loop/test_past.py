@@ -34,9 +34,7 @@ def errors(swarm: Swarm, robot: str) -> list[str]:
 
 
 @pytest.mark.parametrize('reboots', [0, 1], ids=['of this boot', 'of an earlier boot'])
-def test_a_robot_with_an_older_copy_of_its_disk_comes_back_as_one_that_lost_its_log(
-    reboots: int,
-) -> None:
+def test_robot_restored_from_old_disk_copy_is_treated_as_lost_log(reboots: int) -> None:
     swarm, victim = swarm_of(3)
     copy = swarm.world.disk(victim).copy()
     for _ in range(reboots):
@@ -59,9 +57,7 @@ def test_a_robot_with_an_older_copy_of_its_disk_comes_back_as_one_that_lost_its_
 
 
 @pytest.mark.parametrize('snapshot_entries', [10_000, 2])
-def test_where_nobody_could_know_both_sides_keep_their_data_and_say_so(
-    snapshot_entries: int,
-) -> None:
+def test_diverged_logs_are_kept_and_reported(snapshot_entries: int) -> None:
     """
     r1 is restored from an old copy while r2 is off and r3 is outdated; no data is overwritten.
     """
@@ -94,7 +90,7 @@ def test_where_nobody_could_know_both_sides_keep_their_data_and_say_so(
     assert world.disk('r2').stored == logs['r2']
 
 
-def test_a_snapshot_that_begins_behind_the_other_continuation_overwrites_nothing() -> None:
+def test_later_snapshot_does_not_overwrite_diverged_log() -> None:
     """A diverged log is not overwritten by a later snapshot from the other two robots."""
     swarm = Swarm(3, name_probe_ns=SECOND, snapshot_entries=5, trailing_entries=0)
     world = swarm.world
@@ -131,7 +127,7 @@ def test_a_robot_that_only_rebooted_keeps_its_log() -> None:
     assert [swarm.world.disk(robot).replaced for robot in swarm.robots] == [0, 0, 0]
 
 
-def test_a_new_disk_and_a_clock_in_the_past_shut_nobody_out() -> None:
+def test_robot_with_new_disk_and_clock_in_past_can_rejoin() -> None:
     """A new incarnation exceeds all that peers have seen, regardless of the robot's clock."""
     swarm, victim = swarm_of(3)
     for _ in range(3):
@@ -165,8 +161,6 @@ def test_a_new_disk_and_a_clock_in_the_past_shut_nobody_out() -> None:
         (Promise(2, '', 2, 2), False),
     ],
 )
-def test_what_a_disk_gives_back_is_compared_with_what_was_promised(
-    promise: Promise, kept: bool
-) -> None:
+def test_restored_state_is_checked_against_earlier_promises(promise: Promise, kept: bool) -> None:
     entries = tuple(Entry(n, term, EntryKind.COMMAND) for n, term in ((1, 1), (2, 1), (3, 2)))
     assert is_kept(promise, Restored(HardState(2, 'b'), entries)) is kept

@@ -42,7 +42,7 @@ def write(swarm: Swarm, robot: str, seconds: float) -> float:
 
 @pytest.mark.parametrize('ways', WAYS)
 @pytest.mark.parametrize('robots', [3, 5])
-def test_a_robot_without_its_link_to_the_leader_writes_and_reads(robots: int, ways: str) -> None:
+def test_robot_cut_off_from_leader_can_write_and_read(robots: int, ways: str) -> None:
     swarm = Swarm(robots)
     leader = swarm.elect()
     other = next(robot for robot in swarm.robots if robot != leader)
@@ -57,7 +57,7 @@ def test_a_robot_without_its_link_to_the_leader_writes_and_reads(robots: int, wa
 
 
 @pytest.mark.parametrize('ways', WAYS)
-def test_it_writes_with_a_bad_radio_too(ways: str) -> None:
+def test_robot_cut_off_from_leader_can_write_despite_packet_loss(ways: str) -> None:
     for seed in range(3):
         swarm = Swarm(3, seed=seed, faults=Faults(loss=0.3))
         leader = swarm.elect()
@@ -66,14 +66,14 @@ def test_it_writes_with_a_bad_radio_too(ways: str) -> None:
         write(swarm, other, 20.0)
 
 
-def test_loss_alone_moves_no_leader() -> None:
+def test_packet_loss_alone_does_not_move_leadership() -> None:
     swarm = Swarm(5, faults=Faults(loss=0.3))
     swarm.elect()
     swarm.run(40.0)
     assert not moves(swarm)
 
 
-def test_leadership_stays_where_nobody_reaches_more() -> None:
+def test_leader_stays_if_no_robot_is_better_connected() -> None:
     """The leader stays in a ring of four, where no robot reaches the opposite one."""
     swarm = Swarm(4)
     leader = swarm.elect()
@@ -84,7 +84,7 @@ def test_leadership_stays_where_nobody_reaches_more() -> None:
     assert not moves(swarm)
 
 
-def test_a_higher_rank_does_not_take_back_what_it_does_not_reach() -> None:
+def test_high_priority_robot_leads_only_after_its_link_is_restored() -> None:
     """The highest-priority robot leads again only after its link is restored."""
     swarm = Swarm(3, own={'r1': {'priority': 5}})
     swarm.run(10.0)
@@ -98,7 +98,7 @@ def test_a_higher_rank_does_not_take_back_what_it_does_not_reach() -> None:
     assert swarm.leader == 'r1'
 
 
-def test_the_one_robot_that_reaches_a_quorum_leads() -> None:
+def test_hub_of_star_topology_becomes_leader() -> None:
     """In a star topology the hub becomes leader, because no other robot could commit."""
     swarm = Swarm(5)
     leader = swarm.elect()

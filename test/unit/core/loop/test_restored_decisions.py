@@ -28,7 +28,7 @@ def restored(swarm, robot):
     return [(each.subject, each.choice) for each in output.decisions]
 
 
-def test_each_restart_announces_the_decisions_of_the_snapshot_once():
+def test_restart_republishes_snapshot_decisions_once_as_restored():
     swarm = Swarm(snapshot_entries=20, trailing_entries=5)
     decide_and_compact(swarm)
     for _ in range(2):

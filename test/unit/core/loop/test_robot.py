@@ -35,7 +35,7 @@ def test_beliefs_become_one_committed_decision_on_all_robots(robots: int) -> Non
     assert len(set(swarm.digests().values())) == 1
 
 
-def test_a_hundred_robots_decide() -> None:
+def test_swarm_of_100_robots_decides() -> None:
     """The largest supported swarm decides without exceeding any wire limit."""
     swarm = Swarm(100, crowd=True)
     swarm.elect()
@@ -47,7 +47,7 @@ def test_a_hundred_robots_decide() -> None:
     assert {d.choice for robot in swarm.robots for d in swarm.decisions(robot)} == {'all of us'}
 
 
-def test_the_sum_of_weak_evidence_decides() -> None:
+def test_combined_weak_evidence_reaches_decision() -> None:
     """Robots that are each too uncertain decide together, and two outvote the third."""
     swarm = Swarm(3)
     swarm.elect()
@@ -62,7 +62,7 @@ def test_the_sum_of_weak_evidence_decides() -> None:
     assert decision.confidence == pytest.approx(expected / (expected + rest))
 
 
-def test_a_leader_that_sees_nothing_decides_by_what_the_others_see() -> None:
+def test_leader_without_evidence_decides_from_peer_evidence() -> None:
     swarm = Swarm(3)
     leader = swarm.elect()
     others = [robot for robot in swarm.robots if robot != leader]
@@ -72,7 +72,7 @@ def test_a_leader_that_sees_nothing_decides_by_what_the_others_see() -> None:
     assert [d.choice for d in swarm.decisions(leader)] == ['cat']
 
 
-def test_followers_propose_within_a_tick_of_their_patience(monkeypatch) -> None:
+def test_followers_propose_decision_if_leader_does_not(monkeypatch) -> None:
     """Followers propose a decision if the leader does not evaluate the evidence."""
     swarm = Swarm(3)
     leader = swarm.elect()
@@ -89,7 +89,7 @@ def test_followers_propose_within_a_tick_of_their_patience(monkeypatch) -> None:
     assert decision.choice == 'cat' and decision.proposer != leader
 
 
-def test_proposals_from_any_robot_and_linearizable_reads() -> None:
+def test_read_sees_acknowledged_proposal_from_any_robot() -> None:
     """A read at any robot sees a proposal that was acknowledged before it."""
     swarm = Swarm(3)
     swarm.elect()
@@ -112,7 +112,7 @@ def test_proposals_from_any_robot_and_linearizable_reads() -> None:
     assert [d.value for d in result.decisions] == [b'\1', b'\2', b'\3']
 
 
-def test_expected_revision_and_request_id() -> None:
+def test_proposal_honors_expected_revision_and_request_id() -> None:
     """A failed compare-and-set returns the current decision; a duplicate is applied once."""
     swarm = Swarm(3)
     swarm.elect()
@@ -131,7 +131,7 @@ def test_expected_revision_and_request_id() -> None:
 
 @pytest.mark.parametrize('robot', ['r1', 'r2', 'r3'])
 @pytest.mark.parametrize('choice', ['x', 'y'])
-def test_a_request_repeated_at_its_robot_gets_its_first_outcome(robot: str, choice: str) -> None:
+def test_duplicate_request_gets_first_outcome(robot: str, choice: str) -> None:
     """Any robot answers a duplicate request with the first outcome, even if its choice differs."""
     swarm = Swarm(3)
     swarm.elect()
@@ -155,7 +155,7 @@ def test_a_request_repeated_at_its_robot_gets_its_first_outcome(robot: str, choi
         ('mood', 'good', b'', 'decided from beliefs only'),
     ],
 )
-def test_wrong_proposals_are_refused_with_the_reason(
+def test_invalid_proposals_are_refused_with_reason(
     subject: str, choice: str, value: bytes, reason: str
 ) -> None:
     """The robot that receives an invalid proposal refuses it immediately."""
@@ -168,7 +168,7 @@ def test_wrong_proposals_are_refused_with_the_reason(
     assert reason in answer.reason
 
 
-def test_minority_says_no_quorum_and_recovers() -> None:
+def test_minority_reports_no_quorum_and_recovers() -> None:
     """An isolated minority reports NO_QUORUM, and catches up when the partition heals."""
     swarm = Swarm(5, policies=[policy(5, quorum=1)])
     swarm.elect()
@@ -199,7 +199,7 @@ def test_minority_says_no_quorum_and_recovers() -> None:
     assert 'alone' not in [d.choice for d in swarm.decisions('r5')]
 
 
-def test_leader_crash_loses_nothing_and_the_swarm_goes_on() -> None:
+def test_leader_crash_loses_no_acknowledged_proposal() -> None:
     """Acknowledged proposals reach every robot, including the restarted leader."""
     swarm = Swarm(5)
     leader = swarm.elect()
@@ -219,7 +219,7 @@ def test_leader_crash_loses_nothing_and_the_swarm_goes_on() -> None:
     assert len(result.decisions) == 9
 
 
-def test_fused_goes_on_in_every_part_of_a_split_swarm() -> None:
+def test_fused_level_decides_in_every_partition() -> None:
     """Each partition decides on its own and reports which robots contributed."""
     swarm = Swarm(4, policies=[policy(4, level=Level.FUSED, quorum=1, settle_ns=0)])
     swarm.run(1.0)
@@ -235,7 +235,7 @@ def test_fused_goes_on_in_every_part_of_a_split_swarm() -> None:
     assert left.index == 0
 
 
-def test_revise_on_change_follows_new_evidence_and_never_does_not() -> None:
+def test_revise_policy_controls_whether_new_evidence_changes_decision() -> None:
     """Only evidence for a different label causes a new decision."""
     revised = policy(3, name='weather', revise=True)
     swarm = Swarm(3, policies=[policy(3), revised])
@@ -257,7 +257,7 @@ def test_revise_on_change_follows_new_evidence_and_never_does_not() -> None:
 @pytest.mark.parametrize('level', [Level.COMMITTED, Level.FUSED])
 @pytest.mark.parametrize('revise', [False, True])
 @pytest.mark.parametrize('sure', ['cat', 'dog'])
-def test_an_answer_of_low_confidence_gives_way_to_evidence_that_meets_the_policy(
+def test_confident_evidence_replaces_low_confidence_decision(
     level: Level, revise: bool, sure: str
 ) -> None:
     """Confident evidence replaces a low-confidence decision, even for the same label."""
@@ -275,7 +275,7 @@ def test_an_answer_of_low_confidence_gives_way_to_evidence_that_meets_the_policy
         assert len(told) == 2
 
 
-def test_with_revise_never_one_guess_does_not_replace_another() -> None:
+def test_revise_never_keeps_first_low_confidence_decision() -> None:
     swarm = Swarm(3)
     swarm.elect()
     for beliefs in ((0.4, 0.3, 0.3), (0.3, 0.4, 0.3)):
@@ -337,7 +337,7 @@ def twins(pause_ns: int, probe_ns: int = SECOND) -> list[tuple[int, str, str]]:
 
 
 @pytest.mark.parametrize('pause_ms', [1, 200, 950, 1001, 5000])
-def test_one_of_two_robots_of_the_same_name_is_refused(pause_ms: int) -> None:
+def test_one_of_two_robots_with_same_name_is_refused(pause_ms: int) -> None:
     """A newcomer yields to an active robot; if both are probing, exactly one is refused."""
     refused = twins(pause_ms * MILLISECOND)
     assert len(refused) == 1
@@ -347,7 +347,7 @@ def test_one_of_two_robots_of_the_same_name_is_refused(pause_ms: int) -> None:
         assert place == 'second r1'
 
 
-def test_a_refused_newcomer_leaves_the_robot_of_its_name_in_the_swarm() -> None:
+def test_refused_duplicate_name_does_not_evict_original_robot() -> None:
     """Peers keep accepting the original robot, although the duplicate booted later."""
     swarm = Swarm(3, name_probe_ns=SECOND)
     leader = swarm.elect()
@@ -367,7 +367,7 @@ def test_a_refused_newcomer_leaves_the_robot_of_its_name_in_the_swarm() -> None:
         assert answer is not None and answer.status is Status.DECIDED
 
 
-def test_a_newcomer_that_the_robot_of_its_name_cannot_hear_is_told_by_the_others() -> None:
+def test_peers_report_name_conflict_to_newcomer() -> None:
     """Discovery can be slow, so a peer that hears both robots reports the duplicate name."""
     swarm = Swarm(3, name_probe_ns=SECOND)
     leader = swarm.elect()
@@ -380,7 +380,7 @@ def test_a_newcomer_that_the_robot_of_its_name_cannot_hear_is_told_by_the_others
     assert swarm.leader == leader
 
 
-def test_a_robot_that_hears_nobody_listens_longer_and_then_takes_part() -> None:
+def test_isolated_robot_probes_its_name_longer_before_serving() -> None:
     """An isolated robot probes longer in case its peers are late, then serves requests."""
     swarm = Swarm(3, name_probe_ns=SECOND)
     swarm.world.network.split([['r1'], ['r2', 'r3']])
@@ -392,7 +392,7 @@ def test_a_robot_that_hears_nobody_listens_longer_and_then_takes_part() -> None:
     assert answer is not None and answer.status is Status.NO_QUORUM
 
 
-def test_a_robot_that_reboots_at_once_is_not_taken_for_its_own_namesake() -> None:
+def test_fast_reboot_causes_no_name_conflict() -> None:
     """In-flight frames of the previous boot are not mistaken for a duplicate name."""
     faults = Faults(delay_max_ns=200 * MILLISECOND)
     for seed in range(20):
@@ -405,9 +405,7 @@ def test_a_robot_that_reboots_at_once_is_not_taken_for_its_own_namesake() -> Non
 
 
 @pytest.mark.parametrize('lots_ms', [(700,), (400, 600, 800)])
-def test_frames_held_up_over_a_reboot_are_not_taken_for_a_namesake(
-    lots_ms: tuple[int, ...],
-) -> None:
+def test_delayed_frames_of_previous_boot_cause_no_name_conflict(lots_ms: tuple[int, ...]) -> None:
     """Frames of the last boot that a congested link delivers during name probing are ignored."""
     for seed in range(10):
         swarm = Swarm(3, seed, name_probe_ns=SECOND)
@@ -423,7 +421,7 @@ def test_frames_held_up_over_a_reboot_are_not_taken_for_a_namesake(
         assert not swarm.outputs(victim, NameTaken), f'seed {seed}'
 
 
-def test_two_robots_of_one_name_that_never_probed_part_when_they_meet() -> None:
+def test_name_conflict_between_active_robots_stops_exactly_one() -> None:
     """If two active robots with the same name meet, as after a partition, exactly one stays."""
     assert len(twins(SECOND, probe_ns=0)) == 1
 
@@ -437,7 +435,7 @@ def test_beliefs_before_the_election_are_decided_after_it() -> None:
     assert [d.choice for d in swarm.decisions('r1') if d.status.answered] == ['cat']
 
 
-def test_subject_too_long_for_the_wire_is_counted_and_harms_nobody() -> None:
+def test_overlong_subject_is_dropped_and_counted() -> None:
     """An overlong subject name is dropped and counted, and the robot keeps running."""
     swarm = Swarm(1)
     swarm.elect()
@@ -448,7 +446,7 @@ def test_subject_too_long_for_the_wire_is_counted_and_harms_nobody() -> None:
     assert swarm.status('r1').status.evidence_dropped == {'SUBJECT_TOO_LONG': 1}
 
 
-def test_two_runs_of_a_seed_tell_the_same() -> None:
+def test_same_seed_produces_same_outputs() -> None:
     """Two runs with the same seed produce the same outputs at the same times."""
 
     def told(seed: int) -> list[str]:
@@ -467,7 +465,7 @@ def test_two_runs_of_a_seed_tell_the_same() -> None:
 
 
 @seeds(25)
-def test_faults_by_seed_lose_and_repeat_nothing(seed: int) -> None:
+def test_random_faults_neither_lose_nor_duplicate_proposals(seed: int) -> None:
     """
     All robots agree once loss, delay, partitions and crashes under load have ended.
 

@@ -50,7 +50,7 @@ def bounds() -> tuple[float, float]:
 
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 @pytest.mark.parametrize('signed', [False, True], ids=['no keys', 'keys'])
-def test_a_liar_is_outvoted_where_all_hear_each_other(loss: float, signed: bool) -> None:
+def test_faulty_robot_is_outvoted_in_full_mesh(loss: float, signed: bool) -> None:
     """Five honest robots outvote one that is certain of a different label."""
     keys: dict[str, Keys] | None = None
     if signed:
@@ -70,7 +70,7 @@ def test_a_liar_is_outvoted_where_all_hear_each_other(loss: float, signed: bool)
         assert decision.spread > 0.3
 
 
-def test_where_too_few_hear_each_other_it_is_said() -> None:
+def test_sparse_topology_reports_not_robust() -> None:
     """A chain topology yields NOT_ROBUST; the decision is republished once all are connected."""
     swarm = Swarm(6, policies=[robust(6)])
     for here, one in enumerate(swarm.robots):
@@ -92,7 +92,7 @@ def test_where_too_few_hear_each_other_it_is_said() -> None:
         assert newest(swarm, robot).reason == ''
 
 
-def test_evidence_leaves_with_its_robot_and_new_evidence_comes_in() -> None:
+def test_robust_estimate_follows_evidence_of_live_robots() -> None:
     """The estimate follows the current evidence of the live robots."""
     swarm = Swarm(6, policies=[robust(6)])
     swarm.run(2.0)
@@ -111,7 +111,7 @@ def test_evidence_leaves_with_its_robot_and_new_evidence_comes_in() -> None:
         assert newest(swarm, robot).status is Status.DECIDED
 
 
-def test_an_answer_that_may_be_pulled_ends_no_wait() -> None:
+def test_not_robust_decision_does_not_complete_request() -> None:
     """A decision that liars may have influenced does not complete a pending request."""
     swarm = Swarm(3, policies=[robust(3)])
     swarm.run(2.0)

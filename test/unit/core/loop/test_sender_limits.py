@@ -55,7 +55,7 @@ def commits(swarm: Swarm, robot: str) -> bool:
 
 
 @pytest.mark.parametrize('seed', range(2))
-def test_a_flooding_robot_is_limited_and_named_while_the_others_commit(seed: int) -> None:
+def test_flooding_robot_is_rate_limited_and_reported_while_others_commit(seed: int) -> None:
     keys = swarm_keys(names(3))
     swarm, random = Swarm(3, seed, keys=keys), Random(seed)
     swarm.world.crash('r3')
@@ -83,7 +83,7 @@ def test_a_flooding_robot_is_limited_and_named_while_the_others_commit(seed: int
     assert [each.text for each in swarm.outputs(leader, Notice)].count(limited.problem) == 1
 
 
-def test_honest_robots_under_load_with_loss_a_stall_and_a_snapshot_are_never_limited() -> None:
+def test_honest_robots_are_never_rate_limited_under_load_and_faults() -> None:
     faults, random = Faults(loss=0.02), Random(3)
     swarm = Swarm(3, 3, faults, keys=swarm_keys(names(3)), crowd=True, snapshot_entries=2_000)
     leader = swarm.elect()
@@ -101,7 +101,7 @@ def test_honest_robots_under_load_with_loss_a_stall_and_a_snapshot_are_never_lim
     assert not any(swarm.status(robot).status.limited for robot in swarm.robots)
 
 
-def test_a_large_swarm_reaches_the_newest_format_and_its_log_has_macs() -> None:
+def test_large_swarm_reaches_newest_format_and_uses_macs() -> None:
     """The leader must learn the format of robots that are not its neighbours."""
     seen = LogFrames()
     swarm = Swarm(9, keys=swarm_keys(names(9)), crowd=True, observer=seen)
@@ -113,7 +113,7 @@ def test_a_large_swarm_reaches_the_newest_format_and_its_log_has_macs() -> None:
     assert {has_mac for _, _, has_mac in seen.counts} == {True}
 
 
-def test_macs_wait_for_their_format_and_spare_a_robot_that_came_back_older() -> None:
+def test_macs_are_used_only_if_receiver_format_supports_them() -> None:
     seen, older = LogFrames(), {'format_max': MAC_FORMAT - 1}
     swarm = Swarm(3, keys=swarm_keys(names(3)), observer=seen, own={'r3': older})
     swarm.elect()

@@ -40,7 +40,7 @@ def revised(robots: int = 3, **changes: object) -> Policy:
 
 
 @pytest.mark.parametrize('level', list(Level))
-def test_a_clock_that_is_behind_is_said_with_the_age_and_the_limit(level: Level) -> None:
+def test_stale_stamps_warning_gives_age_and_limit(level: Level) -> None:
     swarm = Swarm(policies=[revised(level=level)])
     swarm.elect()
     believe(swarm, swarm.robots, 6.0, r3=10_000.0)
@@ -55,7 +55,7 @@ def test_a_clock_that_is_behind_is_said_with_the_age_and_the_limit(level: Level)
     assert swarm.status('r3').status.sees == 'yes' and len(warnings(swarm, 'r3')) == 1
 
 
-def test_a_recording_of_yesterday_is_said_though_nobody_has_evidence_that_counts() -> None:
+def test_day_old_stamps_warn_even_if_no_robot_has_valid_evidence() -> None:
     swarm = Swarm(policies=[revised(evidence_age_max_ns=0)])
     swarm.elect()
     believe(swarm, swarm.robots, 3.0, age_ms=DAY_MS)
@@ -64,7 +64,7 @@ def test_a_recording_of_yesterday_is_said_though_nobody_has_evidence_that_counts
         assert 'are 24 h old' in said
 
 
-def test_one_late_belief_among_others_is_no_trouble() -> None:
+def test_single_late_belief_causes_no_warning() -> None:
     swarm = Swarm(policies=[revised()])
     swarm.elect()
     for _ in range(3):
@@ -79,12 +79,12 @@ def test_one_late_belief_among_others_is_no_trouble() -> None:
         (BeliefSeen('animl', 0, (0.0, -1.0, -2.0), 0), "no subject 'animl'"),
         (BeliefSeen('animal', labels_hash(REVERSED), (0.0, -1.0, -2.0), 0), '[cat, dog, fox]'),
         (BeliefSeen('animal', 0, (0.0, -1.0), 0), '2 numbers for 3 labels'),
-        (BeliefSeen('animal', 0, (0.0, -1.0, float('nan')), 0), 'no numbers'),
+        (BeliefSeen('animal', 0, (0.0, -1.0, float('nan')), 0), 'invalid numbers'),
         (BeliefSeen('animal', 0, (0.0, -1.0, -2.0), 56 * 365 * 86_400 * SECOND), 'stamp'),
         (BeliefUnreadable(), 'cannot be read'),
     ],
 )
-def test_a_belief_that_is_refused_is_said_once(
+def test_rejected_belief_causes_one_warning(
     belief: BeliefSeen | BeliefUnreadable, words: str
 ) -> None:
     swarm = Swarm(1)
@@ -95,7 +95,7 @@ def test_a_belief_that_is_refused_is_said_once(
     assert words in said
 
 
-def test_a_robot_that_has_no_beliefs_says_so_where_others_have_some() -> None:
+def test_robot_without_beliefs_warns_if_peers_have_some() -> None:
     swarm = Swarm(policies=[revised()])
     swarm.elect()
     swarm.run(10.0)
@@ -106,7 +106,7 @@ def test_a_robot_that_has_no_beliefs_says_so_where_others_have_some() -> None:
     assert swarm.status('r3').status.sees == "no beliefs about 'animal'"
 
 
-def test_what_inference_node_says_is_passed_on_and_so_is_its_silence() -> None:
+def test_inference_node_problem_and_silence_are_reported() -> None:
     swarm = Swarm(policies=[revised()])
     swarm.elect()
     for _ in range(10):
@@ -122,7 +122,7 @@ def test_what_inference_node_says_is_passed_on_and_so_is_its_silence() -> None:
     assert said.startswith("the model for 'animal' is silent")
 
 
-def test_another_order_of_labels_is_said_on_both_sides_and_who_is_odd() -> None:
+def test_label_order_mismatch_is_reported_on_both_sides() -> None:
     other = revised(labels=REVERSED, labels_hash=labels_hash(REVERSED))
     swarm = Swarm(policies=[revised()], own={'r3': {'policies': (other,)}})
     swarm.elect()
@@ -134,7 +134,7 @@ def test_another_order_of_labels_is_said_on_both_sides_and_who_is_odd() -> None:
     assert seen == ['yes', 'yes', "labels of 'animal' differ from those of r1, r2"]
 
 
-def test_without_enough_evidence_the_answer_names_whose_is_missing() -> None:
+def test_undecided_reason_names_robots_without_evidence() -> None:
     """The reason names the robots without evidence, and the cause if it is known locally."""
     swarm = Swarm(4, policies=[revised(4)])
     swarm.elect()
@@ -151,7 +151,7 @@ def test_without_enough_evidence_the_answer_names_whose_is_missing() -> None:
 
 
 @pytest.mark.parametrize('level', list(Level))
-def test_others_know_why_a_robot_has_no_evidence_and_when_it_has_again(level: Level) -> None:
+def test_peers_report_why_robot_has_no_evidence_until_it_recovers(level: Level) -> None:
     """Peers learn why a robot has no evidence, once all robots support that message type."""
     swarm = Swarm(policies=[revised(level=level, quorum=2, support=2)])
     swarm.elect()
@@ -170,7 +170,7 @@ def test_others_know_why_a_robot_has_no_evidence_and_when_it_has_again(level: Le
 
 
 @pytest.mark.parametrize('level', [Level.FUSED, Level.COMMITTED])
-def test_an_answer_that_is_not_sure_names_whose_evidence_is_missing(level: Level) -> None:
+def test_low_confidence_reason_names_robots_without_evidence(level: Level) -> None:
     swarm = Swarm(policies=[revised(level=level)])
     swarm.elect()
     for _ in range(3):

@@ -60,7 +60,7 @@ def forged(sender: str, number: int, signature: bytes = b'', to: str = '') -> Fr
     return FrameArrived(header, batch, signature)
 
 
-def test_a_swarm_with_keys_decides_and_every_frame_of_it_is_authentic() -> None:
+def test_signed_swarm_decides_and_all_frames_are_authenticated() -> None:
     swarm = Swarm(3, keys=KEYS, name_probe_ns=SECOND)
     recorder = Recorder(swarm.world)
     swarm.elect()
@@ -76,7 +76,7 @@ def test_a_swarm_with_keys_decides_and_every_frame_of_it_is_authentic() -> None:
 
 
 @pytest.mark.parametrize('keys', [None, STRANGE], ids=['no keys', 'other keys'])
-def test_a_robot_without_the_keys_of_the_swarm_is_not_heard_and_hears_nobody(keys: object) -> None:
+def test_robot_without_swarm_keys_is_isolated(keys: object) -> None:
     mixed = {**KEYS, 'r3': STRANGE['r3']}
     if keys is None:
         del mixed['r3']
@@ -95,7 +95,7 @@ def test_a_robot_without_the_keys_of_the_swarm_is_not_heard_and_hears_nobody(key
         assert swarm.status(robot).status.frames.forged > 0
 
 
-def test_forged_frames_change_nothing_but_a_counter() -> None:
+def test_forged_frames_are_only_counted() -> None:
     swarm = Swarm(3, keys=KEYS)
     swarm.elect()
     before = {robot: swarm.status(robot).status for robot in ROBOTS}
@@ -118,7 +118,7 @@ def test_forged_frames_change_nothing_but_a_counter() -> None:
         assert (status.term, status.leader) == (before[robot].term, before[robot].leader)
 
 
-def test_forged_frames_keep_no_robot_from_taking_part() -> None:
+def test_forged_frames_do_not_block_name_probing() -> None:
     """Forged name claims and presence messages during name probing are ignored."""
     swarm = Swarm(3, keys=KEYS, name_probe_ns=SECOND)
     for number in range(30):
@@ -132,7 +132,7 @@ def test_forged_frames_keep_no_robot_from_taking_part() -> None:
     assert not any(swarm.outputs(robot, NameTaken) for robot in ROBOTS)
 
 
-def test_nobody_is_there_because_a_frame_that_nobody_signed_says_so() -> None:
+def test_unsigned_frames_do_not_shorten_name_probing() -> None:
     """Unsigned frames for other robots do not shorten an isolated robot's name probing."""
     swarm = Swarm(3, keys=KEYS, name_probe_ns=SECOND)
     swarm.world.network.split([['r1'], ['r2', 'r3']])
@@ -147,7 +147,7 @@ def test_nobody_is_there_because_a_frame_that_nobody_signed_says_so() -> None:
     assert answer is not None and answer.status is Status.NO_QUORUM
 
 
-def test_what_earlier_boots_have_signed_drives_nobody_out_when_it_is_sent_again() -> None:
+def test_replayed_frames_of_earlier_boots_cause_no_name_conflict() -> None:
     """Replayed frames have valid signatures, so only a newer boot or a reply to us counts."""
     swarm = Swarm(3, keys=KEYS, name_probe_ns=SECOND)
     recorder = Recorder(swarm.world)
@@ -168,9 +168,7 @@ def test_what_earlier_boots_have_signed_drives_nobody_out_when_it_is_sent_again(
 
 
 @pytest.mark.parametrize(('tellers', 'refused'), [(['r4'], False), (['r3', 'r4'], True)])
-def test_a_robot_that_lies_cannot_talk_another_out_of_its_name(
-    tellers: list[str], refused: bool
-) -> None:
+def test_faulty_robot_cannot_fake_name_conflict(tellers: list[str], refused: bool) -> None:
     """A name conflict is accepted only if more robots report it than are allowed to lie."""
     keys = deal('zoo', names(4), 1, Random(1).randbytes)
     swarm = Swarm(4, keys=keys)
@@ -231,11 +229,11 @@ def test_one_of_two_robots_with_the_same_key_is_refused(pause_ms: int) -> None:
         assert place == 'second r1'
 
 
-def test_two_robots_with_one_key_that_never_probed_part_when_they_meet() -> None:
+def test_key_conflict_between_active_robots_stops_exactly_one() -> None:
     assert len(namesakes(SECOND, probe_ns=0)) == 1
 
 
-def test_a_refused_newcomer_leaves_the_robot_of_its_name_in_the_swarm() -> None:
+def test_refused_duplicate_name_does_not_evict_original_robot() -> None:
     swarm = Swarm(3, keys=KEYS, name_probe_ns=SECOND)
     leader = swarm.elect()
     swarm.world.add(RuntimeConfig('zoo', leader, ROBOTS, ()), 'namesake')
@@ -248,7 +246,7 @@ def test_a_refused_newcomer_leaves_the_robot_of_its_name_in_the_swarm() -> None:
     decides(swarm)
 
 
-def test_a_robot_that_reboots_at_once_is_not_taken_for_its_own_namesake() -> None:
+def test_fast_reboot_causes_no_name_conflict() -> None:
     faults = Faults(delay_max_ns=200 * MILLISECOND)
     for seed in range(5):
         swarm = Swarm(3, seed, faults, keys=KEYS, name_probe_ns=SECOND)

@@ -86,7 +86,7 @@ def replay(state: ReplicatedState, entries: list[bytes]) -> None:
 
 
 @pytest.mark.parametrize('seed', range(25))
-def test_a_snapshot_and_the_rest_of_the_log_is_the_whole_log(
+def test_snapshot_plus_log_suffix_equals_full_replay(
     seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Replaying through any number of snapshots gives a byte-identical state."""
@@ -107,7 +107,7 @@ def test_a_snapshot_and_the_rest_of_the_log_is_the_whole_log(
     assert len(whole.keyvalue) > 5
 
 
-def test_equal_states_are_equal_bytes_under_any_hash_seed() -> None:
+def test_state_encoding_is_independent_of_hash_seed() -> None:
     """The encoded state does not depend on the iteration order of sets and dicts."""
     program = (
         'import hashlib, importlib.util, sys\n'
@@ -141,7 +141,7 @@ def snapshot() -> bytes:
     return encode_state(state)
 
 
-def test_a_damaged_snapshot_is_refused_and_leaves_the_state_alone(snapshot: bytes) -> None:
+def test_corrupt_snapshot_is_rejected_and_state_is_unchanged(snapshot: bytes) -> None:
     """A snapshot with a flipped bit or a wrong length is rejected."""
     state = ReplicatedState()
     state.apply(1, 1, b'', None)
@@ -160,19 +160,19 @@ def test_a_damaged_snapshot_is_refused_and_leaves_the_state_alone(snapshot: byte
     assert encode_state(state) == before
 
 
-def test_a_newer_snapshot_says_what_to_do(snapshot: bytes) -> None:
+def test_newer_snapshot_version_error_suggests_upgrade(snapshot: bytes) -> None:
     """The error distinguishes a newer snapshot from data that is not a snapshot."""
     state = ReplicatedState()
     with pytest.raises(SnapshotError, match='version 4, this robot reads version 3; bring it'):
         restore_state(state, snapshot[:4] + b'\4' + snapshot[5:])
-    with pytest.raises(SnapshotError, match='no snapshot'):
+    with pytest.raises(SnapshotError, match='not a snapshot'):
         restore_state(state, b'')
-    with pytest.raises(SnapshotError, match='no snapshot'):
+    with pytest.raises(SnapshotError, match='not a snapshot'):
         restore_state(state, b'x' + snapshot[1:])
 
 
 @pytest.mark.parametrize('seed', range(5))
-def test_whatever_stands_behind_a_right_check_only_the_error_comes_out(
+def test_corrupt_body_with_valid_checksum_raises_only_snapshot_error(
     snapshot: bytes, seed: int
 ) -> None:
     """A corrupt body with a matching checksum is either rejected or yields a valid state."""

@@ -12,7 +12,7 @@ from swarm_consensus.core.membership.protocol.effects import News
 from swarm_consensus.core.membership.protocol.messages import Claim, MemberGossip, MemberState
 
 
-def test_a_robot_that_is_heard_has_joined_with_no_list_to_edit():
+def test_unknown_robot_joins_on_first_message():
     me = Lone()
     me.swim.heard('new', 7)
     me.pass_time(30)
@@ -32,7 +32,7 @@ def test_a_suspect_is_a_member_until_it_is_declared_dead():
     assert me.told(News.DIED) == ['b'] and me.swim.state('b') is MemberState.DEAD
 
 
-def test_an_accusation_is_refuted_at_once_and_by_a_greater_number():
+def test_suspicion_is_refuted_immediately_with_higher_incarnation():
     me = Lone('a')
     me.gossip('a', suspect('me', 'a'))
     assert me.claims() == [alive('me', 1, 1)] and me.swim.health == 1
@@ -43,7 +43,7 @@ def test_an_accusation_is_refuted_at_once_and_by_a_greater_number():
     assert me.claims() == [alive('me', 1, 6)]
 
 
-def test_an_accusation_that_was_refuted_is_answered_by_what_is_so():
+def test_stale_suspicion_is_answered_with_current_alive_claim():
     me = Lone('a')
     me.gossip('a', suspect('me', 'a'))
     me.pass_time(100)
@@ -55,19 +55,19 @@ def test_an_accusation_that_was_refuted_is_answered_by_what_is_so():
 @pytest.mark.parametrize(
     'claim', [suspect('me', 'a', incarnation=2), dead('me', 'a', refutations=2**32 - 1)]
 )
-def test_what_only_a_liar_can_have_said_is_counted_and_no_number_is_used_up(claim):
+def test_impossible_claim_is_counted_and_not_refuted(claim):
     me = Lone('a')
     me.gossip('a', claim)
     assert me.swim.dropped['FALSE'] == 1 and me.swim.refutations == 0
 
 
-def test_what_is_said_of_an_earlier_boot_is_nothing_to_refute():
+def test_claim_about_earlier_boot_is_not_refuted():
     me = Lone('a')
     me.gossip('a', dead('me', 'a', incarnation=0))
     assert me.swim.refutations == 0 and not me.swim.dropped['FALSE']
 
 
-def test_a_refutation_clears_the_suspicion_everywhere():
+def test_refutation_clears_suspicion():
     me = Lone('a', 'b')
     me.gossip('a', suspect('b', 'a'))
     me.gossip('a', alive('b'))
@@ -78,7 +78,7 @@ def test_a_refutation_clears_the_suspicion_everywhere():
     assert me.swim.state('b') is MemberState.ALIVE
 
 
-def test_a_leave_is_told_from_a_crash_also_where_the_crash_was_told_first():
+def test_left_state_overrides_dead_state_in_any_order():
     me = Lone('a', 'b')
     me.pass_time(1_000)
     me.gossip('a', dead('b', 'a'))
@@ -88,7 +88,7 @@ def test_a_leave_is_told_from_a_crash_also_where_the_crash_was_told_first():
     assert me.swim.state('b') is MemberState.LEFT
 
 
-def test_a_later_boot_is_recognised_and_an_earlier_one_changes_nothing():
+def test_newer_boot_is_detected_and_older_boot_is_ignored():
     me = Lone('a', 'b')
     me.swim.heard('b', 2)
     me.pass_time(1)
@@ -101,7 +101,7 @@ def test_a_later_boot_is_recognised_and_an_earlier_one_changes_nothing():
     assert me.told(News.RETURNED) == ['b'] and me.swim.state('b') is MemberState.ALIVE
 
 
-def test_claims_give_the_same_in_whatever_order_they_come():
+def test_claim_order_does_not_affect_member_state():
     claims = [
         alive('b', 1), suspect('b', 'a', 1), dead('b', 'a', 1), alive('b', 1, 1),
         left('b', 1, 1), alive('b', 2), dead('b', 'a', 2),
@@ -114,7 +114,7 @@ def test_claims_give_the_same_in_whatever_order_they_come():
     assert len(found) == 1 and found.pop().state is MemberState.DEAD
 
 
-def test_the_end_of_a_robot_that_was_never_met_is_remembered_and_not_told():
+def test_departure_of_unknown_robot_is_stored_without_event():
     me = Lone('a')
     me.gossip('a', left('gone'))
     assert me.swim.state('gone') is MemberState.LEFT and not me.events
@@ -123,7 +123,7 @@ def test_the_end_of_a_robot_that_was_never_met_is_remembered_and_not_told():
     assert me.swim.state('gone') is MemberState.LEFT
 
 
-def test_who_is_gone_is_forgotten_after_a_time_that_all_count_from_its_end():
+def test_departed_member_is_forgotten_after_timeout_since_departure():
     me = Lone('a', keep_ticks=1_000, sync_ticks=100_000)
     me.gossip(
         'a',
@@ -138,14 +138,14 @@ def test_who_is_gone_is_forgotten_after_a_time_that_all_count_from_its_end():
     assert me.swim.state('gone') is None and me.told(News.FORGOTTEN) == ['gone']
 
 
-def test_robots_that_are_named_are_never_forgotten():
+def test_configured_robots_are_never_forgotten():
     me = Lone('a', 'b', named=('b',), keep_ticks=100)
     me.gossip('a', left('b'))
     me.pass_time(1_000)
     assert me.swim.state('b') is MemberState.LEFT
 
 
-def test_members_are_bounded_and_who_is_gone_makes_room():
+def test_member_list_is_bounded_and_evicts_departed_members():
     me = Lone('a', 'b', members_max=5, named=('z',))
     me.gossip('a', alive('c'), alive('d'))
     # This robot takes one slot, and one is reserved for the named robot.
@@ -156,7 +156,7 @@ def test_members_are_bounded_and_who_is_gone_makes_room():
     assert me.swim.state('e') is None and me.swim.state('z') is MemberState.ALIVE
 
 
-def test_strangers_are_refused_whoever_speaks_of_them():
+def test_claims_about_unlisted_robots_are_dropped():
     me = Lone('a', admitted=frozenset({'a', 'b'}))
     me.gossip('a', alive('b'), alive('stranger'))
     me.hear('stranger', MemberGossip((dead('a', 'stranger'),)))
@@ -172,13 +172,13 @@ def test_strangers_are_refused_whoever_speaks_of_them():
         Claim('b', 1, 0, MemberState.LEFT, 'a'),
     ],
 )
-def test_claims_that_make_no_sense_are_counted(claim):
+def test_malformed_claims_are_counted(claim):
     me = Lone('a')
     me.gossip('a', claim)
     assert me.swim.dropped['MALFORMED'] == 1 and len(me.swim.members()) == 1
 
 
-def test_random_claims_never_break_a_robot_nor_let_it_go_back():
+def test_random_claims_never_crash_or_lower_member_version():
     for seed in range(200):
         random = Random(seed)
         me = Lone('a', 'b', seed=seed, members_max=6, keep_ticks=500, ticks_per_second=10)

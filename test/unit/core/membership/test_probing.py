@@ -33,7 +33,7 @@ def answer_rounds(me, rounds):
     return asked
 
 
-def test_all_robots_are_asked_in_each_turn_in_a_new_order():
+def test_each_probe_cycle_covers_all_robots_in_new_order():
     names = [f'r{n}' for n in range(8)]
     me = Lone(*names)
     asked = answer_rounds(me, 40)
@@ -51,7 +51,7 @@ def test_a_ping_is_answered():
     assert me.taken() == [SwimSend(('a',), Ack(9, 'me'))]
 
 
-def test_who_does_not_answer_is_asked_by_others_and_then_suspected():
+def test_unresponsive_robot_is_probed_indirectly_then_suspected():
     me = Lone('a', 'b', 'c', 'd')
     ping = me.wait_for(Ping)
     (target,) = ping.to
@@ -68,7 +68,7 @@ def test_who_does_not_answer_is_asked_by_others_and_then_suspected():
     assert me.claims() == [suspect(target, 'me')]
 
 
-def test_an_answer_that_a_helper_brings_counts():
+def test_indirect_ack_prevents_suspicion():
     me = Lone('a', 'b')
     ping = me.wait_for(Ping)
     (target,), (helper,) = ping.to, {'a', 'b'} - set(ping.to)
@@ -78,7 +78,7 @@ def test_an_answer_that_a_helper_brings_counts():
     assert not me.told(News.SUSPECTED) and me.swim.health == 0
 
 
-def test_an_answer_that_nobody_was_asked_for_does_not_count():
+def test_unsolicited_ack_is_ignored():
     me = Lone('a', 'b')
     ping = me.wait_for(Ping)
     (target,), (other,) = ping.to, {'a', 'b'} - set(ping.to)
@@ -89,7 +89,7 @@ def test_an_answer_that_nobody_was_asked_for_does_not_count():
     assert me.told(News.SUSPECTED) == [target]
 
 
-def test_a_round_ends_early_when_no_helper_reaches_the_robot():
+def test_probe_ends_early_when_all_helpers_nack():
     me = Lone('a', 'b', 'c')
     ping = me.wait_for(Ping)
     request = me.wait_for(PingRequest)
@@ -101,7 +101,7 @@ def test_a_round_ends_early_when_no_helper_reaches_the_robot():
 
 
 @pytest.mark.parametrize('heard', [0, 1])
-def test_a_robot_that_hears_no_helper_either_thinks_that_it_is_ill(heard):
+def test_missing_nacks_degrade_local_health(heard):
     me = Lone('a', 'b', 'c')
     ping = me.wait_for(Ping)
     request = me.wait_for(PingRequest)
@@ -117,7 +117,7 @@ def test_a_robot_that_hears_no_helper_either_thinks_that_it_is_ill(heard):
     assert first and not me.sent(Ping)
 
 
-def test_a_helper_pings_and_passes_the_answer_on():
+def test_indirect_probe_forwards_ack():
     me = Lone('a', 'b')
     me.taken()
     me.hear('a', PingRequest(5, ('b',)))
@@ -130,7 +130,7 @@ def test_a_helper_pings_and_passes_the_answer_on():
     assert not me.sent(Nack)
 
 
-def test_a_helper_says_that_it_does_not_reach_the_robot_either():
+def test_failed_indirect_probe_sends_nack():
     me = Lone('a', 'b')
     me.hear('a', PingRequest(5, ('b',)))
     me.pass_time(TIMEOUT)
@@ -138,20 +138,20 @@ def test_a_helper_says_that_it_does_not_reach_the_robot_either():
 
 
 @pytest.mark.parametrize('robots', [(), ('me',), ('b', 'b'), ('',), ('a',)])
-def test_requests_that_make_no_sense_are_counted(robots):
+def test_malformed_ping_requests_are_counted(robots):
     me = Lone('a', 'b')
     me.hear('a', PingRequest(5, robots))
     assert me.swim.dropped['MALFORMED'] == 1 and not me.sent(Ping)
 
 
-def test_requests_under_way_are_bounded():
+def test_pending_ping_requests_are_bounded():
     me = Lone('a', 'b')
     for number in range(300):
         me.hear('a', PingRequest(number, ('b',)))
     assert me.swim.dropped['FULL'] == 300 - 256
 
 
-def test_a_suspect_is_told_when_it_is_asked_and_when_it_is_heard():
+def test_suspect_is_notified_when_probed_or_heard():
     me = Lone('a', 'b')
     me.gossip('a', suspect('b', 'a'))
     warning = SwimSend(('b',), MemberGossip((suspect('b', 'a'),)))
@@ -172,7 +172,7 @@ def test_a_suspect_is_told_when_it_is_asked_and_when_it_is_heard():
     assert 'b' in asked
 
 
-def test_a_suspect_dies_when_its_time_is_over_and_confirmations_shorten_it():
+def test_suspect_dies_at_timeout_that_confirmations_shorten():
     # With only two robots, no third one can confirm the suspicion.
     me = Lone('b', suspicion_multiplier=2)
     me.gossip('b', alive('b'))
@@ -185,7 +185,7 @@ def test_a_suspect_dies_when_its_time_is_over_and_confirmations_shorten_it():
     assert me.told(News.DIED) == ['b'] and dead('b', 'me') in me.claims()
 
 
-def test_robots_that_were_heard_a_moment_ago_are_not_asked():
+def test_recently_heard_robots_are_not_probed():
     me = Lone('a', 'b', 'c', fresh_ticks=PROBE, targets_max=8)
     for _ in range(10 * PROBE // 20):
         for robot in ('a', 'b', 'c'):
@@ -201,7 +201,7 @@ def test_robots_that_were_heard_a_moment_ago_are_not_asked():
     assert me.sent(Ping)
 
 
-def test_the_dead_are_asked_now_and_then_and_told():
+def test_dead_members_are_probed_and_notified_periodically():
     me = Lone('a', 'b', reconnect_ticks=PROBE)
     me.pass_time(1_000)
     me.gossip('a', dead('b', 'a'))
@@ -214,7 +214,7 @@ def test_the_dead_are_asked_now_and_then_and_told():
     assert [s for s in me.sent(MemberGossip) if s.to == ('b',) and s.message.claims[0].robot == 'b']
 
 
-def test_a_dead_robot_that_is_heard_is_told_so_that_it_refutes():
+def test_dead_member_that_sends_is_notified_so_it_can_refute():
     me = Lone('a', 'b')
     me.pass_time(1_000)
     me.gossip('a', dead('b', 'a'))
@@ -229,7 +229,7 @@ def test_a_dead_robot_that_is_heard_is_told_so_that_it_refutes():
     assert me.told(News.RETURNED) == ['b']
 
 
-def test_news_is_sent_a_bounded_number_of_times_and_less_where_others_are_heard_to_say_it():
+def test_gossip_retransmissions_are_bounded_and_suppressed_by_duplicates():
     me = Lone('a', 'b', 'c')
     copies = me.config.copies(4)
     me.gossip('a', alive('new'))
@@ -245,7 +245,7 @@ def test_news_is_sent_a_bounded_number_of_times_and_less_where_others_are_heard_
     assert me.swim.waiting == 0
 
 
-def test_who_leaves_says_so_and_nothing_more():
+def test_leaving_member_sends_only_left_claim():
     me = Lone('a')
     me.taken()
     me.swim.leave()
@@ -257,7 +257,7 @@ def test_who_leaves_says_so_and_nothing_more():
     assert not me.sends and me.swim.refutations == 0
 
 
-def test_a_newcomer_asks_robots_that_are_named_until_it_is_told():
+def test_newcomer_sends_digests_to_seed_robots_until_synced():
     me = Lone(named=('me', 'a', 'b'))
     me.pass_time(500)
     assert {send.to for send in me.sent(Digest)} == {('a',), ('b',)}
@@ -268,14 +268,14 @@ def test_a_newcomer_asks_robots_that_are_named_until_it_is_told():
     assert not me.sent(Digest)
 
 
-def test_robots_that_know_the_same_compare_a_hash_and_no_more():
+def test_equal_member_lists_exchange_only_digests():
     one, other = Lone('a', 'b'), Lone('a', 'b')
     digest = one.wait_for(Digest, 200_000).message
     other.hear('a', digest)
     assert other.sent(Roll) == [SwimSend(('a',), Roll('', '', (), False))]
 
 
-def test_what_another_robot_does_not_know_is_told_page_by_page():
+def test_member_list_is_synced_in_pages():
     names = [f'r{n:03}' for n in range(100)]
     me = Lone(*names)
     me.taken()
@@ -291,7 +291,7 @@ def test_what_another_robot_does_not_know_is_told_page_by_page():
     assert sorted(c.robot for s in other.sent(Roll) for c in s.message.claims) == ['r050a', 'x']
 
 
-def test_a_death_that_comes_by_comparing_is_a_suspicion_first():
+def test_death_learned_by_sync_starts_as_suspicion():
     me = Lone()
     me.gossip('a', alive('b'))
     # b was never heard directly.
@@ -301,13 +301,13 @@ def test_a_death_that_comes_by_comparing_is_a_suspicion_first():
     assert me.told(News.DIED) == ['b']
 
 
-def test_a_stall_makes_a_robot_careful():
+def test_local_stall_degrades_local_health():
     me = Lone('a')
     me.swim.stalled()
     assert me.swim.health == 1
 
 
-def test_nothing_happens_before_the_time_that_is_said():
+def test_skipping_idle_ticks_equals_stepping_through_them():
     for seed in range(20):
         stepped, jumping = Lone('a', 'b', seed=seed), Lone('a', 'b', seed=seed)
         for _ in range(100):
@@ -333,6 +333,6 @@ def test_nothing_happens_before_the_time_that_is_said():
         {'named': ('',)},
     ],
 )
-def test_settings_that_cannot_work_are_refused(settings):
+def test_invalid_swim_settings_are_rejected(settings):
     with pytest.raises(SwimConfigError):
         Swim(SwimConfig('r', 1, **settings), None)

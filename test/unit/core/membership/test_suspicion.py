@@ -10,7 +10,7 @@ from swarm_consensus.core.membership.protocol.member_table import Suspicion, tim
 SECOND = 1_000
 
 
-def test_the_timer_shrinks_from_30_s_to_2_s_by_the_published_rule():
+def test_suspicion_timeout_follows_published_formula():
     suspicion = Suspicion('accuser', 0, wanted=3, shortest=2 * SECOND, longest=30 * SECOND)
     assert suspicion.due == 30 * SECOND
     assert suspicion.confirm('second')
@@ -22,7 +22,7 @@ def test_the_timer_shrinks_from_30_s_to_2_s_by_the_published_rule():
     assert suspicion.due - 4 * SECOND == -2 * SECOND
 
 
-def test_only_other_robots_confirm_and_only_as_many_as_are_wanted():
+def test_confirmations_count_only_from_other_robots_up_to_limit():
     suspicion = Suspicion('accuser', 500, wanted=2, shortest=100, longest=900)
     assert not suspicion.confirm('accuser')
     assert suspicion.confirm('second') and not suspicion.confirm('second')
@@ -30,16 +30,16 @@ def test_only_other_robots_confirm_and_only_as_many_as_are_wanted():
     assert (suspicion.confirmations, suspicion.due) == (2, 600)
 
 
-def test_without_confirmations_to_come_the_timer_is_the_shortest():
+def test_timeout_is_minimal_if_no_confirmations_are_expected():
     assert timeout_ticks(0, 0, shortest=25, longest=30_000) == 25
 
 
 @pytest.mark.parametrize('confirmations', range(8))
-def test_the_timer_never_leaves_its_bounds(confirmations):
+def test_suspicion_timeout_stays_within_bounds(confirmations):
     assert 40 <= timeout_ticks(confirmations, 3, shortest=40, longest=400) <= 400
 
 
-def test_a_swarm_gives_more_time_the_larger_it_is_and_wants_no_more_accusers_than_it_has():
+def test_suspicion_timeout_and_confirmations_scale_with_swarm_size():
     config = SwimConfig('r', 1, probe_ticks=100, suspicion_multiplier=4, suspicion_stretch=6)
     assert config.suspicion(2) == (0, 400, 2400)
     assert config.suspicion(3) == (1, 400, 2400)

@@ -13,17 +13,17 @@ from swarm_consensus.core.membership.protocol import comparing, member_table, pr
 
 
 @seeds(8)
-def test_the_promises_hold_in_a_storm(seed):
+def test_membership_invariants_hold_under_random_faults(seed):
     run_seed(seed)
 
 
-def test_who_was_forgotten_is_a_newcomer():
+def test_forgotten_member_rejoins_as_newcomer():
     # In this seed, a robot that all peers had forgotten, with its refutations, returns between two
     # checks.
     run_seed(7_000_037)
 
 
-def test_a_seed_is_one_run():
+def test_same_seed_gives_same_run():
     assert run_seed(5) == run_seed(5)
 
 
@@ -69,7 +69,7 @@ def _old_boots_are_believed(monkeypatch):
         (_old_boots_are_believed, 26),
     ],
 )
-def test_a_mistake_is_found(mistake, first, monkeypatch):
+def test_simulation_detects_injected_bug(mistake, first, monkeypatch):
     mistake(monkeypatch)
     with pytest.raises(Violation):
         for seed in range(first, first + 40):

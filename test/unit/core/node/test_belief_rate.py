@@ -26,9 +26,7 @@ def flow(robot: str, rate_hz: float) -> FlowControl:
     return FlowControl(robot=robot, belief_rate_max=rate_hz)
 
 
-def test_the_lower_limit_counts_and_a_silent_consensus_node_sets_none(
-    monkeypatch: pytest.MonkeyPatch,
-):
+def test_lower_rate_limit_applies_and_flow_limit_expires(monkeypatch: pytest.MonkeyPatch):
     now = 100.0
     monkeypatch.setattr(belief_rate, 'time', SimpleNamespace(monotonic=lambda: now))
     node: Any = Node()

@@ -12,7 +12,7 @@ from swarm_consensus.core.runtime_types.events import PeerLink, RadioStatus
 from swarm_consensus.views.picture import Picture
 
 
-def test_no_progress_is_a_warning_on_both_sides_and_legacy_robots_are_named() -> None:
+def test_stalled_replication_warns_and_legacy_robots_are_listed() -> None:
     swarm = Swarm(1)
     swarm.elect()
     link = PeerLink('r2', 0.25, None, None, 0)
@@ -29,7 +29,7 @@ def test_no_progress_is_a_warning_on_both_sides_and_legacy_robots_are_named() ->
     assert own.message.startswith('stuck; ') and peer.message.startswith('r2: stuck; ')
 
 
-def test_who_looks_on_learns_what_a_robot_says_of_its_sight_and_its_file() -> None:
+def test_diagnostics_carry_belief_health_and_admission_problem() -> None:
     """This also works for a robot of an earlier release, which reports fewer fields."""
     swarm = Swarm(1)
     swarm.elect()

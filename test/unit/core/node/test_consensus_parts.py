@@ -34,7 +34,7 @@ def parts(kind: type[NodePart] = NodePart) -> Iterator[type[NodePart]]:
         yield from parts(below)
 
 
-def test_every_output_has_one_place():
+def test_every_runtime_output_has_one_handler():
     assert CORE_PARTS
     for manifest in manifests():
         if manifest.part is not None:
@@ -56,7 +56,7 @@ def test_every_output_has_one_place():
         assert 'key' in names, f'no part publishes {output.__name__}, and nobody asked for it'
 
 
-def test_a_robot_that_tracks_nothing_imports_nothing_for_it():
+def test_tracking_is_not_imported_unless_configured():
     program = (
         'import sys, swarm_consensus.core.node.consensus_node; '
         "print([x for x in sys.modules if 'perception' in x or 'vision_msgs.msg.' in x])"

@@ -38,7 +38,7 @@ def config(
 AGREED = policy()
 
 
-def test_policy_of_the_level_agreed() -> None:
+def test_agreed_level_policy_is_built_from_parameters() -> None:
     assert (AGREED.level, AGREED.fusion, AGREED.support) == (Level.AGREED, 'log_linear', 0)
     assert policy(support=2, fusion='median').support == 2
     assert policy(level='fused').level is Level.FUSED
@@ -55,7 +55,7 @@ def test_policy_of_the_level_agreed() -> None:
         ),
         ({'gossip': 'averaging', 'level': 'committed', 'fusion': 'linear'}, 'only `level: fused`'),
         ({'gossip': 'averaging', 'level': 'fused', 'fusion': 'median'}, 'median needs `exact`'),
-        ({'gossip': 'robust', 'level': 'fused'}, 'liars is 1, which takes 5 robots'),
+        ({'gossip': 'robust', 'level': 'fused'}, 'liars is 1, which needs 5 robots'),
         ({'gossip': 'rumour'}, r"gossip is 'rumour', must be one of exact, averaging, robust"),
         ({'gossip': 'robust', 'level': 'fused', 'fusion': 'linear'}, 'write `fusion: log_linear`'),
         (
@@ -66,12 +66,12 @@ def test_policy_of_the_level_agreed() -> None:
         ({'level': 'agred'}, r"^subject\.sign\.level is 'agred', must be one of fused, agreed, "),
     ],
 )
-def test_wrong_policy_says_what_to_change(changes: dict[str, Value], message: str) -> None:
+def test_invalid_policy_error_suggests_fix(changes: dict[str, Value], message: str) -> None:
     with pytest.raises(ValueError, match=message):
         policy(**changes)
 
 
-def test_own_rule_is_looked_for_when_the_node_is_configured(
+def test_custom_fusion_rule_is_resolved_at_configure_time(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / 'rules_of_a_test.py').write_text('def rule(votes, subject):\n    return None\n')
@@ -97,7 +97,7 @@ def test_own_rule_is_looked_for_when_the_node_is_configured(
         (3, 'crash', -1, True, (False, 1)),
     ],
 )
-def test_as_many_faults_as_the_swarm_bears(
+def test_fault_settings_resolve_to_tolerated_fault_count(
     robots: int, kind: str, most: int, has_keys: bool, borne: tuple[bool, int]
 ) -> None:
     made = config(
@@ -111,19 +111,19 @@ def test_as_many_faults_as_the_swarm_bears(
     [
         (3, 'auto', 1, True, r'^agreed_faults_max is 1, but 1 liar among 3 robots .* takes 4'),
         (6, 'byzantine', 2, False, r'bear 2, and 6 bear 1: add robots, or lower agreed_faults_max'),
-        (2, 'crash', 1, False, r'^agreed_faults_max is 1, but of 2 robots 1 are no majority'),
+        (2, 'crash', 1, False, r'^agreed_faults_max is 1, but of 2 robots 1 are not a majority'),
         (3, 'byzantine', -1, False, r'^agreed_faults is byzantine, but 3 robots cannot tolerate'),
         (
             3,
             'auto',
             -1,
             True,
-            r'^agreed_faults is auto, which is byzantine where there are keys, but 3 robots cannot',
+            r'^agreed_faults is auto, which means byzantine if the swarm has keys, but 3 robots cannot',
         ),
-        (257, 'auto', -1, False, r'^the level agreed serves 256 robots, and these are 257'),
+        (257, 'auto', -1, False, r'^the level agreed supports 256 robots, but the swarm has 257'),
     ],
 )
-def test_faults_that_are_not_borne_are_refused_with_the_reason(
+def test_excessive_fault_count_is_rejected_with_reason(
     robots: int, kind: str, most: int, has_keys: bool, message: str
 ) -> None:
     with pytest.raises(ValueError, match=message):
@@ -136,14 +136,14 @@ def test_faults_that_are_not_borne_are_refused_with_the_reason(
         )
 
 
-def test_swarm_that_agrees_on_nothing_bears_what_it_is() -> None:
+def test_swarm_without_agreed_level_accepts_any_size() -> None:
     """Keys work at every level and for swarms of any size."""
     committed = policy(level='committed')
     assert config(3, policies=(committed,), has_keys=True).of(AgreedSettings).faults == 0
     assert config(300, policies=(committed,)).of(AgreedSettings).faults == 0
 
 
-def test_settings_of_the_level_agreed_reach_the_runtime() -> None:
+def test_agreed_level_settings_reach_runtime() -> None:
     made = config(
         3,
         weights=[1.0, 2.0, 0.5],
@@ -164,7 +164,7 @@ def test_settings_of_the_level_agreed_reach_the_runtime() -> None:
     [
         ({'agreed_lies': True, 'agreed_faults': 1}, 'bear 1, and 3 bear 0'),
         ({'agreed_faults': 2}, 'bear 2, and 3 bear 1'),
-        ({'agreed_faults': -1}, 'no swarm'),
+        ({'agreed_faults': -1}, 'invalid swarm size'),
         ({'weights': (1.0,)}, '1 numbers for 3 robots; give one for each'),
         ({'weights': (1.0, 0.0, 1.0)}, 'must be above 0 and at most 1000'),
         ({'weights': (1.0, float('nan'), 1.0)}, 'must be above 0'),
@@ -173,7 +173,7 @@ def test_settings_of_the_level_agreed_reach_the_runtime() -> None:
         ({'agreed_resend_ns': 0}, 'must be above 0'),
     ],
 )
-def test_runtime_refuses_what_contradicts_itself(changes: dict[str, object], message: str) -> None:
+def test_runtime_rejects_contradictory_settings(changes: dict[str, object], message: str) -> None:
     with pytest.raises(ValueError, match=message):
         changed(RuntimeConfig('team', 'a', ('a', 'b', 'c')), **changes)
 
@@ -181,11 +181,11 @@ def test_runtime_refuses_what_contradicts_itself(changes: dict[str, object], mes
 # -- keys ------------------------------------------------------------------------------------------
 
 
-def test_no_folder_is_a_swarm_without_keys() -> None:
+def test_empty_keys_directory_setting_means_no_keys() -> None:
     assert keys_from({'swarm': 'team', 'robot': 'r0', 'robots': ['r0'], 'keys_folder': ''}) is None
 
 
-def test_keys_are_those_of_the_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_keys_are_loaded_from_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     names = ['r0', 'r1', 'r2', 'r3']
     dealt = deal('team', names, 1)
     write_keys(tmp_path / 'keys', dealt)
@@ -210,7 +210,9 @@ def test_keys_are_those_of_the_folder(tmp_path: Path, monkeypatch: pytest.Monkey
         (7, 5, 2, False),
     ],
 )
-def test_keys_fit_what_the_swarm_bears(robots: int, dealt: int, most: int, fits: bool) -> None:
+def test_keys_must_match_tolerated_faulty_robot_count(
+    robots: int, dealt: int, most: int, fits: bool
+) -> None:
     settings = config(robots, policies=(AGREED,), has_keys=True, agreed_faults_max=most)
     keys = deal('team', settings.robots, dealt)['r0']
     if fits:
@@ -222,12 +224,12 @@ def test_keys_fit_what_the_swarm_bears(robots: int, dealt: int, most: int, fits:
             settings.of(AgreedSettings).check_keys(settings, keys)
 
 
-def test_robots_that_only_stop_throw_no_common_coin() -> None:
+def test_crash_only_fault_model_accepts_keys_of_any_threshold() -> None:
     settings = config(7, policies=(AGREED,), has_keys=True, agreed_faults='crash')
     settings.of(AgreedSettings).check_keys(settings, deal('team', settings.robots, 0)['r0'])
 
 
-def test_settings_for_tasks() -> None:
+def test_task_parameters_convert_to_settings() -> None:
     settings = config(3, tasks_method='greedy', tasks_duty=8.0, tasks_bundle_max=2).of(TaskSettings)
     assert (settings.method.value, settings.bundle_max) == ('greedy', 2)
     assert settings.duty_ns == 8 * 10**9
@@ -255,14 +257,17 @@ def test_settings_for_tasks() -> None:
         ({'tasks_scoring': 'nowhere:f'}, "^tasks: tasks_scoring is 'nowhere:f', but"),
         ({'tasks_scoring': 'math:sqrt'}, 'must take two arguments, `robot` and `path`'),
         ({'tasks_duty': 2.0}, r'^tasks: duty \(2 s\) must be longer'),
-        ({'tasks_drift_percent': 45}, r'^tasks: duty \(5 s\) must be longer: less 45 % for'),
+        (
+            {'tasks_drift_percent': 45},
+            r'^tasks: duty \(5 s\) must be longer: after subtracting 45 % for',
+        ),
     ],
 )
-def test_settings_for_tasks_that_cannot_be(changes: dict[str, Value], message: str) -> None:
+def test_invalid_task_settings_are_rejected(changes: dict[str, Value], message: str) -> None:
     with pytest.raises(ValueError, match=message):
         config(3, **changes)
 
 
-def test_a_scoring_of_the_users_own() -> None:
+def test_custom_task_scoring_is_loaded() -> None:
     gains = config(3, tasks_scoring='math:dist').of(TaskSettings).load_scoring()
     assert type(gains).__name__ == 'UserPathScoring'

@@ -34,7 +34,7 @@ class Busy:
 
 
 @pytest.mark.parametrize('times', [0, 1, len(dds_writes.PAUSES_S)])
-def test_a_message_that_is_given_up_is_published_once(times: int, pauses: list[float]) -> None:
+def test_aborted_write_is_retried_and_published_once(times: int, pauses: list[float]) -> None:
     busy = Busy(times)
     dds_writes.retrying(busy.publish)('a')
     assert busy.published == ['a']
@@ -42,7 +42,7 @@ def test_a_message_that_is_given_up_is_published_once(times: int, pauses: list[f
     assert len(pauses) == times and all(pauses)
 
 
-def test_what_never_succeeds_is_an_error() -> None:
+def test_write_raises_after_last_retry() -> None:
     busy = Busy(1_000)
     with pytest.raises(RCLError):
         dds_writes.retrying(busy.publish)('a')

@@ -7,7 +7,7 @@ import pytest
 from swarm_consensus.core.ros.definitions import definition, message_type
 
 
-def test_a_definition_has_those_of_its_parts_once_each() -> None:
+def test_definition_includes_each_nested_type_once() -> None:
     text = definition('swarm_consensus/msg/SwarmStatus')
     first, *parts = text.split('=' * 80 + '\n')
     assert 'string applied_digest' in first and not first.startswith('MSG')
@@ -22,11 +22,11 @@ def test_a_definition_has_those_of_its_parts_once_each() -> None:
 
 
 @pytest.mark.parametrize('kind', ['', '.x/msg/A', 'std_msgs/msg/__name__', 'std_msgs/msg/_string'])
-def test_a_record_may_name_what_is_no_type_of_messages(kind: str) -> None:
+def test_recorded_name_that_is_not_a_message_type_is_rejected(kind: str) -> None:
     with pytest.raises(ValueError, match='is not installed here'):
         message_type(kind)
 
 
-def test_what_is_not_installed_is_said() -> None:
+def test_missing_definition_raises_error_naming_the_type() -> None:
     with pytest.raises(FileNotFoundError, match='swarm_consensus/msg/None: no definition below'):
         definition('swarm_consensus/msg/None')

@@ -12,18 +12,18 @@ from swarm_consensus.core.ros.context import make_context
 
 
 @pytest.mark.parametrize('given', [{}, {'HOME': ''}])
-def test_the_home_is_that_of_the_user_where_none_is_given(given: dict[str, str]) -> None:
+def test_missing_home_defaults_to_user_home_directory(given: dict[str, str]) -> None:
     use_home(given)
     assert given == {'HOME': pwd.getpwuid(os.getuid()).pw_dir}
 
 
-def test_a_home_that_is_given_stays() -> None:
+def test_existing_home_variable_is_kept() -> None:
     given = {'HOME': '/elsewhere'}
     use_home(given)
     assert given == {'HOME': '/elsewhere'}
 
 
-def test_without_a_folder_for_logs_it_says_what_to_set(
+def test_unusable_log_directory_error_names_variable_to_set(
     ros_environment: dict[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv('ROS_LOG_DIR', '/proc/no/logs')

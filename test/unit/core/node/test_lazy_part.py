@@ -23,7 +23,7 @@ class Lazy(LazyPart):
         return self.creations()
 
 
-def test_a_whole_lifecycle_without_a_request_loads_nothing():
+def test_lifecycle_without_requests_does_not_load_part():
     lazy = Lazy()
     lazy.begin(Mock())
     assert lazy.runtime_arguments(FOLDER, 1) == {}
@@ -34,7 +34,7 @@ def test_a_whole_lifecycle_without_a_request_loads_nothing():
     assert not lazy.creations.called
 
 
-def test_an_output_of_its_feature_loads_it_once_into_the_current_boot():
+def test_feature_output_loads_part_once_into_current_boot():
     lazy, driver = Lazy(), Mock()
     lazy.begin(driver)
     lazy.runtime_arguments(FOLDER, 7)

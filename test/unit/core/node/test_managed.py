@@ -23,7 +23,7 @@ def assigned(kind: type) -> set[str]:
         ('swarm_consensus.views.live.view_node', 'ViewNode'),
     ],
 )
-def test_a_node_leaves_the_attributes_of_rclpy_alone(module: str, name: str) -> None:
+def test_node_does_not_overwrite_rclpy_attributes(module: str, name: str) -> None:
     """A node overwrites no rclpy attribute, because executors read some of them."""
     node = getattr(import_module(module), name)
     bases = [each for each in node.__mro__ if each.__module__.startswith('rclpy')]

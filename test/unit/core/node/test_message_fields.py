@@ -14,7 +14,7 @@ from sensor_msgs import msg as sensors
 from swarm_consensus.core.ros import message_fields as fields
 
 
-def test_a_message_is_filled_as_deep_as_it_is() -> None:
+def test_nested_message_fields_are_filled() -> None:
     message = geometry.PolygonStamped()
     fields.fill(
         message,
@@ -27,7 +27,7 @@ def test_a_message_is_filled_as_deep_as_it_is() -> None:
     assert message.polygon.points == [geometry.Point32(x=1.0, y=2.5), geometry.Point32(z=-1.0)]
 
 
-def test_whole_numbers_serve_where_floats_are_asked_for() -> None:
+def test_ints_are_accepted_for_float_fields() -> None:
     message = geometry.PoseWithCovariance()
     fields.fill(message, {'covariance': [1] * 36, 'pose': {'position': {'x': 2}}})
     assert list(message.covariance) == [1.0] * 36 and message.pose.position.x == 2.0
@@ -43,17 +43,17 @@ def test_whole_numbers_serve_where_floats_are_asked_for() -> None:
         ({'height': 'tall'}, "the field 'height'"),
         ({'height': -1}, "the field 'height'"),
         ({'data': [256]}, "the field 'data'"),
-        ({'data': 'text'}, 'it takes a list, of uint8'),
-        ({'header': 3}, 'it is a std_msgs/Header, and takes its fields by name'),
+        ({'data': 'text'}, 'it needs a list of uint8'),
+        ({'header': 3}, 'it is a std_msgs/Header, and needs a mapping of its fields'),
         ({'header': {'stamp': {'sec': 0.5}}}, "the field 'header': the field 'stamp'"),
     ],
 )
-def test_what_a_field_does_not_take_is_said(given: dict[str, Any], reason: str) -> None:
+def test_invalid_field_value_is_rejected_with_reason(given: dict[str, Any], reason: str) -> None:
     with pytest.raises(ValueError, match=reason):
         fields.fill(sensors.Image(), given)
 
 
-def test_a_message_that_was_made_without_looking_is_looked_at_as_deep_as_it_is() -> None:
+def test_unchecked_message_is_validated_recursively() -> None:
     good = geometry.PolygonStamped()
     good.polygon.points = [geometry.Point32(x=1.0)]
     fields.fit(good)
@@ -69,7 +69,7 @@ def test_a_message_that_was_made_without_looking_is_looked_at_as_deep_as_it_is()
             fields.fit(wrong)
 
 
-def test_messages_become_json() -> None:
+def test_messages_round_trip_through_json() -> None:
     message = geometry.PoseWithCovariance()
     message.pose.position.x, message.covariance[0] = math.nan, math.inf
     told = json.loads(json.dumps(fields.plain(message), allow_nan=False))
@@ -82,7 +82,7 @@ def test_messages_become_json() -> None:
     assert again == image
 
 
-def test_a_nul_is_refused_as_ros_would_cut_the_text_there() -> None:
+def test_string_with_nul_character_is_rejected() -> None:
     nested = geometry.PolygonStamped()
     nested.header.frame_id = 'map\0x'
     with pytest.raises(ValueError, match="'frame_id'.*NUL"):

@@ -18,7 +18,7 @@ SERVICES.remove('AdoptModel')
 
 
 @pytest.mark.parametrize('name', SERVICES)
-def test_a_response_says_no_and_why(name: str) -> None:
+def test_refusal_response_has_status_and_reason(name: str) -> None:
     response = refuse(getattr(srv, name).Response(), 'two of us')
     said = response.decision if hasattr(response, 'decision') else response
     assert said.reason == 'two of us'
@@ -26,7 +26,7 @@ def test_a_response_says_no_and_why(name: str) -> None:
         assert response.status == int(Status.REFUSED)
 
 
-def test_a_status_that_is_handed_over_after_its_robot_is_gone_begins_no_conflict(monkeypatch):
+def test_late_status_of_departed_robot_starts_no_name_conflict(monkeypatch):
     """An executor may deliver a status after unsubscribing; a mock forces this race."""
     monkeypatch.setattr(name_conflicts, 'CHECK_S', 0.0)
     node = Mock(**{'get_publishers_info_by_topic.return_value': []})

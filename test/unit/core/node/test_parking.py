@@ -61,7 +61,7 @@ def closed_file() -> io.TextIOBase:
 
 
 @pytest.mark.parametrize('make_stderr', [io.StringIO, object, closed_file, lambda: None])
-def test_an_executor_needs_no_stderr_with_a_descriptor(
+def test_executor_works_without_stderr_file_descriptor(
     context: Any, monkeypatch: pytest.MonkeyPatch, make_stderr: Callable[[], object]
 ) -> None:
     """Notebooks, log redirectors and daemons replace or close stderr."""
@@ -118,7 +118,7 @@ def test_coroutines_are_also_parked_with_the_futures_of_newer_rclpy(
 
 
 @pytest.mark.parametrize('count', [1, 100])
-def test_who_waits_is_resumed_once_and_any_thread_may_wake_it(executor: Any, count: int) -> None:
+def test_parked_coroutine_is_resumed_once_from_any_thread(executor: Any, count: int) -> None:
     futures = [YieldingFuture() for _ in range(count)]
     waits = [Counted(future) for future in futures]
     answers: list[object] = []
@@ -141,9 +141,7 @@ def test_who_waits_is_resumed_once_and_any_thread_may_wake_it(executor: Any, cou
     assert [counted.resumed for counted in waits] == [1] * count
 
 
-def test_an_error_is_raised_where_it_is_awaited_and_ends_the_spin_where_nobody_takes_it(
-    executor: Any,
-) -> None:
+def test_future_error_is_raised_at_await_and_ends_spin_if_unhandled(executor: Any) -> None:
     future: YieldingFuture[None] = YieldingFuture()
     caught: list[str] = []
 
@@ -166,9 +164,7 @@ def test_an_error_is_raised_where_it_is_awaited_and_ends_the_spin_where_nobody_t
     assert isinstance(taking_not.exception(), KeyError)
 
 
-def test_who_need_not_go_on_in_the_executor_goes_on_at_once_and_its_errors_are_raised_there(
-    executor: Any,
-) -> None:
+def test_immediate_future_resumes_inline_and_raises_in_executor(executor: Any) -> None:
     futures = [Counted(ImmediateFuture()) for _ in range(2)]
     threads: list[int | None] = []
 
@@ -194,7 +190,7 @@ def test_who_need_not_go_on_in_the_executor_goes_on_at_once_and_its_errors_are_r
         turn(executor, lambda: False)
 
 
-def test_who_awaits_what_is_cancelled_goes_on_without_a_result(executor: Any) -> None:
+def test_awaiting_cancelled_future_returns_none(executor: Any) -> None:
     future: YieldingFuture[int] = YieldingFuture()
 
     async def wait() -> object:
@@ -219,7 +215,7 @@ def one_that_waits(executor: Any) -> tuple[YieldingFuture[int], Counted[int], An
     return future, counted, task
 
 
-def test_a_task_that_is_cancelled_ends_where_it_awaits(executor: Any) -> None:
+def test_cancelled_task_stops_at_its_await(executor: Any) -> None:
     future, counted, task = one_that_waits(executor)
     task.cancel()
     assert task.cancelled() and not counted.waiting
@@ -229,7 +225,7 @@ def test_a_task_that_is_cancelled_ends_where_it_awaits(executor: Any) -> None:
     assert counted.resumed == 0 and not task.done()
 
 
-def test_an_executor_that_is_shut_down_ends_what_waits(executor: Any) -> None:
+def test_executor_shutdown_cancels_parked_tasks(executor: Any) -> None:
     future, counted, task = one_that_waits(executor)
     executor.shutdown()
     assert task.cancelled() and not counted.waiting
@@ -237,7 +233,7 @@ def test_an_executor_that_is_shut_down_ends_what_waits(executor: Any) -> None:
     assert counted.resumed == 0
 
 
-def test_what_does_not_say_that_it_is_awaited_is_awaited_all_the_same(executor: Any) -> None:
+def test_plain_rclpy_future_can_be_awaited(executor: Any) -> None:
     future = rclpy.Future()
 
     async def wait() -> object:
@@ -287,7 +283,7 @@ def node(executor: Any, context: Any) -> Iterator[Waiting]:
     node.destroy_node()
 
 
-def test_services_and_actions_of_a_node_wait_parked_and_each_gets_its_answer(
+def test_parked_service_and_action_callbacks_each_get_their_response(
     executor: Any, node: Waiting
 ) -> None:
     services = node.create_client(Propose, 'propose')
@@ -318,7 +314,7 @@ def test_services_and_actions_of_a_node_wait_parked_and_each_gets_its_answer(
     actions.destroy()
 
 
-def test_an_error_of_a_service_that_waited_ends_the_spin(executor: Any, node: Waiting) -> None:
+def test_error_in_parked_service_callback_ends_spin(executor: Any, node: Waiting) -> None:
     services = node.create_client(Propose, 'propose')
     turn(executor, services.service_is_ready)
     services.call_async(Propose.Request(subject='s'))
@@ -339,7 +335,7 @@ def test_an_error_inside_an_action_server_ends_the_spin(executor: Any, node: Wai
     actions.destroy()
 
 
-def test_a_service_may_go_while_one_waits(executor: Any, node: Waiting) -> None:
+def test_service_can_be_destroyed_while_callback_is_parked(executor: Any, node: Waiting) -> None:
     services = node.create_client(Propose, 'propose')
     turn(executor, services.service_is_ready)
     asked = services.call_async(Propose.Request(subject='s'))

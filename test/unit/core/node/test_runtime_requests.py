@@ -71,7 +71,7 @@ def respond(requests: RuntimeRequests, key: int, text: str) -> None:
     requests.respond(SimpleNamespace(key=key, text=text))
 
 
-def test_a_response_reaches_who_asked_for_it(requests: RuntimeRequests, executor: Executor):
+def test_response_is_routed_to_its_requester(requests: RuntimeRequests, executor: Executor):
     driver: Any = Driver()
     requests.begin(driver)
     first, second = (ask(requests) for _ in range(2))
@@ -86,9 +86,7 @@ def test_a_response_reaches_who_asked_for_it(requests: RuntimeRequests, executor
     assert second.response.text == 'to the second'
 
 
-def test_who_wants_it_at_once_needs_no_turn_of_the_executor(
-    requests: RuntimeRequests, executor: Executor
-):
+def test_immediate_response_bypasses_executor(requests: RuntimeRequests, executor: Executor):
     driver: Any = Driver()
     requests.begin(driver)
     waiter = ask(requests, at_once=True)
@@ -98,7 +96,7 @@ def test_who_wants_it_at_once_needs_no_turn_of_the_executor(
     assert not executor.tasks
 
 
-def test_what_comes_in_turn_keeps_its_order(requests: RuntimeRequests, executor: Executor):
+def test_queued_responses_keep_their_order(requests: RuntimeRequests, executor: Executor):
     """The last feedback of a goal comes before its result."""
     seen: list[Any] = []
     requests.in_turn(seen.append, 'feedback')
@@ -110,7 +108,9 @@ def test_what_comes_in_turn_keeps_its_order(requests: RuntimeRequests, executor:
     assert seen == ['feedback', 'result', 'later']
 
 
-def test_without_a_runtime_nobody_waits(requests: RuntimeRequests, executor: Executor):
+def test_requests_end_without_response_when_runtime_is_stopped(
+    requests: RuntimeRequests, executor: Executor
+):
     assert ask(requests).response is None
     driver: Any = Driver()
     requests.begin(driver)

@@ -24,7 +24,7 @@ class Answer:
     items: tuple[Item, ...] = ()
 
 
-def test_a_value_comes_over_the_wire_whole() -> None:
+def test_value_round_trips_through_message() -> None:
     answer = Answer(Status.REFUSED, 'why', ('a', 'b'), ('c',))
     sent = serialize_message(to_message(ChangeMembership.Response(), answer))
     read = from_message(Answer, deserialize_message(sent, ChangeMembership.Response))
@@ -32,7 +32,7 @@ def test_a_value_comes_over_the_wire_whole() -> None:
     assert read.status is Status.REFUSED
 
 
-def test_values_within_values_are_read_and_bytes_stay_bytes() -> None:
+def test_nested_values_and_bytes_are_converted() -> None:
     item = Item('k', b'\0\xff', 1, 2, 3, 4)
     message = to_message(KeyValueItem(), item)
     assert message.value == array('B', b'\0\xff')
@@ -40,19 +40,19 @@ def test_values_within_values_are_read_and_bytes_stay_bytes() -> None:
     assert from_message(Answer, response).items == (item,)
 
 
-def test_what_is_given_goes_first() -> None:
+def test_explicit_field_overrides_copied_field() -> None:
     response = to_message(ChangeMembership.Response(), Answer(Status.DECIDED, 'a'), reason='b')
     assert response.reason == 'b'
     assert from_message(Answer, response, reason='c').reason == 'c'
 
 
-def test_a_field_that_nobody_gives_is_an_error() -> None:
+def test_missing_field_raises_error() -> None:
     with pytest.raises(AttributeError, match='more'):
         to_message(Range.Response(), Answer(Status.DECIDED, ''))
     with pytest.raises(TypeError, match='status'):
         from_message(Answer, KeyValueItem())
 
 
-def test_a_status_of_a_newer_release_is_an_error() -> None:
+def test_unknown_status_value_raises_error() -> None:
     with pytest.raises(ValueError, match='99'):
         from_message(Answer, Range.Response(status=99))

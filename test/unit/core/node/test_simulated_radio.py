@@ -43,7 +43,7 @@ def heard(radio: SimulatedRadio) -> set[str]:
     return {robot for robot in ('a', 'b', 'c', 'guest') if radio.reaches(robot)}
 
 
-def test_who_is_heard_is_what_was_said_last() -> None:
+def test_radio_uses_latest_reachability_update() -> None:
     node = Node()
     radio = SimulatedRadio(cast(Any, node), '/links', 'a')
     assert heard(radio) == set()
@@ -58,7 +58,7 @@ def test_who_is_heard_is_what_was_said_last() -> None:
     assert not node.topics
 
 
-def test_a_robot_that_the_simulation_does_not_know_hears_all_and_says_so_once() -> None:
+def test_robot_unknown_to_simulation_receives_all_and_warns_once() -> None:
     node = Node()
     radio = SimulatedRadio(cast(Any, node), '/links', 'guest')
     for _ in range(2):
@@ -69,7 +69,7 @@ def test_a_robot_that_the_simulation_does_not_know_hears_all_and_says_so_once() 
     ]
 
 
-def test_frames_out_of_reach_are_counted_and_have_not_arrived() -> None:
+def test_out_of_range_frames_are_counted_as_dropped() -> None:
     swarm = Swarm(3)
     swarm.elect()
     swarm.run(2)

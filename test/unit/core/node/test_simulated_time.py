@@ -52,7 +52,7 @@ def simulation() -> Simulation:
     return Simulation()
 
 
-def test_it_begins_with_the_first_time_that_is_heard(simulation: Simulation) -> None:
+def test_sim_clock_starts_at_first_received_time(simulation: Simulation) -> None:
     clock = SimulatedClock(simulation.clock)
     assert clock.now_ns() == 0
     simulation.tell(1000.0)
@@ -62,9 +62,7 @@ def test_it_begins_with_the_first_time_that_is_heard(simulation: Simulation) -> 
     assert clock.now_ns() == SECOND // 2
 
 
-def test_it_stands_where_a_simulation_begins_anew_and_goes_on_with_that(
-    simulation: Simulation,
-) -> None:
+def test_sim_clock_stays_monotonic_across_simulation_reset(simulation: Simulation) -> None:
     simulation.tell(50.0)
     clock = SimulatedClock(simulation.clock)
     simulation.tell(53.0)
@@ -92,7 +90,7 @@ def sleeping(simulation: Simulation) -> Iterator[tuple[Frames, threading.Thread]
     assert not frames.woken.is_set()
 
 
-def test_a_thread_sleeps_until_so_much_time_has_passed(
+def test_thread_sleeps_until_sim_time_deadline(
     simulation: Simulation, sleeping: tuple[Frames, threading.Thread]
 ) -> None:
     frames, thread = sleeping
@@ -105,7 +103,7 @@ def test_a_thread_sleeps_until_so_much_time_has_passed(
     assert not thread.is_alive()
 
 
-def test_it_does_not_sleep_where_the_time_has_passed_already(simulation: Simulation) -> None:
+def test_thread_does_not_sleep_if_deadline_has_passed(simulation: Simulation) -> None:
     simulation.tell(5.0)
     clock, frames = SimulatedClock(simulation.clock), Frames()
     inbox = SimulatedInbox(frames, clock, simulation.clock)
@@ -116,7 +114,7 @@ def test_it_does_not_sleep_where_the_time_has_passed_already(simulation: Simulat
     inbox.close()
 
 
-def test_time_that_passes_while_nobody_sleeps_wakes_nobody(simulation: Simulation) -> None:
+def test_clock_advance_without_sleeper_causes_no_wakeup(simulation: Simulation) -> None:
     simulation.tell(5.0)
     clock, frames = SimulatedClock(simulation.clock), Frames()
     inbox = SimulatedInbox(frames, clock, simulation.clock)

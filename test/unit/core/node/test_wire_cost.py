@@ -11,7 +11,7 @@ AROUND = 20 + 8 + 20 + 12 + 24
 PADDING_MAX = 13
 
 
-def test_a_frame_costs_its_serialized_message_and_what_goes_around_it() -> None:
+def test_wire_cost_is_tight_upper_bound_of_serialized_size() -> None:
     for sender in ('a', 'robot_1', 'küche', 'x' * 200):
         for to in ('', 'bo', 'robot_12'):
             for size in range(40):

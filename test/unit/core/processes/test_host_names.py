@@ -17,11 +17,11 @@ INVALID = 64 * 'a'
 
 
 @pytest.mark.parametrize('peer', ['10.0.0.2', 'fd00::1', 'base:7400', '10.0.0.0/24', 'no..host'])
-def test_addresses_and_invalid_peers_are_not_names(peer):
+def test_ip_addresses_and_invalid_peers_are_not_host_names(peer):
     assert not is_host_name(peer)
 
 
-def test_a_name_resolves_late_changes_and_keeps_its_address_when_it_fails():
+def test_host_name_is_refreshed_and_keeps_address_on_failure():
     table, now = {}, [0.0]
     names = HostNames(['base', '10.0.0.9'], look=lambda x: table.get(x, ()), clock=lambda: now[0])
 
@@ -55,7 +55,7 @@ def test_a_lookup_that_hangs_blocks_neither_the_caller_nor_other_names():
     release.set()
 
 
-def test_ros_gets_only_addresses_and_child_processes_get_the_names(monkeypatch):
+def test_ros_gets_resolved_addresses_and_children_get_host_names(monkeypatch):
     given = f'127.0.0.2;{INVALID}'
     monkeypatch.setenv(VARIABLE, given)
     with resolved_peers(200):
@@ -64,6 +64,6 @@ def test_ros_gets_only_addresses_and_child_processes_get_the_names(monkeypatch):
     assert os.environ[VARIABLE] == given
 
 
-def test_a_command_that_hears_no_robot_reports_the_name(monkeypatch):
+def test_silence_hint_names_unresolved_host(monkeypatch):
     monkeypatch.setenv(VARIABLE, INVALID)
     assert silence_hint().startswith(f'the name of {INVALID} has not resolved; ')

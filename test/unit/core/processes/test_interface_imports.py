@@ -30,7 +30,7 @@ def generated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]
         del sys.modules[name]
 
 
-def test_a_type_is_imported_when_it_is_named(generated: Path) -> None:
+def test_interface_type_is_imported_on_first_access(generated: Path) -> None:
     import_types_on_use()
     package = import_module('toy_msgs').msg
     assert package.One is import_module('toy_msgs.msg._one').One
@@ -40,21 +40,21 @@ def test_a_type_is_imported_when_it_is_named(generated: Path) -> None:
         package.Three  # noqa: B018
 
 
-def test_a_package_with_other_code_is_imported_as_usual(generated: Path) -> None:
+def test_interface_package_with_custom_code_is_imported_eagerly(generated: Path) -> None:
     generated.write_text(generated.read_text() + 'Alias = One\n')
     import_types_on_use()
     package = import_module('toy_msgs.msg')
     assert package.Alias is package.One
 
 
-def test_an_imported_package_is_kept(generated: Path) -> None:
+def test_already_imported_interface_package_is_not_replaced(generated: Path) -> None:
     package = import_module('toy_msgs.msg')
     import_types_on_use()
     assert sys.modules['toy_msgs.msg'] is package
 
 
 @pytest.mark.parametrize('name', ['swarm_consensus.msg', 'swarm_consensus.srv', 'std_msgs.msg'])
-def test_the_installed_packages_can_be_lazy(name: str) -> None:
+def test_lazy_interface_packages_match_generated_ones(name: str) -> None:
     usual, lazy = import_module(name), lazy_package(name)
     assert lazy is not None
     assert set(lazy.__all__) == {each for each in dir(usual) if each[0].isupper()}

@@ -30,7 +30,7 @@ def temporary(tmp_path, monkeypatch):
     return directory
 
 
-def test_swarm_up_keeps_no_file_in_tmp(tmp_path, temporary, monkeypatch):
+def test_swarm_up_stores_no_files_in_tmp(tmp_path, temporary, monkeypatch):
     def run(self):
         assert not list(temporary.iterdir())
         assert list(tmp_path.glob('state/*/*/robot_1.consensus_node.yaml'))
@@ -51,7 +51,7 @@ def test_a_run_removes_the_directories_of_crashed_runs_only():
 
 
 @pytest.mark.skipif(not shutil.which('systemd-tmpfiles'), reason='needs systemd-tmpfiles')
-def test_systemd_does_not_clean_what_has_to_be_in_tmp(tmp_path, temporary):
+def test_systemd_tmpfiles_does_not_remove_run_directories_in_tmp(tmp_path, temporary):
     (tmp_path / 'state').write_text('not a directory')
     (rules := tmp_path / 'clean.conf').write_text(f'e {temporary} - - - 0\n')
     with run_directory() as directory, reserve_domain_id():

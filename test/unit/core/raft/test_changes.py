@@ -67,7 +67,7 @@ def quorums(membership: Membership) -> list[set[str]]:
     ]
 
 
-def test_a_membership_comes_back_from_its_bytes() -> None:
+def test_membership_encoding_round_trips() -> None:
     random = Random(1)
     for _ in range(3000):
         old, new = draw(random), draw(random)
@@ -82,7 +82,7 @@ def _lists(m: Membership) -> list[list[str]]:
     return [list(n) for n in (m.voters, m.learners, m.outgoing, m.learners_next, m.readmitted)]
 
 
-def test_only_sound_memberships_are_taken_in() -> None:
+def test_decode_accepts_only_valid_memberships() -> None:
     random = Random(2)
     found = Counter()
     for _ in range(6000):
@@ -95,7 +95,7 @@ def test_only_sound_memberships_are_taken_in() -> None:
     assert min(found.values()) > 100, found
 
 
-def test_bytes_that_were_tampered_with_give_a_sound_membership_or_none() -> None:
+def test_corrupt_bytes_decode_to_valid_membership_or_none() -> None:
     random = Random(3)
     data = encode_membership(Membership(('a', 'b'), ('c',), ('a', 'd'), ('d',), ('c:9',)))
     for length in range(len(data)):
@@ -110,7 +110,7 @@ def test_bytes_that_were_tampered_with_give_a_sound_membership_or_none() -> None
         decode_membership(random.randbytes(random.randrange(40)))
 
 
-def test_legal_is_what_the_rules_say_one_by_one() -> None:
+def test_change_validation_matches_naive_rules() -> None:
     random = Random(4)
     found = Counter()
     for _ in range(6000):
@@ -141,14 +141,14 @@ def test_legal_is_what_the_rules_say_one_by_one() -> None:
         (('a',), tuple(map(str, range(4096))), 'too many'),
     ],
 )
-def test_what_is_illegal_is_said_in_words(
+def test_illegal_change_reports_reason(
     voters: tuple[str, ...], learners: tuple[str, ...], reason: str
 ) -> None:
     assert reason in fault(Membership(('a', 'b'), ('c',)), voters, learners)
     assert 'under way' in fault(Membership(('a',), outgoing=('b',)), ('a',), ())
 
 
-def test_quorums_on_both_sides_of_every_step_share_a_robot() -> None:
+def test_quorums_of_consecutive_change_steps_intersect() -> None:
     random = Random(5)
     apart = 0
     for _ in range(150):
@@ -162,7 +162,7 @@ def test_quorums_on_both_sides_of_every_step_share_a_robot() -> None:
     assert apart > 50, 'most of these would not be safe in one step'
 
 
-def test_a_change_ends_in_what_was_asked_for() -> None:
+def test_change_ends_in_requested_membership() -> None:
     random = Random(6)
     for _ in range(3000):
         old, new = draw(random), draw(random)
@@ -177,7 +177,7 @@ def test_a_change_ends_in_what_was_asked_for() -> None:
             assert not same(joint, new.voters, new.learners)
 
 
-def test_a_loss_stays_dealt_with_until_the_robot_is_to_vote_again() -> None:
+def test_readmission_mark_is_kept_until_robot_is_promoted() -> None:
     old = Membership(('a', 'b', 'c'))
     demoted = finish(begin(old, 'ab', 'c', ['c:5']))
     assert demoted == Membership(('a', 'b'), ('c',), readmitted=('c:5',))

@@ -32,7 +32,7 @@ def chunk(data: bytes, offset: int = 0, piece: bytes = b'', **changes: object) -
     return SnapshotChunk(**fields | changes)
 
 
-def test_pieces_in_any_order_make_the_whole_as_in_a_slow_twin() -> None:
+def test_chunks_in_any_order_reassemble_snapshot() -> None:
     random = Random(31)
     for _ in range(300):
         data = random.randbytes(random.randint(0, 60))
@@ -53,13 +53,13 @@ def test_pieces_in_any_order_make_the_whole_as_in_a_slow_twin() -> None:
         assert incoming.snapshot() == Snapshot(MARK, data)
 
 
-def test_a_snapshot_that_is_not_what_its_digest_says_is_none() -> None:
+def test_snapshot_with_wrong_digest_is_discarded() -> None:
     incoming = IncomingSnapshot(chunk(b'abcd'), 3)
     incoming.take(0, b'abXd')
     assert incoming.complete and incoming.snapshot() is None
 
 
-def test_pieces_of_another_snapshot_are_known() -> None:
+def test_chunks_of_different_snapshot_are_detected() -> None:
     incoming = IncomingSnapshot(chunk(b'abcd'), 3)
     assert incoming.same(chunk(b'abcd', term=9, leader='c', offset=2, piece=b'cd'))
     for changes in (
@@ -72,7 +72,7 @@ def test_pieces_of_another_snapshot_are_known() -> None:
         assert not incoming.same(chunk(b'abcd', **changes))
 
 
-def test_a_transfer_ends_over_a_link_that_loses_repeats_and_reorders() -> None:
+def test_transfer_completes_despite_loss_duplicates_and_reordering() -> None:
     random = Random(32)
     for _ in range(150):
         data = random.randbytes(random.choice([0, 1, 40, 400]))
@@ -108,7 +108,7 @@ def test_a_transfer_ends_over_a_link_that_loses_repeats_and_reorders() -> None:
         assert incoming.snapshot() == Snapshot(MARK, data)
 
 
-def test_one_lost_piece_costs_one_piece() -> None:
+def test_only_lost_chunk_is_retransmitted() -> None:
     data = bytes(80)
     outgoing, incoming = (
         OutgoingSnapshot(SnapshotSource(Snapshot(MARK, data))),
@@ -133,7 +133,7 @@ def test_one_lost_piece_costs_one_piece() -> None:
     assert sorted(sent) == sorted([*range(0, 80, 10), 30])
 
 
-def test_what_nobody_answers_is_sent_again_more_and_more_rarely() -> None:
+def test_unacknowledged_chunks_are_retransmitted_with_backoff() -> None:
     outgoing = OutgoingSnapshot(SnapshotSource(Snapshot(MARK, bytes(100))))
     again = []
     for beat in range(64):
@@ -147,7 +147,7 @@ def test_what_nobody_answers_is_sent_again_more_and_more_rarely() -> None:
     assert gaps[:4] == [2, 4, 8, 8] and max(gaps) == PATIENCE_MAX
 
 
-def test_a_follower_that_has_it_all_and_does_not_install_is_asked_again() -> None:
+def test_complete_but_uninstalled_snapshot_is_retransmitted() -> None:
     outgoing = OutgoingSnapshot(SnapshotSource(Snapshot(MARK, bytes(20))))
     outgoing.piece_sent(10)
     outgoing.answered(20, 8)

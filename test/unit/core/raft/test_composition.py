@@ -38,7 +38,7 @@ def test_raft_and_its_components_inherit_nothing() -> None:
     assert [cls for cls in classes if cls.__bases__ != (object,)] == []
 
 
-def test_a_component_refers_only_to_those_created_before_it() -> None:
+def test_component_refers_only_to_earlier_components() -> None:
     components = list(parts().values())
     for place, component in enumerate(components):
         for held in getattr(component, '__dict__', {}).values():

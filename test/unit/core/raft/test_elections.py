@@ -37,7 +37,7 @@ def test_one_leader_is_elected_and_all_follow_it() -> None:
     assert all(swarm[name].status().has_quorum for name in 'abcde')
 
 
-def test_a_single_voter_leads_and_commits_alone() -> None:
+def test_single_voter_leads_and_commits_alone() -> None:
     swarm = Cluster('a')
     swarm.run(25)
     request, read = swarm.propose('a', b'x'), swarm.read('a')
@@ -46,7 +46,7 @@ def test_a_single_voter_leads_and_commits_alone() -> None:
     assert swarm.applied('a') == [b'x']
 
 
-def test_a_single_voter_commits_only_what_its_disk_has() -> None:
+def test_single_voter_commits_only_persisted_entries() -> None:
     raft = alone(voters='a')
     for _ in range(20):
         raft.tick()
@@ -70,7 +70,7 @@ def test_election_timeouts_are_random_between_once_and_twice_the_setting() -> No
     assert times == set(range(10, 20))
 
 
-def test_a_pre_candidate_leaves_the_term_alone() -> None:
+def test_pre_candidate_does_not_increase_term() -> None:
     swarm = Cluster('abc')
     swarm.elect('a')
     with swarm.cut('c'):
@@ -82,7 +82,7 @@ def test_a_pre_candidate_leaves_the_term_alone() -> None:
     assert {swarm[name].term for name in 'abc'} == {1}
 
 
-def test_no_pre_votes_while_the_leader_is_heard() -> None:
+def test_pre_vote_is_ignored_while_leader_is_active() -> None:
     swarm = Cluster('abc')
     swarm.elect('a')
     for pre in (True, False):
@@ -92,7 +92,7 @@ def test_no_pre_votes_while_the_leader_is_heard() -> None:
     assert not [m for sender, _, m in swarm.trace if sender == 'b' and m == VoteReply]
 
 
-def test_a_leader_does_not_listen_to_candidates_either() -> None:
+def test_leader_ignores_vote_requests() -> None:
     swarm = Cluster('abc')
     swarm.elect('a')
     swarm.receive('a', VoteRequest(9, 'c', 99, 8, pre=False))
@@ -108,7 +108,7 @@ def test_a_leader_without_quorum_steps_down() -> None:
         assert not swarm['a'].status().has_quorum
 
 
-def test_a_leader_with_a_bare_quorum_goes_on() -> None:
+def test_leader_with_minimal_quorum_stays_leader() -> None:
     swarm = Cluster('abcde')
     swarm.elect('a')
     with swarm.cut('a', 'b', 'c'):
@@ -116,7 +116,7 @@ def test_a_leader_with_a_bare_quorum_goes_on() -> None:
         assert swarm.leaders == ['a'] and swarm['a'].term == 1
 
 
-def test_a_stuck_candidate_of_a_higher_term_is_freed() -> None:
+def test_stuck_candidate_with_higher_term_rejoins() -> None:
     swarm = Cluster('abc')
     swarm.elect('a')
     swarm.crash('c')
@@ -142,14 +142,14 @@ def test_votes_only_for_logs_at_least_as_up_to_date(
     assert to == 'b' and reply.granted is granted and reply.pre is pre
 
 
-def test_a_vote_is_given_once_a_term_and_repeated_to_the_same_candidate() -> None:
+def test_vote_is_granted_to_one_candidate_per_term() -> None:
     raft = alone()
     for candidate, granted in (('b', True), ('c', False), ('b', True)):
         raft.receive(VoteRequest(1, candidate, 0, 0, pre=False))
         assert [reply.granted for reply in sent(raft)] == [granted]
 
 
-def test_a_vote_leaves_only_when_it_is_durable_and_outlives_a_reboot() -> None:
+def test_vote_is_persisted_before_sending_and_survives_reboot() -> None:
     raft = alone()
     raft.receive(VoteRequest(1, 'b', 0, 0, pre=False))
     effects = raft.take_effects()
@@ -160,7 +160,7 @@ def test_a_vote_leaves_only_when_it_is_durable_and_outlives_a_reboot() -> None:
     assert [reply.granted for reply in sent(again)] == [False]
 
 
-def test_a_candidacy_leaves_only_when_its_own_vote_is_durable() -> None:
+def test_vote_request_is_sent_after_own_vote_is_persisted() -> None:
     raft = alone()
     for _ in range(20):
         raft.tick()
@@ -173,7 +173,7 @@ def test_a_candidacy_leaves_only_when_its_own_vote_is_durable() -> None:
     assert effects.send_after[0].to == ('b', 'c'), 'one message for all voters'
 
 
-def test_a_pre_vote_changes_nothing_at_the_voter() -> None:
+def test_pre_vote_does_not_change_voter_state() -> None:
     raft = alone()
     raft.receive(VoteRequest(5, 'b', 0, 0, pre=True))
     effects = raft.take_effects()
@@ -198,13 +198,13 @@ def test_a_split_vote_is_followed_by_another_election() -> None:
     assert len(swarm.leaders) == 1
 
 
-def test_a_candidate_that_is_refused_by_a_majority_follows_again() -> None:
+def test_candidate_rejected_by_majority_becomes_follower() -> None:
     swarm = Cluster('abc', logs={'b': '1', 'c': '1'}, term=1)
     swarm.campaign('a')
     assert swarm.role('a') is Role.FOLLOWER and swarm['a'].term == 1
 
 
-def test_a_candidate_that_hears_a_leader_of_its_term_follows_it() -> None:
+def test_candidate_follows_leader_of_same_term() -> None:
     raft = alone()
     for _ in range(20):
         raft.tick()
@@ -214,7 +214,7 @@ def test_a_candidate_that_hears_a_leader_of_its_term_follows_it() -> None:
     assert raft.role is Role.FOLLOWER and raft.leader == 'c'
 
 
-def test_a_pre_vote_from_behind_learns_the_term() -> None:
+def test_stale_pre_vote_is_rejected_with_current_term() -> None:
     raft = alone(hard_state=HardState(5, 'c'))
     raft.receive(VoteRequest(2, 'b', 0, 0, pre=True))
     assert sent(raft) == [VoteReply(5, 'a', False, pre=True)]
@@ -232,7 +232,7 @@ def test_a_leader_of_an_older_term_learns_the_term_and_steps_down() -> None:
     assert reply.term == 5 and reply.rejected
 
 
-def test_a_robot_that_is_no_voter_never_campaigns_but_votes_when_asked() -> None:
+def test_non_voter_never_campaigns_but_grants_votes() -> None:
     config = RaftConfig('d', ('a', 'b', 'c'), learners=('d',))
     raft = Raft(config, Restored(), Random(1))
     for _ in range(100):
@@ -251,7 +251,7 @@ def test_a_vote_of_a_learner_does_not_count() -> None:
     assert raft.role is Role.PRE_CANDIDATE
 
 
-def test_nothing_happens_by_time_alone_before_idle_ticks_have_passed() -> None:
+def test_no_effects_before_idle_ticks_elapse() -> None:
     swarm = Cluster('abc')
     swarm.elect('a')
     request = swarm.propose('b')

@@ -179,10 +179,10 @@ def is_quiet(cluster: Cluster, voters_max: int) -> bool:
 
 
 @seeds(100)
-def test_invariants_hold_in_bad_weather(seed: int) -> None:
+def test_raft_invariants_hold_under_random_faults(seed: int) -> None:
     storm(seed)
 
 
-def test_a_seed_replays_byte_by_byte() -> None:
+def test_same_seed_gives_identical_trace() -> None:
     first, second = storm(7), storm(7)
     assert first.trace == second.trace

@@ -97,7 +97,7 @@ def robot(role: Role) -> Raft:
 @pytest.mark.parametrize('role', Role)
 @settings(max_examples=150, derandomize=True)
 @given(steps=steps)
-def test_no_message_raises_in_any_role(role: Role, steps: list) -> None:
+def test_invalid_messages_never_raise_in_any_role(role: Role, steps: list) -> None:
     raft = robot(role)
     term = raft.term
     committed = raft.commit_index
@@ -151,7 +151,7 @@ def test_no_message_raises_in_any_role(role: Role, steps: list) -> None:
         (object(), Drop.MALFORMED),
     ],
 )
-def test_each_kind_of_nonsense_is_counted_under_its_reason(message: object, reason: Drop) -> None:
+def test_invalid_messages_are_counted_by_drop_reason(message: object, reason: Drop) -> None:
     raft = Raft(RaftConfig('a', ('a', 'b', 'c')), Restored(), Random(1))
     raft.receive(message)
     assert raft.status().drops == {reason: 1}
@@ -167,7 +167,7 @@ def test_each_kind_of_nonsense_is_counted_under_its_reason(message: object, reas
         HeartbeatReply(1, 'b', 0, 99),
     ],
 )
-def test_a_leader_does_not_believe_in_entries_or_rounds_that_never_were(message: object) -> None:
+def test_leader_drops_replies_with_out_of_range_index_or_round(message: object) -> None:
     swarm = Cluster('abc')
     swarm.elect('a')
     swarm.receive('a', message)
@@ -175,7 +175,7 @@ def test_a_leader_does_not_believe_in_entries_or_rounds_that_never_were(message:
     assert swarm['a'].commit_index == 1
 
 
-def test_a_robot_that_shouts_does_not_stop_the_others() -> None:
+def test_invalid_high_term_messages_do_not_disrupt_leader() -> None:
     swarm = Cluster('abcde')
     swarm.elect('a')
     random = Random(3)

@@ -31,7 +31,7 @@ def elected(voters: str = 'abc', learners: str = 'de', **settings: int) -> Clust
     return swarm
 
 
-def test_a_learner_gets_and_applies_what_the_voters_do() -> None:
+def test_learner_replicates_and_applies_log() -> None:
     swarm = elected()
     for number in range(20):
         swarm.propose('a', b'%d' % number)
@@ -42,7 +42,7 @@ def test_a_learner_gets_and_applies_what_the_voters_do() -> None:
     assert swarm['d'].status().has_quorum and swarm['d'].leader == 'a'
 
 
-def test_learners_share_the_message_of_the_voters() -> None:
+def test_learners_and_voters_share_one_append_message() -> None:
     swarm = elected()
     sent = len(swarm.trace)
     swarm.propose('a')
@@ -62,7 +62,7 @@ def test_learners_do_not_count_for_commits() -> None:
     assert swarm.committed(request)
 
 
-def test_learners_do_not_count_for_the_quorum_that_a_leader_must_hear() -> None:
+def test_learners_do_not_count_for_check_quorum() -> None:
     swarm = elected()
     assert swarm['a'].status().quorum_size == 2
     with swarm.cut('b', 'c'):
@@ -70,7 +70,7 @@ def test_learners_do_not_count_for_the_quorum_that_a_leader_must_hear() -> None:
         assert swarm.role('a') is Role.FOLLOWER and not swarm['a'].status().has_quorum
 
 
-def test_learners_confirm_no_read() -> None:
+def test_learners_do_not_confirm_reads() -> None:
     swarm = elected()
     with swarm.cut('b', 'c'):
         read = swarm.read('a', deadline_ticks=8)
@@ -80,7 +80,7 @@ def test_learners_confirm_no_read() -> None:
         assert swarm.read_result(read).reason is Refusal.TIMEOUT
 
 
-def test_a_dead_learner_holds_nothing_up_and_catches_up_later() -> None:
+def test_dead_learner_does_not_block_commits_and_catches_up() -> None:
     swarm = elected(inflight_appends_max=2)
     swarm.crash('d')
     requests = [swarm.propose(name) for name in 'abce' for _ in range(30)]
@@ -91,7 +91,7 @@ def test_a_dead_learner_holds_nothing_up_and_catches_up_later() -> None:
     assert swarm.applied('d') == swarm.applied('a')
 
 
-def test_a_learner_never_campaigns_though_nobody_leads() -> None:
+def test_learner_never_campaigns_without_leader() -> None:
     swarm = elected()
     for name in 'abc':
         swarm.crash(name)
@@ -101,13 +101,13 @@ def test_a_learner_never_campaigns_though_nobody_leads() -> None:
     assert swarm.trace[sent:] == [] and swarm['d'].term == 1
 
 
-def test_candidates_do_not_ask_learners() -> None:
+def test_candidates_do_not_request_votes_from_learners() -> None:
     swarm = elected()
     asked = {to for _, to, m in swarm.trace if isinstance(m, VoteRequest)}
     assert asked == {'b,c'}
 
 
-def test_learners_elect_nobody() -> None:
+def test_learners_cannot_elect_leader() -> None:
     swarm = elected()
     swarm.crash('b')
     swarm.crash('c')
@@ -119,7 +119,7 @@ def test_learners_elect_nobody() -> None:
     assert swarm['a'].term == term and swarm.leaders == []
 
 
-def test_a_learner_that_is_asked_answers_by_the_rules_of_all_voters() -> None:
+def test_learner_answers_vote_requests_like_voter() -> None:
     swarm = elected()
     swarm.crash('a')
     swarm.tick('d', count=12)
@@ -151,7 +151,7 @@ def test_a_learner_forwards_reads() -> None:
     assert (result.index, result.reason) == (2, Refusal.NONE)
 
 
-def test_proposals_and_reads_of_a_learner_end_without_a_quorum() -> None:
+def test_learner_proposals_and_reads_fail_without_quorum() -> None:
     swarm = elected()
     for name in 'abc':
         swarm.crash(name)
@@ -175,7 +175,7 @@ def test_proposals_of_a_learner_survive_a_change_of_leader() -> None:
     assert swarm.committed(request) and swarm.leaders[0] in 'bc'
 
 
-def test_a_single_voter_with_learners_commits_alone_and_tells_them() -> None:
+def test_single_voter_commits_alone_and_replicates_to_learners() -> None:
     swarm = Cluster('a', learners='de')
     swarm.run(25)
     assert swarm.leaders == ['a']
@@ -194,7 +194,7 @@ def test_a_transfer_to_a_learner_is_refused() -> None:
     assert swarm.leaders == ['a'] and swarm.committed(request)
 
 
-def test_no_target_named_is_never_a_learner_though_it_has_more_of_the_log() -> None:
+def test_transfer_without_target_never_picks_learner() -> None:
     swarm = elected()
     with swarm.cut('b', 'c'):
         swarm.propose('a')
@@ -207,14 +207,14 @@ def test_no_target_named_is_never_a_learner_though_it_has_more_of_the_log() -> N
     assert alone.robots['a'].transfers == [TransferResult('', TransferEnd.NO_TARGET)]
 
 
-def test_a_learner_that_is_told_to_campaign_does_not() -> None:
+def test_learner_ignores_timeout_now() -> None:
     swarm = elected()
     swarm.receive('d', TimeoutNow(1, 'a'))
     assert swarm.role('d') is Role.FOLLOWER and swarm['d'].term == 1
     assert swarm['d'].status().drops == {Drop.UNASKED: 1}
 
 
-def test_the_checker_does_not_take_learners_for_a_quorum() -> None:
+def test_invariant_checker_excludes_learners_from_quorum() -> None:
     rules = Invariants('abc')
     entry = Entry(1, 1, EntryKind.COMMAND, b'x')
     for name in 'abcde':

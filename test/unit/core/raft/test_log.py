@@ -39,7 +39,7 @@ def terms_of(log: RaftLog) -> str:
     return ''.join(str(entry.term) for entry in log.slice(log.first_index, log.last_index))
 
 
-def test_merge_does_what_a_slow_twin_does() -> None:
+def test_log_merge_matches_naive_model() -> None:
     random = Random(11)
     for _ in range(3000):
         # As in real logs, the two logs share no term after their first difference.
@@ -63,7 +63,7 @@ def test_merge_does_what_a_slow_twin_does() -> None:
         assert log.last_index == len(twin)
 
 
-def test_what_is_saved_rebuilds_the_log() -> None:
+def test_persisted_writes_rebuild_log() -> None:
     random = Random(12)
     for _ in range(500):
         log, disk, writes = RaftLog(Restored(HardState(9))), [], []
@@ -114,7 +114,7 @@ def snapshot_at(index: int, term: int) -> Snapshot:
     return Snapshot(SnapshotMark(index, term, Membership(('a', 'b', 'c'))), b'%d' % index)
 
 
-def test_snapshots_between_cuts_leave_memory_and_disk_as_a_slow_twin_has_them() -> None:
+def test_log_with_snapshots_and_truncation_matches_naive_model() -> None:
     random = Random(14)
     installed = 0
     for _ in range(800):
@@ -168,7 +168,7 @@ def test_snapshots_between_cuts_leave_memory_and_disk_as_a_slow_twin_has_them() 
     assert installed > 300
 
 
-def test_an_install_voids_the_acknowledgement_of_what_it_cut() -> None:
+def test_snapshot_install_invalidates_pending_disk_ack() -> None:
     log = RaftLog(Restored(HardState(9)))
     log.merge(entries('1112'))
     log.commit_to(2)
@@ -181,7 +181,7 @@ def test_an_install_voids_the_acknowledgement_of_what_it_cut() -> None:
     assert log.saved(*second.end) and log.persisted == 6
 
 
-def test_a_compaction_keeps_what_was_asked_for_in_memory() -> None:
+def test_compaction_keeps_requested_trailing_entries() -> None:
     log = RaftLog(restored('112233', applied=5))
     log.compact(snapshot_at(4, 2), first=3)
     assert (log.first_index, log.snapshot_index, log.last_index) == (3, 4, 6)
@@ -196,13 +196,13 @@ def test_a_compaction_keeps_what_was_asked_for_in_memory() -> None:
 
 
 @pytest.mark.parametrize(('index', 'term'), [(2, 1), (1, 1), (4, 2)])
-def test_what_the_log_reaches_is_not_installed(index: int, term: int) -> None:
+def test_installing_snapshot_already_covered_by_log_is_an_error(index: int, term: int) -> None:
     log = RaftLog(restored('1122', applied=2))
     with pytest.raises(InvariantError):
         log.install(snapshot_at(index, term))
 
 
-def test_last_index_of_term_is_what_a_slow_twin_finds() -> None:
+def test_last_index_of_term_matches_naive_model() -> None:
     random = Random(13)
     for _ in range(2000):
         start = random.choice([0, 3])
@@ -216,7 +216,7 @@ def test_last_index_of_term_is_what_a_slow_twin_finds() -> None:
         assert log.last_index_of_term(index, term) == twin
 
 
-def test_a_log_over_a_snapshot_knows_what_it_has() -> None:
+def test_log_after_snapshot_reports_indexes_and_terms() -> None:
     log = RaftLog(restored('45', (7, 3)))
     assert [log.term(index) for index in (6, 7, 8, 9, 10)] == [UNAVAILABLE, 3, 4, 5, UNAVAILABLE]
     assert (log.first_index, log.last_index, log.commit, log.handed) == (8, 9, 7, 7)
@@ -237,12 +237,12 @@ def test_a_log_over_a_snapshot_knows_what_it_has() -> None:
         Restored(HardState(1), (), Snapshot(SnapshotMark(2, 2, Membership(('a',))), b'')),
     ],
 )
-def test_a_broken_log_is_not_started(broken: Restored) -> None:
+def test_invalid_restored_log_is_rejected(broken: Restored) -> None:
     with pytest.raises(InvariantError):
         Raft(RaftConfig('a', ('a',)), broken, Random(1))
 
 
-def test_what_is_committed_is_never_cut() -> None:
+def test_committed_entries_are_never_truncated() -> None:
     log = RaftLog(restored('111'))
     log.commit_to(2)
     with pytest.raises(InvariantError) as error:
@@ -271,6 +271,6 @@ def test_what_is_committed_is_never_cut() -> None:
         {'retry_ticks': -1},
     ],
 )
-def test_settings_that_cannot_work_are_refused(wrong: dict) -> None:
+def test_invalid_raft_settings_are_rejected(wrong: dict) -> None:
     with pytest.raises(ConfigError):
         RaftConfig(**{'robot': 'a', 'voters': ('a', 'b', 'c'), **wrong})

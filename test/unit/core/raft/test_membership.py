@@ -56,7 +56,7 @@ def test_two_voters_change_at_once_through_a_joint_membership() -> None:
 
 
 @pytest.mark.parametrize('away', ['de', 'bc'], ids=['old voters alone', 'new voters alone'])
-def test_while_joint_both_halves_must_agree(away: str) -> None:
+def test_joint_consensus_requires_both_majorities(away: str) -> None:
     swarm = elected()
     with swarm.cut(*away):
         change = swarm.change('a', 'ade', 'bc')
@@ -66,7 +66,7 @@ def test_while_joint_both_halves_must_agree(away: str) -> None:
     assert swarm.change_result(change).end is ChangeEnd.DONE
 
 
-def test_learners_come_and_go_without_a_joint_phase() -> None:
+def test_learner_changes_need_no_joint_phase() -> None:
     swarm = elected(others='x')
     change = swarm.change('a', 'abc', 'dx')
     swarm.run(4)
@@ -112,7 +112,7 @@ def test_illegal_changes_are_refused_and_change_nothing(
     assert configs(swarm, 'a') == []
 
 
-def test_voters_that_are_not_there_are_no_quorum_to_change_to() -> None:
+def test_change_to_unreachable_voters_is_refused() -> None:
     swarm = elected()
     swarm.crash('d')
     swarm.crash('e')
@@ -123,7 +123,7 @@ def test_voters_that_are_not_there_are_no_quorum_to_change_to() -> None:
     assert result.end is ChangeEnd.ILLEGAL and 'only these are there' in result.reason
 
 
-def test_one_change_at_a_time() -> None:
+def test_concurrent_membership_change_is_refused_as_busy() -> None:
     swarm = elected()
     with swarm.cut('b', 'c', 'd', 'e'):
         first, second = swarm.change('a', 'abd', 'ce'), swarm.change('a', 'abe', 'cd')
@@ -133,14 +133,14 @@ def test_one_change_at_a_time() -> None:
     assert member(swarm, 'a').voters == ('a', 'b', 'd')
 
 
-def test_what_holds_already_is_done() -> None:
+def test_change_to_current_membership_succeeds_without_entry() -> None:
     swarm = elected()
     change = swarm.change('a', 'cba', 'ed')
     assert swarm.change_result(change).end is ChangeEnd.DONE
     assert configs(swarm, 'a') == []
 
 
-def test_a_leader_changes_nothing_before_it_has_committed_in_its_term() -> None:
+def test_leader_defers_change_until_it_commits_in_its_term() -> None:
     swarm = elected()
     swarm.lost = lambda sender, to, message: isinstance(message, AppendEntries)
     swarm.campaign('b')
@@ -153,7 +153,7 @@ def test_a_leader_changes_nothing_before_it_has_committed_in_its_term() -> None:
     assert swarm.change_result(change).end is ChangeEnd.DONE
 
 
-def test_a_follower_falls_back_when_the_entry_is_cut_off() -> None:
+def test_follower_reverts_membership_when_entry_is_truncated() -> None:
     swarm = elected()
     with swarm.cut('a', 'b'):
         swarm.change('a', 'ade', 'bc')
@@ -166,7 +166,7 @@ def test_a_follower_falls_back_when_the_entry_is_cut_off() -> None:
     assert member(swarm, 'b') == Membership(('a', 'b', 'c'), ('d', 'e'))
 
 
-def test_a_membership_is_found_again_after_a_reboot() -> None:
+def test_membership_is_restored_after_reboot() -> None:
     swarm = elected()
     change = swarm.change('a', 'ade', 'bc')
     swarm.run(6)
@@ -176,7 +176,7 @@ def test_a_membership_is_found_again_after_a_reboot() -> None:
     assert member(swarm, 'd') == Membership(('a', 'd', 'e'), ('b', 'c'))
 
 
-def test_a_new_leader_ends_the_joint_phase_that_it_finds() -> None:
+def test_new_leader_completes_pending_joint_phase() -> None:
     swarm = elected()
     swarm.change('a', 'ade', 'bc')
     swarm.lost = lambda sender, to, message: sender != 'a'
@@ -193,7 +193,7 @@ def test_a_new_leader_ends_the_joint_phase_that_it_finds() -> None:
     assert member(swarm, swarm.leaders[0]) == Membership(('a', 'd', 'e'), ('b', 'c'))
 
 
-def test_a_removed_leader_goes_when_that_is_committed_and_hands_over_at_once() -> None:
+def test_removed_leader_steps_down_and_transfers_after_commit() -> None:
     swarm = elected()
     change = swarm.change('a', 'bcd', 'e')
     swarm.run(4)
@@ -204,7 +204,7 @@ def test_a_removed_leader_goes_when_that_is_committed_and_hands_over_at_once() -
     assert swarm.role('a') is Role.FOLLOWER and swarm['a'].term == 1, 'and never campaigns'
 
 
-def test_a_removed_robot_that_alone_has_the_entry_for_it_is_elected_once_more() -> None:
+def test_removed_robot_with_only_copy_of_change_can_be_elected() -> None:
     swarm = elected('abc', 'd')
 
     def sets_the_last_membership(sender: str, to: str, message: object) -> bool:
@@ -224,7 +224,7 @@ def test_a_removed_robot_that_alone_has_the_entry_for_it_is_elected_once_more() 
     assert not member(swarm, 'b').joint and swarm.role('b') is Role.FOLLOWER
 
 
-def test_a_leader_that_becomes_a_learner_goes_and_learns() -> None:
+def test_demoted_leader_steps_down_and_continues_as_learner() -> None:
     swarm = elected()
     swarm.change('a', 'bc', 'ade')
     swarm.run(6)
@@ -234,7 +234,7 @@ def test_a_leader_that_becomes_a_learner_goes_and_learns() -> None:
     assert swarm.committed(request) and swarm.applied('a') == swarm.applied('b')
 
 
-def test_a_removed_robot_hears_of_it() -> None:
+def test_removed_robot_learns_of_its_removal() -> None:
     swarm = elected()
     swarm.change('a', 'ab', 'de')
     swarm.run(4)
@@ -245,7 +245,7 @@ def test_a_removed_robot_hears_of_it() -> None:
     assert swarm.role('c') is Role.FOLLOWER
 
 
-def test_a_removed_robot_that_never_heard_of_it_disturbs_nobody() -> None:
+def test_robot_unaware_of_its_removal_does_not_disrupt_leader() -> None:
     swarm = elected()
     with swarm.cut('c'):
         swarm.change('a', 'ab', 'de')
@@ -261,7 +261,7 @@ def test_a_removed_robot_that_never_heard_of_it_disturbs_nobody() -> None:
     assert swarm.leaders == [], 'nor does it win where nobody else can'
 
 
-def test_a_robot_that_lags_hears_a_leader_that_it_does_not_know_as_a_member() -> None:
+def test_lagging_robot_follows_leader_outside_its_known_membership() -> None:
     swarm = elected('abc', '', others='xyz')
     with swarm.cut('c'):
         for voters, learners in [('abc', 'xyz'), ('xyzab', 'c'), ('xyz', 'c')]:
@@ -273,14 +273,14 @@ def test_a_robot_that_lags_hears_a_leader_that_it_does_not_know_as_a_member() ->
     assert swarm['c'].leader in 'xyz'
 
 
-def test_strangers_stay_strangers() -> None:
+def test_messages_from_unknown_robots_are_dropped() -> None:
     raft = Raft(RaftConfig('a', ('a', 'b'), robots=('a', 'b', 'x')), Restored(), Random(1))
     raft.receive(Heartbeat(1, 'x', 0, 0))
     raft.receive(Heartbeat(1, 'y', 0, 0))
     assert raft.leader == 'x' and raft.status().drops == {Drop.STRANGER: 1}
 
 
-def test_a_transfer_ends_when_its_target_is_no_voter_any_more() -> None:
+def test_transfer_aborts_when_target_is_no_longer_voter() -> None:
     swarm = elected()
     with swarm.cut('b'):
         change = swarm.change('a', 'acd', 'e')
@@ -291,7 +291,7 @@ def test_a_transfer_ends_when_its_target_is_no_voter_any_more() -> None:
     assert swarm.leaders == ['a']
 
 
-def test_no_change_begins_while_leadership_is_handed_over() -> None:
+def test_membership_change_is_refused_during_leadership_transfer() -> None:
     swarm = elected()
     with swarm.cut('b'):
         swarm.transfer('a', 'b')
@@ -304,7 +304,7 @@ def test_no_change_begins_while_leadership_is_handed_over() -> None:
 
 
 @pytest.mark.parametrize('origin', ['b', 'd', 'x'])
-def test_any_robot_may_be_asked(origin: str) -> None:
+def test_any_robot_forwards_membership_change_to_leader(origin: str) -> None:
     swarm = elected(others='x')
     swarm.run(2)
     if origin == 'x':
@@ -319,7 +319,7 @@ def test_any_robot_may_be_asked(origin: str) -> None:
     assert member(swarm, 'a').voters == ('a', 'b', 'd')
 
 
-def test_a_forwarded_change_whose_answer_is_lost_is_made_once() -> None:
+def test_forwarded_change_with_lost_reply_is_applied_once() -> None:
     swarm = elected()
     swarm.lost = lambda sender, to, message: isinstance(message, ChangeReply)
     change = swarm.change('b', 'abd', 'ce')
@@ -334,7 +334,7 @@ def test_a_forwarded_change_whose_answer_is_lost_is_made_once() -> None:
     assert len([m for _, _, m in swarm.trace if isinstance(m, ChangeRequest)]) > 2
 
 
-def test_a_change_that_comes_late_to_a_later_term_is_not_made() -> None:
+def test_change_request_from_earlier_term_is_ignored() -> None:
     swarm = elected()
     swarm.crash('a')
     swarm.restart('a')
@@ -354,7 +354,7 @@ def test_a_change_ends_as_unknown_when_the_leader_changes() -> None:
     assert result.end is ChangeEnd.UNKNOWN and 'leader changed' in result.reason
 
 
-def test_a_change_ends_at_its_deadline() -> None:
+def test_membership_change_times_out_as_unknown() -> None:
     swarm = elected()
     with swarm.cut('b', 'c', 'd', 'e'):
         change = swarm.change('a', 'abd', 'ce', deadline_ticks=6)
@@ -364,7 +364,7 @@ def test_a_change_ends_at_its_deadline() -> None:
         assert swarm.change_result(other).end is ChangeEnd.BUSY
 
 
-def test_too_many_changes_at_once_are_refused() -> None:
+def test_excess_pending_membership_changes_are_refused() -> None:
     swarm = elected()
     with swarm.cut('b'):
         changes = [swarm.change('b', 'abd', 'ce', deadline_ticks=5) for _ in range(17)]
@@ -385,7 +385,7 @@ def test_too_many_changes_at_once_are_refused() -> None:
         encode_membership(Membership(('a', 'a'))),
     ],
 )
-def test_a_membership_that_makes_no_sense_is_refused_by_followers(data: bytes) -> None:
+def test_follower_drops_malformed_membership_entry(data: bytes) -> None:
     swarm = elected()
     before = swarm.robots['b'].log[:]
     entry = Entry(2, 1, EntryKind.CONFIG, data)
@@ -394,7 +394,7 @@ def test_a_membership_that_makes_no_sense_is_refused_by_followers(data: bytes) -
     assert swarm.robots['b'].log == before
 
 
-def test_a_restored_membership_that_makes_no_sense_stops_the_robot() -> None:
+def test_invalid_restored_membership_raises_invariant_error() -> None:
     entries = (Entry(1, 1, EntryKind.CONFIG, b'nonsense'),)
     with pytest.raises(InvariantError, match='membership'):
         Raft(RaftConfig('a', ('a',)), Restored(HardState(1), entries), Random(1))

@@ -15,7 +15,7 @@ def membership(number: int) -> Membership:
     return Membership(('a', 'b', f'c{number}'))
 
 
-def test_each_place_has_the_membership_that_a_slow_twin_gives_it() -> None:
+def test_membership_at_each_index_matches_naive_model() -> None:
     random = Random(21)
     for _ in range(300):
         start = random.choice([0, 0, 5])
@@ -51,20 +51,20 @@ def test_each_place_has_the_membership_that_a_slow_twin_gives_it() -> None:
                 assert history.last_two(index) == tuple(order[-1 if known else -2 :])
 
 
-def test_what_cannot_be_is_refused() -> None:
+def test_invalid_history_operations_raise_invariant_error() -> None:
     history = Memberships(5, membership(0))
     history.append(7, membership(1))
     for index in (6, 7):
         with pytest.raises(InvariantError):
             history.append(index, membership(2))
-    with pytest.raises(InvariantError, match='forgotten'):
+    with pytest.raises(InvariantError, match='was compacted'):
         history.at(4)
-    with pytest.raises(InvariantError, match='never cut off'):
+    with pytest.raises(InvariantError, match='must not be truncated'):
         history.truncate(5)
     assert history.latest == membership(1) and history.latest_index == 7
 
 
-def test_compaction_keeps_the_one_in_force_at_the_place() -> None:
+def test_compaction_keeps_membership_in_effect_at_snapshot_index() -> None:
     history = Memberships(0, membership(0))
     history.append(3, membership(1))
     history.append(6, membership(2))

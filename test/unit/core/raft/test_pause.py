@@ -39,7 +39,7 @@ def indexes(appends: Iterable[AppendEntries]) -> list[int]:
     return [entry.index for append in appends for entry in append.entries]
 
 
-def test_while_appends_wait_no_more_are_made_and_then_one_carries_all() -> None:
+def test_paused_leader_batches_entries_into_one_append() -> None:
     leader = elected()['a']
     leader.propose('first', b'x')
     assert indexes(made(leader, AppendEntries)) == [2]
@@ -55,7 +55,7 @@ def test_while_appends_wait_no_more_are_made_and_then_one_carries_all() -> None:
     assert made(leader, AppendEntries) == []
 
 
-def test_what_waits_here_is_not_taken_for_lost_when_heartbeats_overtake_it() -> None:
+def test_queued_append_is_not_retransmitted_when_heartbeats_overtake_it() -> None:
     leader = elected()['a']
     leader.propose('first', b'x')
     assert indexes(made(leader, AppendEntries)) == [2]
@@ -78,7 +78,7 @@ def test_what_waits_here_is_not_taken_for_lost_when_heartbeats_overtake_it() -> 
     assert 2 in indexes(made(leader, AppendEntries))
 
 
-def test_an_append_that_is_made_with_a_round_may_leave_after_it() -> None:
+def test_append_queued_with_heartbeat_is_not_treated_as_lost() -> None:
     leader = elected()['a']
     leader.propose('first', b'x')
     leader.tick()
@@ -89,7 +89,7 @@ def test_an_append_that_is_made_with_a_round_may_leave_after_it() -> None:
     assert made(leader, AppendEntries) == []
 
 
-def test_a_follower_keeps_its_proposals_until_what_it_made_has_left() -> None:
+def test_paused_follower_holds_back_proposal_forwards() -> None:
     swarm = elected()
     follower = swarm['b']
     follower.pause(True, False)
@@ -109,7 +109,7 @@ def test_a_follower_keeps_its_proposals_until_what_it_made_has_left() -> None:
     assert made(follower, ProposalForward) == []
 
 
-def test_an_append_takes_no_more_entries_than_its_target() -> None:
+def test_append_size_is_limited_to_target_bytes() -> None:
     leader = elected()['a']
     for number in range(10):
         leader.propose(str(number), bytes(60))
@@ -120,7 +120,7 @@ def test_an_append_takes_no_more_entries_than_its_target() -> None:
     assert indexes(made(leader, AppendEntries)) == [12]
 
 
-def test_one_proposal_is_taken_whatever_its_size_where_nothing_is_under_way() -> None:
+def test_large_proposal_is_accepted_if_none_is_in_flight() -> None:
     swarm = elected(uncommitted_bytes_max=10, entry_bytes_max=100)
     large = swarm.propose('a', bytes(100))
     second = swarm.propose('a', b'x')

@@ -53,42 +53,42 @@ def ends(swarm: Cluster, name: str = 'a') -> list[tuple[str, TransferEnd, bool]]
 
 @pytest.mark.parametrize(('priority', 'granted'), [(9, False), (10, True), (11, True)])
 @pytest.mark.parametrize('pre', [True, False])
-def test_a_voter_of_higher_rank_refuses_a_log_that_equals_its_own(
+def test_higher_priority_voter_rejects_candidate_with_equal_log(
     priority: int, granted: bool, pre: bool
 ) -> None:
     assert votes(voter(), priority, pre=pre) is granted
 
 
-def test_a_refusal_in_a_swarm_that_never_had_a_term_ends_the_round() -> None:
+def test_pre_vote_rejection_at_term_zero_ends_round() -> None:
     swarm = Cluster('ab', priorities={'b': 1})
     swarm.campaign('a')
     assert swarm.role('a') is Role.FOLLOWER and swarm['a'].status().drops == {}
 
 
-def test_a_better_log_beats_any_rank() -> None:
+def test_newer_log_wins_vote_regardless_of_priority() -> None:
     assert votes(voter(), 0, last=2, pre=False)
 
 
-def test_rank_beats_no_log() -> None:
+def test_priority_does_not_override_stale_log() -> None:
     assert not votes(voter(), 99, last=0, pre=False)
 
 
-def test_who_cannot_lead_does_not_refuse_for_its_rank() -> None:
+def test_learner_votes_regardless_of_priority() -> None:
     assert votes(voter(voters=('b', 'c'), learners=('a',)), 0, pre=False)
 
 
-def test_the_robot_that_the_leader_sends_gets_the_vote_whatever_its_rank() -> None:
+def test_transfer_target_gets_vote_regardless_of_priority() -> None:
     raft = voter()
     raft.receive(Heartbeat(1, 'c', 0, 1))
     assert votes(raft, 0, pre=False, transfer=True)
 
 
-def test_a_vote_that_was_given_is_repeated_whatever_the_rank() -> None:
+def test_granted_vote_is_repeated_regardless_of_priority() -> None:
     raft = voter()
     assert votes(raft, 10, pre=False) and votes(raft, 0, pre=False)
 
 
-def test_what_a_voter_asks_falls_while_nobody_leads_and_is_back_with_a_leader() -> None:
+def test_required_priority_decays_without_leader_and_resets_with_one() -> None:
     raft = voter()
     least = []
     for _ in range(7):
@@ -103,7 +103,7 @@ def test_what_a_voter_asks_falls_while_nobody_leads_and_is_back_with_a_leader() 
     assert not votes(raft, 9, term=6) and votes(raft, 10, term=6)
 
 
-def test_a_lower_rank_leads_where_the_highest_is_silent() -> None:
+def test_lower_priority_robot_leads_if_highest_is_down() -> None:
     swarm = Cluster('abc', priorities={'a': 1, 'b': 5, 'c': 9})
     swarm.crash('c')
     swarm.run(45)
@@ -111,7 +111,7 @@ def test_a_lower_rank_leads_where_the_highest_is_silent() -> None:
 
 
 @seeds(10)
-def test_a_lower_rank_leads_where_the_highest_can_refuse_but_not_win(seed: int) -> None:
+def test_lower_priority_robot_leads_if_highest_cannot_win(seed: int) -> None:
     swarm = Cluster('abc', seed, priorities={'a': 0, 'b': 100})
     swarm.crash('c')
     # Drop the vote requests of b, but deliver its replies.
@@ -122,7 +122,7 @@ def test_a_lower_rank_leads_where_the_highest_can_refuse_but_not_win(seed: int) 
     assert swarm.leaders == ['a']
 
 
-def test_a_leader_hands_over_to_a_higher_rank_once_it_has_led_for_a_while() -> None:
+def test_leader_transfers_to_higher_priority_voter_after_delay() -> None:
     swarm = ranked(b=1, c=2)
     swarm.run(HANDOVER_TICKS - 5)
     assert swarm.leaders == ['a']
@@ -132,7 +132,7 @@ def test_a_leader_hands_over_to_a_higher_rank_once_it_has_led_for_a_while() -> N
     assert swarm.leaders == ['c'] and swarm['c'].term == 2, 'nobody ranks higher'
 
 
-def test_equal_ranks_leave_the_leader_where_it_is() -> None:
+def test_equal_priorities_cause_no_transfer() -> None:
     swarm = ranked(a=3, b=3, c=3)
     swarm.run(10 * HANDOVER_TICKS)
     assert swarm.leaders == ['a'] and swarm['a'].term == 1
@@ -168,7 +168,7 @@ def test_no_handover_to_a_learner() -> None:
     assert raft.commit_index == 1
 
 
-def test_handovers_that_fail_are_tried_less_and_less_often() -> None:
+def test_failed_priority_transfers_are_retried_with_backoff() -> None:
     swarm = ranked(c=2)
     swarm.lost = lambda sender, to, message: isinstance(message, TimeoutNow)
     began, before = [], ''
@@ -183,14 +183,14 @@ def test_handovers_that_fail_are_tried_less_and_less_often() -> None:
     assert ends(swarm) == [('c', TransferEnd.TIMEOUT, False)] * 4
 
 
-def test_no_target_named_goes_to_the_higher_rank_of_equal_logs() -> None:
+def test_transfer_without_target_prefers_higher_priority_on_equal_logs() -> None:
     swarm = ranked('abcd', a=9, b=1, c=7, d=3)
     swarm.transfer('a')
     swarm.settle()
     assert swarm.leaders == ['c'] and ends(swarm) == [('c', TransferEnd.DONE, True)]
 
 
-def test_a_handover_that_somebody_also_asked_for_is_told_as_asked() -> None:
+def test_priority_transfer_also_requested_by_user_is_reported_as_requested() -> None:
     swarm = ranked(c=2)
     swarm.lost = lambda sender, to, message: isinstance(message, TimeoutNow)
     swarm.run(HANDOVER_TICKS + 1)
@@ -199,7 +199,7 @@ def test_a_handover_that_somebody_also_asked_for_is_told_as_asked() -> None:
     assert ends(swarm) == [('c', TransferEnd.TIMEOUT, True)]
 
 
-def test_a_rank_that_changed_over_a_reboot_counts() -> None:
+def test_priority_changed_across_reboot_takes_effect() -> None:
     swarm = ranked()
     swarm.crash('b')
     swarm.restart('b', priority=4)
@@ -208,7 +208,7 @@ def test_a_rank_that_changed_over_a_reboot_counts() -> None:
 
 
 @pytest.mark.parametrize('rank', [-1, 2**62 + 1])
-def test_a_rank_out_of_range_is_not_believed(rank: int) -> None:
+def test_out_of_range_priority_is_dropped(rank: int) -> None:
     swarm = ranked()
     swarm.receive('a', HeartbeatReply(1, 'b', 1, 1, rank))
     swarm.receive('b', VoteRequest(2, 'c', 1, 1, pre=True, priority=rank))
@@ -217,7 +217,7 @@ def test_a_rank_out_of_range_is_not_believed(rank: int) -> None:
 
 
 @seeds(20)
-def test_the_highest_rank_leads_in_the_end_whoever_was_first(seed: int) -> None:
+def test_highest_priority_robot_eventually_leads(seed: int) -> None:
     random = Random(seed)
     ranks = {name: random.randrange(4) for name in 'abcde'}
     swarm = Cluster('abcde', seed, priorities=ranks)

@@ -34,14 +34,14 @@ def elected(names: str = 'abc', **settings: int) -> Cluster:
     return swarm
 
 
-def test_the_leaders_proposal_is_committed_at_a_place() -> None:
+def test_leader_proposal_commits_with_index_and_term() -> None:
     swarm = elected()
     request = swarm.propose('a', b'x')
     swarm.settle()
     assert swarm.result(request) == ProposalResult(request, ProposalOutcome.COMMITTED, 2, 1)
 
 
-def test_a_followers_proposal_is_forwarded_and_ends_when_its_own_log_has_it() -> None:
+def test_follower_proposal_is_forwarded_and_completes_on_local_commit() -> None:
     swarm = elected()
     request = swarm.propose('b', b'x')
     swarm.settle()
@@ -58,7 +58,7 @@ def test_many_proposals_of_a_follower_share_one_message() -> None:
     assert send.to == ('a',) and len(send.message.request_ids) == 100
 
 
-def test_a_forward_is_bounded_in_bytes() -> None:
+def test_forward_message_is_bounded_in_bytes() -> None:
     swarm = elected(append_bytes_max=300, entry_bytes_max=100)
     raft = swarm['b']
     for number in range(10):
@@ -74,7 +74,7 @@ def test_a_proposal_waits_for_a_leader() -> None:
     assert outcome(swarm, request) == (ProposalOutcome.COMMITTED, Refusal.NONE)
 
 
-def test_a_proposal_that_never_left_is_refused_for_no_quorum() -> None:
+def test_unsent_proposal_is_refused_with_no_quorum() -> None:
     swarm = Cluster('abc')
     with swarm.cut('b'):
         request = swarm.propose('b', b'x', deadline_ticks=30)
@@ -86,7 +86,7 @@ def test_a_proposal_that_never_left_is_refused_for_no_quorum() -> None:
     assert swarm.applied('a') == []
 
 
-def test_a_proposal_of_a_leader_that_is_cut_off_ends_unknown() -> None:
+def test_proposal_at_partitioned_leader_ends_unknown() -> None:
     swarm = elected()
     with swarm.cut('a'):
         request = swarm.propose('a', b'x', deadline_ticks=30)
@@ -117,14 +117,14 @@ def silenced() -> Cluster:
     return swarm
 
 
-def test_a_leader_that_is_not_heard_any_more_is_not_asked_so_that_the_end_is_sure() -> None:
+def test_proposal_is_not_forwarded_to_silent_leader_and_is_refused() -> None:
     swarm = silenced()
     request = swarm.propose('b', b'x', deadline_ticks=30)
     swarm.run(30)
     assert outcome(swarm, request) == (ProposalOutcome.REFUSED, Refusal.NO_QUORUM)
 
 
-def test_a_leader_that_is_heard_again_is_asked() -> None:
+def test_proposal_is_forwarded_when_leader_is_reachable_again() -> None:
     swarm = silenced()
     request = swarm.propose('b', b'x')
     swarm.lost = lambda sender, to, message: isinstance(message, (VoteRequest, VoteReply))
@@ -133,7 +133,7 @@ def test_a_leader_that_is_heard_again_is_asked() -> None:
     assert outcome(swarm, request) == (ProposalOutcome.COMMITTED, Refusal.NONE)
 
 
-def test_a_lost_forward_is_sent_again() -> None:
+def test_lost_forward_is_retransmitted() -> None:
     swarm = elected(retry_ticks=5)
     swarm.lost = lambda sender, to, message: isinstance(message, ProposalForward)
     request = swarm.propose('b', b'x')
@@ -143,7 +143,7 @@ def test_a_lost_forward_is_sent_again() -> None:
     assert outcome(swarm, request) == (ProposalOutcome.COMMITTED, Refusal.NONE)
 
 
-def test_a_forward_that_is_repeated_gets_the_same_place() -> None:
+def test_duplicate_forward_gets_same_index() -> None:
     swarm = elected(retry_ticks=5)
     swarm.lost = lambda sender, to, message: isinstance(message, ProposalReply)
     request = swarm.propose('b', b'x')
@@ -154,7 +154,7 @@ def test_a_forward_that_is_repeated_gets_the_same_place() -> None:
     assert swarm.applied('c') == [b'x'], 'once'
 
 
-def test_a_state_machine_that_saw_the_request_ends_it() -> None:
+def test_proposal_completes_when_state_machine_has_applied_request() -> None:
     swarm = elected()
     swarm.lost = lambda sender, to, message: isinstance(message, ProposalReply)
     request = swarm.propose('b', b'x')
@@ -166,7 +166,7 @@ def test_a_state_machine_that_saw_the_request_ends_it() -> None:
     assert swarm.result(request) == ProposalResult(request, ProposalOutcome.COMMITTED, 2, 1)
 
 
-def test_a_proposal_that_a_dead_leader_had_not_replicated_goes_to_the_next() -> None:
+def test_unreplicated_proposal_is_retried_at_new_leader() -> None:
     swarm = elected()
     swarm.lost = lambda sender, to, message: isinstance(message, AppendEntries)
     request = swarm.propose('b', b'x')
@@ -178,7 +178,7 @@ def test_a_proposal_that_a_dead_leader_had_not_replicated_goes_to_the_next() -> 
     assert swarm.applied('c') == [b'x']
 
 
-def test_a_leader_that_loses_its_entry_proposes_it_again_through_the_next() -> None:
+def test_deposed_leader_reproposes_overwritten_entry() -> None:
     swarm = elected('abcde')
     with swarm.cut('a'):
         request = swarm.propose('a', b'x')
@@ -212,7 +212,7 @@ def test_proposals_keep_their_order() -> None:
     assert swarm.applied('a') == data
 
 
-def test_a_leader_full_of_uncommitted_bytes_refuses_and_recovers() -> None:
+def test_leader_refuses_at_uncommitted_bytes_limit_and_recovers() -> None:
     swarm = elected(uncommitted_bytes_max=200, entry_bytes_max=100)
     with swarm.cut('a'):
         kept = swarm.propose('a', bytes(100))
@@ -233,14 +233,14 @@ def test_an_overloaded_leader_refuses_forwarded_proposals() -> None:
     assert outcome(swarm, request) == (ProposalOutcome.REFUSED, Refusal.OVERLOADED)
 
 
-def test_too_large_is_refused_at_once() -> None:
+def test_oversized_proposal_is_refused_immediately() -> None:
     swarm = elected(entry_bytes_max=100)
     for name in 'ab':
         request = swarm.propose(name, bytes(101))
         assert outcome(swarm, request) == (ProposalOutcome.REFUSED, Refusal.TOO_LARGE)
 
 
-def test_proposals_under_way_are_bounded() -> None:
+def test_pending_proposals_are_bounded() -> None:
     swarm = Cluster('abc', proposals_max=2, uncommitted_bytes_max=40_000, entry_bytes_max=20_000)
     requests = [swarm.propose('b', b'x') for _ in range(3)]
     assert outcome(swarm, requests[2]) == (ProposalOutcome.REFUSED, Refusal.OVERLOADED)
@@ -260,13 +260,13 @@ def test_proposing_twice_under_one_id_gives_one_entry_and_one_result() -> None:
     assert [result.index for result in raft.take_effects().proposals] == [2]
 
 
-def test_a_robot_that_does_not_lead_says_so() -> None:
+def test_follower_rejects_forward_with_not_leader() -> None:
     swarm = elected()
     swarm.receive('c', ProposalForward('b', ('b/1',), (b'x',)))
     assert swarm.trace[-1][2] == ProposalReply(1, 'c', ('b/1',), (), Refusal.NOT_LEADER)
 
 
-def test_a_lie_about_the_place_is_not_believed() -> None:
+def test_wrong_index_in_proposal_reply_is_ignored() -> None:
     swarm = elected(retry_ticks=5)
     other = swarm.propose('a', b'other')
     swarm.settle()
@@ -278,7 +278,7 @@ def test_a_lie_about_the_place_is_not_believed() -> None:
     assert swarm.result(request).index == 3 and swarm.applied('c') == [b'other', b'x']
 
 
-def test_deadlines_leave_nothing_behind() -> None:
+def test_expired_requests_leak_no_state() -> None:
     swarm = elected(proposal_ticks=10)
     for _ in range(50):
         swarm.propose('b')
@@ -291,7 +291,7 @@ def test_deadlines_leave_nothing_behind() -> None:
     assert proposals._bytes == swarm['a']._replicator.uncommitted == 0
 
 
-def test_a_leader_by_itself_names_no_place_before_its_term_is_durable() -> None:
+def test_single_voter_reports_index_only_after_term_is_persisted() -> None:
     raft = Raft(RaftConfig('a', ('a',), ('x',)), Restored(), Random(1))
     while raft.role is not Role.LEADER:
         raft.tick()
@@ -307,7 +307,7 @@ def test_a_leader_by_itself_names_no_place_before_its_term_is_durable() -> None:
     ]
 
 
-def test_two_proposals_told_the_same_place_do_not_go_to_and_fro() -> None:
+def test_proposals_assigned_same_index_cause_no_retry_loop() -> None:
     """A leader may report indexes from earlier terms; the ambiguous proposal is retried later."""
     raft = Raft(RaftConfig('b', ('a', 'b', 'c'), retry_ticks=4), Restored(), Random(1))
     raft.receive(Heartbeat(4, 'a', 0, 0))

@@ -49,7 +49,7 @@ def test_a_majority_is_the_smallest_number_that_is_more_than_half() -> None:
         assert 2 * majority(count) > count >= 2 * (majority(count) - 1), count
 
 
-def test_reached_is_the_best_that_some_quorum_has() -> None:
+def test_quorum_index_matches_brute_force() -> None:
     random = Random(5)
     for _ in range(3000):
         values = [random.randint(0, 9) for _ in range(random.randint(1, 7))]
@@ -57,7 +57,7 @@ def test_reached_is_the_best_that_some_quorum_has() -> None:
         assert reached(values) == max(min(quorum) for quorum in quorums), values
 
 
-def test_what_a_joint_membership_has_reached_is_the_best_that_some_quorum_has() -> None:
+def test_joint_quorum_index_matches_brute_force() -> None:
     random = Random(8)
     for _ in range(3000):
         membership = draw(random)
@@ -71,7 +71,7 @@ def test_what_a_joint_membership_has_reached_is_the_best_that_some_quorum_has() 
         assert min(of_halves) == best, (membership, values)
 
 
-def test_halves_are_the_voters_and_while_joint_those_being_left() -> None:
+def test_joint_halves_are_new_and_outgoing_voters() -> None:
     random = Random(9)
     for _ in range(3000):
         membership = draw(random)
@@ -93,7 +93,7 @@ def test_quorum_of_a_joint_membership_needs_both_halves() -> None:
         assert has_quorum(membership, robots) == is_quorum_slow(membership, robots)
 
 
-def test_any_two_quorums_of_memberships_that_follow_each_other_share_a_robot() -> None:
+def test_quorums_of_consecutive_memberships_intersect() -> None:
     random = Random(10)
     for _ in range(300):
         old, new = (tuple(random.sample(ROBOTS[:6], random.randint(1, 5))) for _ in range(2))
@@ -105,7 +105,7 @@ def test_any_two_quorums_of_memberships_that_follow_each_other_share_a_robot() -
             assert all(x & y for x in joints for y in quorums), (old, new)
 
 
-def test_tally_says_what_every_further_answer_can_still_change() -> None:
+def test_vote_tally_matches_brute_force() -> None:
     random = Random(7)
     for _ in range(3000):
         membership = draw(random)
@@ -120,7 +120,7 @@ def test_tally_says_what_every_further_answer_can_still_change() -> None:
         assert tally(membership, votes) is expected, (membership, votes)
 
 
-def test_quorum_size_is_the_fewest_yes_that_the_larger_half_needs() -> None:
+def test_quorum_size_is_majority_of_larger_half() -> None:
     random = Random(11)
     for _ in range(3000):
         membership = draw(random)

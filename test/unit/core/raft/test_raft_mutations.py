@@ -362,7 +362,7 @@ BY_SCENARIO: list[tuple[Callable[[pytest.MonkeyPatch], None], Callable[[], None]
 
 
 @pytest.mark.parametrize('mutation', BY_STORM, ids=lambda mutation: mutation.__name__)
-def test_a_mistake_is_caught_in_bad_weather(
+def test_fault_simulation_catches_injected_bug(
     mutation: Callable[[pytest.MonkeyPatch], None], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     mutation(monkeypatch)
@@ -381,7 +381,7 @@ def test_a_mistake_is_caught_in_bad_weather(
 @pytest.mark.parametrize(
     ('mutation', 'scenario'), BY_SCENARIO, ids=[mutation.__name__ for mutation, _ in BY_SCENARIO]
 )
-def test_a_mistake_is_caught_by_its_scenario(
+def test_scenario_catches_injected_bug(
     mutation: Callable[[pytest.MonkeyPatch], None],
     scenario: Callable[[], None],
     monkeypatch: pytest.MonkeyPatch,

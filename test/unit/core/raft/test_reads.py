@@ -38,7 +38,7 @@ def test_the_leader_reads_once_a_quorum_confirms_it() -> None:
     assert swarm.read_result(request) == ReadResult(request, 1)
 
 
-def test_a_follower_reads_what_was_committed_before_it_asked() -> None:
+def test_follower_read_sees_earlier_commits() -> None:
     swarm = elected()
     swarm.lost = lambda sender, to, message: to == 'c' and not isinstance(message, ReadReply)
     swarm.propose('a', b'x')
@@ -52,7 +52,7 @@ def test_a_follower_reads_what_was_committed_before_it_asked() -> None:
     assert swarm.applied('c') == [b'x']
 
 
-def test_reads_that_wait_share_one_round() -> None:
+def test_pending_reads_share_one_heartbeat_round() -> None:
     swarm = elected()
     raft = swarm['a']
     for number in range(50):
@@ -63,7 +63,7 @@ def test_reads_that_wait_share_one_round() -> None:
     assert len(raft.take_effects().reads) == 50
 
 
-def test_an_answer_to_an_earlier_round_confirms_nothing() -> None:
+def test_stale_heartbeat_reply_confirms_no_read() -> None:
     swarm = elected()
     raft = swarm['a']
     raft.read('1')
@@ -93,7 +93,7 @@ def test_a_read_waits_for_a_commit_of_the_current_term() -> None:
     assert [s.message for s in effects.send_now if s.to == ('c',)][0] == ReadReply('a', 1, 1)
 
 
-def test_a_leader_that_was_replaced_unknowingly_reads_nothing_stale() -> None:
+def test_deposed_leader_serves_no_stale_read() -> None:
     swarm = elected('abcde')
     swarm.lost = lambda sender, to, message: 'a' in (sender, to)
     before, swarm.robots['a'].raft = swarm.robots['a'].raft, None
@@ -118,7 +118,7 @@ def test_a_read_without_a_leader_is_refused_at_its_deadline() -> None:
         assert swarm.read_result(request) == ReadResult(request, 0, Refusal.NO_QUORUM)
 
 
-def test_a_read_of_a_leader_that_is_cut_off_is_refused() -> None:
+def test_read_at_partitioned_leader_times_out() -> None:
     swarm = elected()
     with swarm.cut('a'):
         request = swarm.read('a', deadline_ticks=20)
@@ -126,7 +126,7 @@ def test_a_read_of_a_leader_that_is_cut_off_is_refused() -> None:
         assert swarm.read_result(request) == ReadResult(request, 0, Refusal.TIMEOUT)
 
 
-def test_a_lost_question_or_answer_is_repeated() -> None:
+def test_lost_read_request_or_reply_is_retried() -> None:
     for lost in (ReadRequest, ReadReply):
         swarm = elected(retry_ticks=5)
         swarm.lost = lambda sender, to, message, lost=lost: isinstance(message, lost)
@@ -139,7 +139,7 @@ def test_a_lost_question_or_answer_is_repeated() -> None:
         assert all(swarm.read_result(request) for request in requests)
 
 
-def test_a_repeated_question_serves_older_reads_though_the_newest_has_ended() -> None:
+def test_read_retry_serves_older_reads_after_newest_times_out() -> None:
     swarm = elected(retry_ticks=5)
     swarm.lost = lambda sender, to, message: isinstance(message, ReadRequest)
     long = swarm.read('b', deadline_ticks=50)
@@ -152,7 +152,7 @@ def test_a_repeated_question_serves_older_reads_though_the_newest_has_ended() ->
     assert swarm.read_result(long).reason is Refusal.NONE
 
 
-def test_a_read_goes_on_at_the_next_leader() -> None:
+def test_read_is_retried_at_new_leader() -> None:
     swarm = elected()
     swarm.lost = lambda sender, to, message: isinstance(message, (ReadReply, HeartbeatReply))
     requests = [swarm.read('b'), swarm.read('c')]
@@ -163,7 +163,7 @@ def test_a_read_goes_on_at_the_next_leader() -> None:
     assert all(swarm.read_result(request).reason is Refusal.NONE for request in requests)
 
 
-def test_an_answer_to_an_earlier_boot_is_not_believed() -> None:
+def test_read_reply_for_earlier_boot_is_ignored() -> None:
     swarm = elected()
     swarm.lost = lambda sender, to, message: isinstance(message, ReadReply)
     swarm.read('b')
@@ -177,13 +177,13 @@ def test_an_answer_to_an_earlier_boot_is_not_believed() -> None:
     assert swarm.read_result(request) is None
 
 
-def test_reads_under_way_are_bounded() -> None:
+def test_pending_reads_are_bounded() -> None:
     swarm = Cluster('abc', reads_max=2)
     requests = [swarm.read('b') for _ in range(3)]
     assert swarm.read_result(requests[2]).reason is Refusal.OVERLOADED
 
 
-def test_a_read_waits_for_the_log_not_for_a_message_that_promises_it() -> None:
+def test_follower_read_waits_until_log_reaches_read_index() -> None:
     raft = Raft(RaftConfig('a', ('a', 'b', 'c')), Restored(), Random(1))
     raft.receive(Heartbeat(1, 'b', 0, 0))
     raft.read('1')

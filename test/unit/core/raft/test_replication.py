@@ -73,14 +73,14 @@ def test_figure_7_all_followers_end_with_the_leaders_log() -> None:
         assert swarm.terms(name) == [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 8], name
 
 
-def test_figure_7_finds_the_match_in_one_answer_a_term() -> None:
+def test_figure_7_needs_one_rejection_per_term() -> None:
     swarm = Cluster('laf', logs={'l': '1114455666', 'f': '11122233333', 'a': '1'}, term=7)
     swarm.elect('l')
     rejections = [m for sender, _, m in swarm.trace if sender == 'f' and m.__class__ is AppendReply]
     assert [reply.rejected for reply in rejections] == [True, False]
 
 
-def test_figure_8_an_entry_of_an_older_term_is_not_committed_by_counting() -> None:
+def test_figure_8_old_term_entry_is_not_committed_by_counting_replicas() -> None:
     # Figure 8 (a) to (c): a leads term 4, and its entry from term 2 reaches a majority.
     swarm = Cluster('abcde', logs={'a': '12', 'b': '12', 'c': '1', 'd': '1', 'e': '13'}, term=3)
     swarm.lost = lambda sender, to, message: (
@@ -107,7 +107,7 @@ def test_figure_8_an_entry_of_an_older_term_is_not_committed_by_counting() -> No
     assert swarm.terms('c')[:2] == [1, 3]
 
 
-def test_figure_8_it_is_committed_with_an_entry_of_the_leaders_own_term() -> None:
+def test_figure_8_old_entry_commits_with_current_term_entry() -> None:
     swarm = Cluster('abcde', logs={'a': '12', 'b': '12', 'c': '1', 'd': '1', 'e': '13'}, term=3)
     with swarm.cut('e'):
         swarm.elect('a')
@@ -118,7 +118,7 @@ def test_figure_8_it_is_committed_with_an_entry_of_the_leaders_own_term() -> Non
     assert swarm.role('e') is not Role.LEADER
 
 
-def test_an_append_that_repeats_what_is_there_truncates_nothing() -> None:
+def test_duplicate_append_does_not_truncate_log() -> None:
     raft = follower('111')
     (reply,) = answer(raft, AppendEntries(1, 'b', 0, 0, entries('1'), 0))
     assert reply == AppendReply(1, 'a', False, 1)
@@ -127,7 +127,7 @@ def test_an_append_that_repeats_what_is_there_truncates_nothing() -> None:
     assert raft.status().last_index == 3
 
 
-def test_an_append_cuts_only_from_the_first_conflict() -> None:
+def test_append_truncates_only_from_first_conflict() -> None:
     raft = follower('11222', term=3)
     raft.receive(AppendEntries(3, 'b', 1, 1, entries('123', first=2), 0))
     effects = raft.take_effects()
@@ -135,7 +135,7 @@ def test_an_append_cuts_only_from_the_first_conflict() -> None:
     assert effects.send_after[0].message == AppendReply(3, 'a', False, 4)
 
 
-def test_what_is_acknowledged_leaves_only_when_it_is_durable() -> None:
+def test_append_is_acknowledged_only_after_persist() -> None:
     raft = follower()
     raft.receive(AppendEntries(1, 'b', 0, 0, entries('11'), 0))
     effects = raft.take_effects()
@@ -144,7 +144,7 @@ def test_what_is_acknowledged_leaves_only_when_it_is_durable() -> None:
     assert effects.send_after[0].message == AppendReply(1, 'a', False, 2)
 
 
-def test_a_leaders_append_need_not_wait_for_its_own_disk() -> None:
+def test_leader_sends_append_before_own_persist() -> None:
     raft = leader()
     raft.receive(AppendReply(9, 'b', False, 0))
     raft.take_effects()
@@ -154,7 +154,7 @@ def test_a_leaders_append_need_not_wait_for_its_own_disk() -> None:
     assert effects.send_now[0].message.entries[-1].data == b'x'
 
 
-def test_several_acknowledgements_become_one() -> None:
+def test_append_acks_are_coalesced() -> None:
     raft = follower()
     for index in range(5):
         raft.receive(AppendEntries(1, 'b', index, min(index, 1), entries('1', first=index + 1), 0))
@@ -162,25 +162,25 @@ def test_several_acknowledgements_become_one() -> None:
     assert [send.message.index for send in effects.send_after] == [5]
 
 
-def test_a_gap_is_rejected_with_the_end_of_the_log() -> None:
+def test_append_with_gap_is_rejected_with_last_index_hint() -> None:
     raft = follower('11')
     (reply,) = answer(raft, AppendEntries(1, 'b', 5, 1, entries('1', first=6), 0))
     assert reply == AppendReply(1, 'a', True, 5, hint_index=2, hint_term=1)
 
 
-def test_the_hint_skips_whole_terms() -> None:
+def test_rejection_hint_skips_whole_terms() -> None:
     raft = follower('1122333', term=4)
     (reply,) = answer(raft, AppendEntries(4, 'b', 7, 1, (), 0))
     assert (reply.hint_index, reply.hint_term) == (2, 1)
 
 
-def test_the_leader_skips_whole_terms_too() -> None:
+def test_leader_backtracking_skips_whole_terms() -> None:
     raft = leader('1335555')
     (append,) = answer(raft, AppendReply(9, 'b', True, 7, hint_index=6, hint_term=2))
     assert (append.prev_index, append.prev_term) == (1, 1)
 
 
-def test_a_late_reject_never_lowers_a_followers_match() -> None:
+def test_stale_rejection_never_lowers_match_index() -> None:
     raft = leader('111')
     raft.receive(AppendReply(9, 'b', False, 4))
     raft.take_effects()
@@ -191,7 +191,7 @@ def test_a_late_reject_never_lowers_a_followers_match() -> None:
     assert raft.take_effects().send_now[0].message.prev_index == 4
 
 
-def test_a_follower_that_rejects_what_it_acknowledged_is_asked_once_a_heartbeat_only() -> None:
+def test_follower_rejecting_acked_entries_is_probed_once_per_heartbeat() -> None:
     raft = leader('111')
     raft.receive(AppendReply(9, 'b', False, 4))
     raft.propose('1', b'x')
@@ -200,7 +200,7 @@ def test_a_follower_that_rejects_what_it_acknowledged_is_asked_once_a_heartbeat_
     assert [len(messages) for messages in answers] == [1, 0, 0, 0]
 
 
-def test_a_follower_that_needs_the_same_shares_the_message() -> None:
+def test_followers_at_same_index_share_one_append() -> None:
     swarm = Cluster('abcde')
     swarm.elect('a')
     swarm.run(10)
@@ -227,7 +227,7 @@ def test_followers_that_need_different_entries_get_different_messages() -> None:
     assert swarm.applied('c') == [b'x', b'y']
 
 
-def test_the_commit_index_goes_out_at_once() -> None:
+def test_commit_index_is_broadcast_immediately() -> None:
     swarm = Cluster('abc')
     swarm.elect('a')
     swarm.propose('a', b'x')
@@ -236,7 +236,7 @@ def test_the_commit_index_goes_out_at_once() -> None:
         assert swarm.applied(name) == [b'x'], 'without any tick'
 
 
-def test_the_commit_index_rides_on_entries_where_there_are_any() -> None:
+def test_commit_index_is_piggybacked_on_appends() -> None:
     swarm = Cluster('abc')
     swarm.elect('a')
     start = len(swarm.trace)
@@ -252,7 +252,7 @@ def test_the_commit_index_rides_on_entries_where_there_are_any() -> None:
     assert len(swarm.trace) == start
 
 
-def test_a_heartbeat_commits_only_what_is_known_to_match() -> None:
+def test_heartbeat_commits_only_matched_entries() -> None:
     raft = follower('112', term=3)
     answer(raft, Heartbeat(3, 'b', 3, 1))
     assert raft.commit_index == 0, "its own entries may not be the leader's"
@@ -262,7 +262,7 @@ def test_a_heartbeat_commits_only_what_is_known_to_match() -> None:
     assert raft.commit_index == 3, 'the leader had told of 3 before'
 
 
-def test_a_follower_is_silent_unless_spoken_to() -> None:
+def test_follower_sends_no_unsolicited_messages() -> None:
     swarm = Cluster('abc')
     swarm.elect('a')
     raft = swarm['b']
@@ -271,14 +271,14 @@ def test_a_follower_is_silent_unless_spoken_to() -> None:
         assert raft.take_effects() is None
 
 
-def test_a_leader_that_tells_only_a_commit_wants_no_answer() -> None:
+def test_commit_only_heartbeat_gets_no_reply() -> None:
     raft = follower('1')
     answer(raft, AppendEntries(1, 'b', 1, 1, (), 0))
     assert answer(raft, Heartbeat(1, 'b', 1, 0)) == []
     assert raft.commit_index == 1
 
 
-def test_the_window_bounds_what_is_under_way_and_opens_with_answers() -> None:
+def test_inflight_window_limits_appends_and_opens_on_ack() -> None:
     raft = leader(inflight_appends_max=3)
     raft.receive(AppendReply(9, 'b', False, 1))
     raft.take_effects()
@@ -291,7 +291,7 @@ def test_the_window_bounds_what_is_under_way_and_opens_with_answers() -> None:
     assert isinstance(message, AppendEntries) and len(message.entries) == 7
 
 
-def test_a_full_window_is_freed_by_a_heartbeat_when_all_was_lost() -> None:
+def test_heartbeat_frees_full_inflight_window_after_loss() -> None:
     swarm = Cluster('abc', inflight_appends_max=2)
     swarm.elect('a')
     with swarm.cut('a'):
@@ -302,7 +302,7 @@ def test_a_full_window_is_freed_by_a_heartbeat_when_all_was_lost() -> None:
     assert len(swarm.applied('b')) == len(swarm.applied('c')) == 6
 
 
-def test_an_append_is_bounded_in_bytes_but_never_empty_for_it() -> None:
+def test_append_is_bounded_in_bytes_but_has_at_least_one_entry() -> None:
     raft = leader(append_bytes_max=200, entry_bytes_max=150)
     raft.receive(AppendReply(9, 'b', False, 1))
     raft.take_effects()
@@ -325,7 +325,7 @@ def test_a_lost_append_is_sent_again_after_one_heartbeat() -> None:
     assert swarm.committed(request)
 
 
-def test_a_lost_acknowledgement_is_replaced_by_the_heartbeats_answer() -> None:
+def test_heartbeat_reply_replaces_lost_append_ack() -> None:
     swarm = Cluster('abc')
     swarm.elect('a')
     swarm.run(4)
@@ -349,7 +349,7 @@ def test_a_rebooted_follower_learns_the_commit_index_of_an_idle_swarm() -> None:
     assert swarm.applied('b') == [b'x']
 
 
-def test_an_entry_counts_at_the_leader_only_when_its_own_disk_has_it() -> None:
+def test_leader_counts_own_entry_only_after_persist() -> None:
     raft = leader()
     raft.receive(AppendReply(9, 'b', False, 1))
     assert raft.commit_index == 0
@@ -357,14 +357,14 @@ def test_an_entry_counts_at_the_leader_only_when_its_own_disk_has_it() -> None:
     assert raft.commit_index == 1
 
 
-def test_two_followers_commit_without_the_leaders_disk() -> None:
+def test_two_followers_commit_before_leader_persists() -> None:
     raft = leader()
     raft.receive(AppendReply(9, 'b', False, 1))
     raft.receive(AppendReply(9, 'c', False, 1))
     assert raft.commit_index == 1 and raft.status().persisted_index == 0
 
 
-def test_an_ack_of_the_disk_for_an_overwritten_entry_does_not_count() -> None:
+def test_disk_ack_for_overwritten_entry_is_ignored() -> None:
     raft = follower(term=1)
     raft.receive(AppendEntries(1, 'b', 0, 0, entries('111'), 0))
     raft.take_effects()
@@ -376,7 +376,7 @@ def test_an_ack_of_the_disk_for_an_overwritten_entry_does_not_count() -> None:
     assert raft.status().persisted_index == 2
 
 
-def test_an_entry_that_comes_back_waits_for_its_own_write() -> None:
+def test_reappended_entry_waits_for_its_own_disk_ack() -> None:
     raft = follower(term=1)
     first, other = entries('1'), entries('2')
     raft.receive(AppendEntries(2, 'b', 0, 0, first, 0))
@@ -393,14 +393,14 @@ def test_an_entry_that_comes_back_waits_for_its_own_write() -> None:
     assert raft.status().persisted_index == 1
 
 
-def test_an_unknown_ack_of_the_disk_changes_nothing() -> None:
+def test_unknown_disk_ack_is_ignored() -> None:
     raft = follower('11')
     raft.persisted(7, 7)
     raft.persisted(1, 1)
     assert raft.status().persisted_index == 2
 
 
-def test_a_second_leader_in_a_term_is_not_listened_to() -> None:
+def test_second_leader_in_same_term_is_ignored() -> None:
     raft = follower()
     answer(raft, Heartbeat(1, 'b', 0, 1))
     assert answer(raft, AppendEntries(1, 'c', 0, 0, entries('1'), 0)) == []
@@ -422,7 +422,7 @@ def test_committed_entries_cannot_be_overwritten() -> None:
         (AppendEntries(5, 'c', 1, 1, entries('555', first=2), 4), 3),
     ],
 )
-def test_a_leader_that_contradicts_what_is_committed_is_counted_said_and_not_followed(
+def test_leader_contradicting_committed_log_is_reported_and_not_followed(
     append: AppendEntries, place: int
 ) -> None:
     raft = follower('1111')
@@ -438,20 +438,20 @@ def test_a_leader_that_contradicts_what_is_committed_is_counted_said_and_not_fol
     assert raft.leader == 'c' and raft.status().contradictions == ()
 
 
-def test_entries_that_are_applied_by_a_durable_state_machine_are_not_handed_out_again() -> None:
+def test_already_applied_entries_are_not_delivered_again() -> None:
     config = RaftConfig('a', ('a', 'b', 'c'))
     raft = Raft(config, Restored(HardState(1, ''), entries('111'), applied=2), Random(1))
     raft.receive(AppendEntries(1, 'b', 3, 1, (), 3))
     assert [entry.index for entry in raft.take_effects().committed] == [3]
 
 
-def test_a_heartbeat_round_that_never_was_is_no_answer() -> None:
+def test_reply_to_unknown_heartbeat_round_is_dropped() -> None:
     raft = leader()
     raft.receive(HeartbeatReply(9, 'b', 5, 0))
     assert raft.status().drops == {Drop.OUT_OF_RANGE: 1}
 
 
-def test_what_got_lost_is_sent_again_once_and_the_flow_goes_on() -> None:
+def test_lost_append_is_retransmitted_once_and_pipeline_resumes() -> None:
     raft = leader('11')
     for robot in 'bc':
         answer(raft, AppendReply(9, robot, False, 3))

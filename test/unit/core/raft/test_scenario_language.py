@@ -54,14 +54,14 @@ def run(text: str) -> str:
         ('swarm a\nexpect role a king', 's.txt:4: expect: `king` is not a role; there are'),
     ],
 )
-def test_what_cannot_be_understood_is_named_with_file_and_line(text: str, message: str) -> None:
+def test_scenario_syntax_error_names_file_and_line(text: str, message: str) -> None:
     with pytest.raises(ScenarioError) as caught:
         run(text)
     assert message in str(caught.value)
 
 
 @pytest.mark.parametrize('header', ['', '# What it shows.\n', '# What it shows.\n# From memory.\n'])
-def test_a_scenario_says_what_it_shows_and_where_that_is_from(header: str) -> None:
+def test_scenario_requires_description_and_source_line(header: str) -> None:
     with pytest.raises(ScenarioError, match='s.txt:1: the first line says'):
         parse('s.txt', header + 'swarm a\n', VERBS)
 
@@ -88,19 +88,19 @@ def test_a_scenario_says_what_it_shows_and_where_that_is_from(header: str) -> No
         ('swarm a b\ncopy append', 's.txt:4: there is no such message in the air'),
     ],
 )
-def test_what_does_not_hold_is_said_with_file_and_line(text: str, message: str) -> None:
+def test_failed_expectation_names_file_and_line(text: str, message: str) -> None:
     with pytest.raises(ScenarioFailure) as caught:
         run(text)
     assert message in str(caught.value)
 
 
-def test_a_broken_invariant_names_the_line_where_it_broke(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_invariant_violation_names_scenario_line(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Elector, '_would_vote', lambda elector, message: True)
     with pytest.raises(ScenarioFailure, match='s.txt:6: election safety: a, c lead term 1'):
         run('swarm a b c\ncampaign a\ncampaign c\ndeliver')
 
 
-def test_another_output_is_shown_as_a_difference_and_can_be_written(tmp_path: Path) -> None:
+def test_changed_output_is_shown_as_diff_and_can_be_rewritten(tmp_path: Path) -> None:
     path = tmp_path / 's.txt'
     path.write_text(HEADER + 'swarm a\nelect a\n    a leads term 7\n')
     with pytest.raises(ScenarioFailure) as caught:
@@ -112,7 +112,7 @@ def test_another_output_is_shown_as_a_difference_and_can_be_written(tmp_path: Pa
     assert path.read_text().endswith('elect a\n    a leads term 1\n')
 
 
-def test_rewriting_does_not_hide_what_is_expected(tmp_path: Path) -> None:
+def test_rewrite_mode_still_checks_expect_lines(tmp_path: Path) -> None:
     path = tmp_path / 's.txt'
     path.write_text(HEADER + 'swarm a\nelect a\nexpect term a 7\n')
     before = path.read_text()
@@ -121,7 +121,7 @@ def test_rewriting_does_not_hide_what_is_expected(tmp_path: Path) -> None:
     assert path.read_text() == before
 
 
-def test_messages_wait_are_lost_or_come_late_as_told() -> None:
+def test_scenario_can_hold_drop_and_delay_messages() -> None:
     assert run(
         'swarm a b c\nhold vote to=c\ncampaign a\ndeliver\nair\ndrop\nair\n'
         'release\npropose a x\ncopy append to=b\nlose append to=c\nair\nlate\nair\n'
@@ -136,7 +136,7 @@ def test_messages_wait_are_lost_or_come_late_as_told() -> None:
     )
 
 
-def test_what_waits_for_the_disk_is_lost_with_a_crash_but_for_what_is_said() -> None:
+def test_scenario_crash_loses_pending_writes_unless_marked_written() -> None:
     text = (
         'swarm a b\nelect a\nhold-disk b\npropose a x y\ndeliver\nlogs b\n'
         'stop b written=1\nrestart b\nlogs b\n'
@@ -147,10 +147,10 @@ def test_what_waits_for_the_disk_is_lost_with_a_crash_but_for_what_is_said() -> 
     )
 
 
-def test_every_message_has_a_name() -> None:
+def test_every_message_type_has_a_scenario_name() -> None:
     named = {type_ for type_, _ in scenario_acts.KINDS.values()}
     assert named == set(MESSAGE_TYPES)
 
 
-def test_every_verb_is_explained() -> None:
+def test_every_scenario_verb_has_a_docstring() -> None:
     assert all(verb.handler.__doc__ for verb in VERBS.values())

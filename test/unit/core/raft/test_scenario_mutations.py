@@ -335,7 +335,7 @@ CASES: list[tuple[str, Mutation]] = [
 @pytest.mark.parametrize(
     ('scenario', 'mutation'), CASES, ids=[f'{name}-{m.__name__}' for name, m in CASES]
 )
-def test_a_scenario_sees_its_mistake(
+def test_scenario_fails_with_injected_bug(
     scenario: str, mutation: Mutation, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     mutation(monkeypatch)

@@ -17,5 +17,5 @@ SCENARIOS = sorted((Path(__file__).parent / 'scenarios').glob('*.txt'))
 
 
 @pytest.mark.parametrize('path', SCENARIOS, ids=lambda path: path.stem)
-def test_scenario(path: Path) -> None:
+def test_scenario_matches_golden_output(path: Path) -> None:
     play(path, rewrite=bool(os.environ.get('REWRITE_SCENARIOS')))

@@ -92,7 +92,7 @@ def piece(index: int = 9, index_term: int = 4, state: bytes = b'state', **change
     return SnapshotChunk(**fields | changes)
 
 
-def test_a_snapshot_is_handed_out_once_and_the_log_in_front_of_it_goes() -> None:
+def test_snapshot_is_persisted_once_and_compacts_log() -> None:
     swarm = Cluster('a', trailing_entries=2)
     swarm.elect('a')
     for _ in range(5):
@@ -108,7 +108,7 @@ def test_a_snapshot_is_handed_out_once_and_the_log_in_front_of_it_goes() -> None
     assert swarm['a'].take_effects() is None
 
 
-def test_a_snapshot_of_what_was_not_handed_out_or_is_older_is_an_error() -> None:
+def test_snapshot_of_unapplied_or_older_index_is_an_error() -> None:
     swarm = Cluster('a')
     swarm.elect('a')
     swarm.propose('a')
@@ -127,7 +127,7 @@ def test_a_snapshot_of_what_was_not_handed_out_or_is_older_is_an_error() -> None
         )
 
 
-def test_the_membership_in_the_mark_is_the_one_under_the_log() -> None:
+def test_snapshot_stores_membership_at_its_index() -> None:
     old = Membership(('a', 'b', 'd'), ('e',))
     restored = Restored(
         HardState(3, ''),
@@ -142,7 +142,7 @@ def test_the_membership_in_the_mark_is_the_one_under_the_log() -> None:
     assert raft.take_effects().persist.snapshot == Snapshot(SnapshotMark(8, 3, old), b'eight')
 
 
-def test_a_restart_goes_on_from_snapshot_and_log() -> None:
+def test_restart_resumes_from_snapshot_and_log() -> None:
     swarm = compacted(away='')
     for _ in range(3):
         swarm.propose('a')
@@ -178,7 +178,7 @@ def test_a_whole_snapshot_is_installed_and_acknowledged_once_durable() -> None:
     assert raft.status().persisted_index == 9
 
 
-def test_a_snapshot_of_what_the_log_has_only_commits_it() -> None:
+def test_snapshot_matching_log_only_advances_commit_index() -> None:
     raft = follower('112244', 2)
     raft.receive(piece(5, 4, data=b's'))
     effects = raft.take_effects()
@@ -199,7 +199,7 @@ def test_a_snapshot_older_than_the_commit_is_answered_with_the_commit() -> None:
     assert effects.install is None and raft.status().first_index == 1
 
 
-def test_a_conflicting_log_is_cut_by_an_install_in_memory_and_on_the_disk() -> None:
+def test_snapshot_install_truncates_conflicting_log_in_memory_and_on_disk() -> None:
     swarm = Cluster('abc', logs={'a': '1', 'b': '1', 'c': '1333333333'}, term=3, **SETTINGS)
     with swarm.cut('c'):
         swarm.elect('a')
@@ -214,7 +214,7 @@ def test_a_conflicting_log_is_cut_by_an_install_in_memory_and_on_the_disk() -> N
     assert robot.disk.log == robot.log
 
 
-def test_of_two_inputs_before_a_batch_the_newer_snapshot_is_handed_out() -> None:
+def test_newer_of_two_snapshots_in_one_batch_is_installed() -> None:
     raft = follower('1122', 2)
     raft.receive(piece(9))
     raft.snapshot(2, b'two')
@@ -227,7 +227,7 @@ def test_of_two_inputs_before_a_batch_the_newer_snapshot_is_handed_out() -> None
         raft.snapshot(2, b'two')
 
 
-def test_entries_behind_an_install_go_into_the_same_batch() -> None:
+def test_entries_after_snapshot_install_share_its_batch() -> None:
     raft = follower('11', 1)
     raft.receive(piece(9))
     raft.receive(AppendEntries(5, 'b', 9, 4, (Entry(10, 5, EntryKind.COMMAND),), 10))
@@ -249,14 +249,14 @@ def test_a_commit_index_beyond_the_snapshot_waits_for_the_entries() -> None:
     assert Send(('b',), HeartbeatReply(5, 'a', 2, 9)) in effects.send_after
 
 
-def test_pieces_of_another_leader_go_on_where_the_bytes_are_equal() -> None:
+def test_identical_snapshot_from_new_leader_resumes_transfer() -> None:
     raft = follower('11', 1)
     raft.receive(piece(data=b'sta'))
     raft.receive(piece(term=6, leader='c', offset=3, data=b'te'))
     assert raft.take_effects().install == Snapshot(SnapshotMark(9, 4, ABC), b'state')
 
 
-def test_late_pieces_of_an_older_snapshot_change_nothing() -> None:
+def test_late_chunks_of_older_snapshot_are_dropped() -> None:
     raft = follower('11', 1)
     raft.receive(piece(9, data=b'st'))
     raft.receive(piece(12, state=b'later', data=b'la'))
@@ -266,7 +266,7 @@ def test_late_pieces_of_an_older_snapshot_change_nothing() -> None:
     assert raft.take_effects().install.mark.index == 12
 
 
-def test_who_sends_a_snapshot_of_another_log_is_followed_no_more() -> None:
+def test_leader_sending_diverged_snapshot_is_not_followed() -> None:
     raft = follower('11', 1)
     raft.host.continues = lambda entries, data: False
     raft.receive(piece())
@@ -279,7 +279,7 @@ def test_who_sends_a_snapshot_of_another_log_is_followed_no_more() -> None:
     assert status.drops == {Drop.BELOW_COMMIT: 2, Drop.STRANGER: 1, Drop.OUT_OF_RANGE: 1}
 
 
-def test_a_snapshot_with_a_wrong_digest_is_dropped_and_begins_anew() -> None:
+def test_snapshot_with_wrong_digest_is_dropped_and_restarted() -> None:
     raft = follower('11', 1)
     raft.receive(piece(data=b'stAte'))
     effects = raft.take_effects()
@@ -316,9 +316,7 @@ def test_a_snapshot_with_a_wrong_digest_is_dropped_and_begins_anew() -> None:
         (piece(size=1001), Drop.TOO_LARGE),
     ],
 )
-def test_each_kind_of_false_piece_is_counted_and_changes_nothing(
-    message: SnapshotChunk, reason: Drop
-) -> None:
+def test_invalid_chunks_are_counted_and_ignored(message: SnapshotChunk, reason: Drop) -> None:
     raft = follower('1222', 2, snapshot_bytes_max=1000)
     raft.receive(message)
     assert raft.status().drops == {reason: 1}
@@ -327,7 +325,7 @@ def test_each_kind_of_false_piece_is_counted_and_changes_nothing(
     assert (raft.commit_index, raft.status().last_index, raft.term) == (2, 4, 5)
 
 
-def test_pieces_of_nothing_that_comes_together_take_bounded_memory() -> None:
+def test_out_of_order_chunks_use_bounded_memory() -> None:
     raft = follower('11', 1, snapshot_bytes_max=10**6)
     state = bytes(10**6)
     for offset in range(1, 10**6, 1000):
@@ -338,7 +336,7 @@ def test_pieces_of_nothing_that_comes_together_take_bounded_memory() -> None:
 
 
 @pytest.mark.parametrize('received', [-1, 10**9])
-def test_a_leader_does_not_believe_in_more_than_it_sent(received: int) -> None:
+def test_leader_drops_chunk_ack_beyond_sent_offset(received: int) -> None:
     swarm = compacted()
     swarm.lost = lambda sender, to, message: type(message) is SnapshotChunk
     swarm.run(20)
@@ -354,7 +352,7 @@ def test_a_leader_does_not_believe_in_more_than_it_sent(received: int) -> None:
 # -- transfer between robots -----------------------------------------------------------------------
 
 
-def test_a_robot_that_was_away_gets_the_state_and_then_the_log() -> None:
+def test_lagging_robot_gets_snapshot_then_log() -> None:
     swarm = compacted()
     assert swarm['a'].status().first_index == 22
     swarm.run(20)
@@ -395,7 +393,7 @@ def test_a_snapshot_older_than_the_one_pending_still_lets_the_follower_recover()
     assert [entry.index for entry in append.entries] == [19, 20, 21]
 
 
-def test_robots_that_need_the_same_piece_share_it() -> None:
+def test_followers_share_snapshot_chunk_messages() -> None:
     swarm = compacted(names='abcde', away='de')
     sent = len(swarm.trace)
     swarm.run(20)
@@ -405,7 +403,7 @@ def test_robots_that_need_the_same_piece_share_it() -> None:
     assert [offset for _, _, offset in pieces] == list(range(0, 50 * len(pieces), 50))
 
 
-def test_pieces_under_way_are_bounded_by_the_window() -> None:
+def test_inflight_chunks_are_bounded_by_window() -> None:
     swarm = compacted(60, snapshot_chunk_bytes=10, snapshot_window=4)
     swarm.weather = Weather(delay_max=2)
     most = 0
@@ -425,7 +423,7 @@ def run_trace(swarm: Cluster, ticks: int) -> list:
     return swarm.trace[sent:]
 
 
-def test_a_follower_that_crashes_in_the_middle_begins_anew_and_gets_it() -> None:
+def test_snapshot_transfer_restarts_after_follower_crash() -> None:
     swarm = compacted()
     swarm.lost = lambda sender, to, message: type(message) is SnapshotChunk and message.offset > 100
     swarm.run(10)
@@ -438,7 +436,7 @@ def test_a_follower_that_crashes_in_the_middle_begins_anew_and_gets_it() -> None
     assert offsets.count(0) >= 2 and swarm.installs == 1
 
 
-def test_the_next_leader_goes_on_where_the_last_one_stopped() -> None:
+def test_new_leader_resumes_snapshot_transfer() -> None:
     swarm = compacted(40)
     swarm.lost = lambda sender, to, message: type(message) is SnapshotChunk and message.offset > 250
     swarm.run(12)
@@ -454,7 +452,7 @@ def test_the_next_leader_goes_on_where_the_last_one_stopped() -> None:
     assert again[0] == 0 and min(again[1:]) >= 250
 
 
-def test_another_snapshot_of_the_next_leader_begins_anew() -> None:
+def test_different_snapshot_of_new_leader_restarts_transfer() -> None:
     swarm = compacted(40)
     swarm.lost = lambda sender, to, message: type(message) is SnapshotChunk and message.offset > 250
     swarm.run(12)
@@ -470,7 +468,7 @@ def test_another_snapshot_of_the_next_leader_begins_anew() -> None:
     assert swarm.installs == 1 and swarm['c'].status().snapshot_index == 42
 
 
-def test_a_newer_snapshot_takes_over_where_the_log_does_not_go_on_from_the_older() -> None:
+def test_newer_snapshot_replaces_transfer_if_log_has_gap_after_older() -> None:
     swarm = compacted()
     swarm.lost = lambda sender, to, message: type(message) is SnapshotChunk and message.offset > 100
     swarm.run(10)
@@ -484,7 +482,7 @@ def test_a_newer_snapshot_takes_over_where_the_log_does_not_go_on_from_the_older
     agree(swarm)
 
 
-def test_a_snapshot_on_its_way_is_finished_although_there_is_a_newer_one() -> None:
+def test_running_transfer_finishes_despite_newer_snapshot() -> None:
     swarm = compacted(trailing_entries=2)
     swarm.lost = lambda sender, to, message: type(message) is SnapshotChunk and message.offset > 100
     swarm.run(10)
@@ -503,7 +501,7 @@ def test_a_snapshot_on_its_way_is_finished_although_there_is_a_newer_one() -> No
     assert swarm['a'].status().first_index == swarm['a'].status().last_index - 1
 
 
-def test_a_newer_snapshot_for_another_robot_takes_over_for_all() -> None:
+def test_newer_snapshot_for_one_follower_replaces_all_transfers() -> None:
     swarm = compacted(names='abcde', away='de')
     swarm.lost = lambda sender, to, message: type(message) is SnapshotChunk and message.offset > 100
     swarm.run(10)
@@ -519,7 +517,7 @@ def test_a_newer_snapshot_for_another_robot_takes_over_for_all() -> None:
     agree(swarm)
 
 
-def test_a_robot_that_is_sent_a_snapshot_counts_as_heard() -> None:
+def test_follower_receiving_snapshot_counts_for_check_quorum() -> None:
     swarm = compacted()
     swarm.crash('b')
     swarm.lost = lambda sender, to, message: type(message) is SnapshotChunk and message.offset > 100
@@ -531,7 +529,7 @@ def test_a_robot_that_is_sent_a_snapshot_counts_as_heard() -> None:
     agree(swarm)
 
 
-def test_a_dead_robot_is_sent_one_piece_and_no_more() -> None:
+def test_dead_follower_is_sent_at_most_one_chunk() -> None:
     swarm = compacted()
     swarm.crash('c')
     swarm.run(200)
@@ -559,7 +557,7 @@ def test_an_install_is_not_acknowledged_before_it_is_durable() -> None:
 # -- proposals and reads across a snapshot ---------------------------------------------------------
 
 
-def test_a_proposal_whose_place_came_under_a_snapshot_ends() -> None:
+def test_proposal_covered_by_installed_snapshot_completes() -> None:
     swarm = Cluster('abc', proposal_ticks=60, **SETTINGS)
     swarm.elect('a')
     swarm.run(4)
@@ -582,7 +580,7 @@ def test_a_proposal_whose_place_came_under_a_snapshot_ends() -> None:
     assert swarm['c'].status().proposals == 0
 
 
-def test_a_repetition_of_what_is_under_the_leaders_snapshot_is_not_appended_again() -> None:
+def test_duplicate_of_compacted_proposal_is_not_appended_again() -> None:
     swarm = Cluster('abc', retry_ticks=3, **SETTINGS)
     swarm.elect('a')
     swarm.run(4)
@@ -595,7 +593,7 @@ def test_a_repetition_of_what_is_under_the_leaders_snapshot_is_not_appended_agai
     assert swarm['a'].status().last_index == last
 
 
-def test_a_read_waits_for_the_install_that_it_needs() -> None:
+def test_read_waits_for_snapshot_install() -> None:
     swarm = compacted()
     swarm.lost = lambda sender, to, message: type(message) is SnapshotChunk
     request = swarm.read('c', deadline_ticks=200)
@@ -607,7 +605,7 @@ def test_a_read_waits_for_the_install_that_it_needs() -> None:
     assert swarm.read_result(request).reason is Refusal.NONE
 
 
-def test_equal_states_are_equal_bytes_at_every_robot() -> None:
+def test_snapshots_of_equal_state_are_identical_on_all_robots() -> None:
     swarm = compacted(away='')
     states = {swarm.robots[name].disk.snapshot for name in 'abc'}
     assert states == {Snapshot(SnapshotMark(21, 1, ABC), state_of(swarm.robots['a'].applied))}

@@ -44,7 +44,7 @@ def urged(swarm: Cluster) -> list[str]:
     return [to for _, to, message in swarm.trace if isinstance(message, TimeoutNow)]
 
 
-def test_a_transfer_to_an_up_to_date_follower_takes_no_time() -> None:
+def test_transfer_to_up_to_date_follower_is_immediate() -> None:
     swarm = elected()
     swarm.transfer('a', 'b')
     swarm.settle()
@@ -53,7 +53,7 @@ def test_a_transfer_to_an_up_to_date_follower_takes_no_time() -> None:
     assert ends(swarm) == [('b', TransferEnd.DONE)]
 
 
-def test_the_target_campaigns_without_pre_vote_and_is_heard_although_a_leader_is() -> None:
+def test_transfer_target_skips_pre_vote_and_bypasses_leader_stickiness() -> None:
     swarm = elected()
     swarm.transfer('a', 'b')
     swarm.settle()
@@ -69,7 +69,7 @@ def test_a_transfer_from_a_follower_is_refused() -> None:
     assert swarm.leaders == ['a'] and ends(swarm, 'b') == [('c', TransferEnd.NOT_LEADER)]
 
 
-def test_a_slow_target_gets_the_log_first() -> None:
+def test_lagging_transfer_target_catches_up_first() -> None:
     swarm = elected()
     with swarm.cut('c'):
         requests = [swarm.propose('a') for _ in range(20)]
@@ -82,7 +82,7 @@ def test_a_slow_target_gets_the_log_first() -> None:
     assert all(swarm.committed(request) for request in requests)
 
 
-def test_no_target_named_goes_to_the_longest_log_that_is_there() -> None:
+def test_transfer_without_target_picks_most_up_to_date_live_voter() -> None:
     swarm = elected('abcde')
     with swarm.cut('b', 'd'):
         swarm.propose('a')
@@ -92,7 +92,7 @@ def test_no_target_named_goes_to_the_longest_log_that_is_there() -> None:
     assert swarm.leaders == ['c'] and ends(swarm) == [('c', TransferEnd.DONE)]
 
 
-def test_no_target_named_is_none_found_where_no_voter_is_there() -> None:
+def test_transfer_without_target_fails_if_no_voter_is_reachable() -> None:
     swarm = Cluster('a')
     swarm.run(25)
     swarm.transfer('a')
@@ -145,7 +145,7 @@ def test_proposals_during_a_transfer_go_to_the_next_leader() -> None:
         assert swarm.committed(request) and swarm.result(request).term == 2
 
 
-def test_a_leader_that_hands_over_refuses_what_is_forwarded_but_not_what_it_has() -> None:
+def test_transferring_leader_refuses_new_forwards_but_answers_duplicates() -> None:
     swarm = elected()
     swarm.receive('a', ProposalForward('b', ('1',), (b'x',)))
     swarm.settle()
@@ -157,7 +157,7 @@ def test_a_leader_that_hands_over_refuses_what_is_forwarded_but_not_what_it_has(
     assert (new.request_ids, new.reason) == (('2',), Refusal.TRANSFERRING)
 
 
-def test_a_proposal_whose_deadline_comes_during_a_transfer_says_so() -> None:
+def test_proposal_timing_out_during_transfer_reports_transferring() -> None:
     swarm = elected()
     swarm.crash('c')
     swarm.transfer('a', 'c')
@@ -177,7 +177,7 @@ def test_reads_are_served_during_a_transfer() -> None:
     assert swarm.read_result(asked).reason is Refusal.NONE
 
 
-def test_the_same_transfer_again_changes_nothing() -> None:
+def test_repeated_transfer_request_is_ignored() -> None:
     swarm = elected()
     swarm.crash('c')
     swarm.transfer('a', 'c')
@@ -188,7 +188,7 @@ def test_the_same_transfer_again_changes_nothing() -> None:
     assert ends(swarm) == [('c', TransferEnd.TIMEOUT)], 'asking again gives no more time'
 
 
-def test_a_transfer_to_another_robot_replaces_the_one_under_way() -> None:
+def test_transfer_to_another_robot_replaces_pending_transfer() -> None:
     swarm = elected()
     swarm.crash('c')
     swarm.transfer('a', 'c')
@@ -198,7 +198,7 @@ def test_a_transfer_to_another_robot_replaces_the_one_under_way() -> None:
     assert swarm.leaders == ['b']
 
 
-def test_a_transfer_to_itself_ends_the_one_under_way() -> None:
+def test_transfer_to_self_cancels_pending_transfer() -> None:
     swarm = elected()
     swarm.crash('c')
     swarm.transfer('a', 'c')
@@ -209,7 +209,7 @@ def test_a_transfer_to_itself_ends_the_one_under_way() -> None:
     assert swarm.committed(request)
 
 
-def test_a_target_that_cannot_be_leaves_the_one_under_way() -> None:
+def test_invalid_target_does_not_cancel_pending_transfer() -> None:
     swarm = elected()
     swarm.lost = losing(TimeoutNow)
     swarm.transfer('a', 'b')
@@ -219,7 +219,7 @@ def test_a_target_that_cannot_be_leaves_the_one_under_way() -> None:
     assert ends(swarm) == [('stranger', TransferEnd.NO_TARGET), ('b', TransferEnd.DONE)]
 
 
-def test_a_lost_word_to_campaign_is_repeated_with_the_heartbeat() -> None:
+def test_lost_timeout_now_is_resent_with_heartbeat() -> None:
     swarm = elected()
     swarm.lost = losing(TimeoutNow)
     swarm.transfer('a', 'b')
@@ -230,7 +230,7 @@ def test_a_lost_word_to_campaign_is_repeated_with_the_heartbeat() -> None:
     assert swarm.leaders == ['b']
 
 
-def test_a_word_to_campaign_that_comes_late_changes_nothing() -> None:
+def test_stale_timeout_now_is_ignored() -> None:
     swarm = elected()
     swarm.transfer('a', 'b')
     swarm.settle()
@@ -241,7 +241,7 @@ def test_a_word_to_campaign_that_comes_late_changes_nothing() -> None:
     assert swarm['c'].status().drops == {Drop.STALE: 1}
 
 
-def test_a_target_that_is_not_elected_leaves_the_swarm_to_another() -> None:
+def test_other_robot_is_elected_if_transfer_target_fails() -> None:
     swarm = elected('abc')
     swarm.lost = lambda sender, to, message: sender == 'b' and to == 'c'
     swarm.transfer('a', 'b')
@@ -255,7 +255,7 @@ def test_a_target_that_is_not_elected_leaves_the_swarm_to_another() -> None:
     assert swarm.leaders[0] in 'ac'
 
 
-def test_who_loses_the_leadership_to_another_than_the_target_says_so() -> None:
+def test_transfer_reports_other_leader_if_target_did_not_win() -> None:
     swarm = elected('abcde')
     swarm.crash('b')
     swarm.transfer('a', 'b')
@@ -264,7 +264,7 @@ def test_who_loses_the_leadership_to_another_than_the_target_says_so() -> None:
     assert swarm.leaders == ['c'] and ends(swarm) == [('b', TransferEnd.OTHER_LEADER)]
 
 
-def test_leadership_goes_round_and_each_proposal_is_committed_once() -> None:
+def test_repeated_transfers_commit_each_proposal_once() -> None:
     swarm = elected('abcde')
     requests = []
     for target in 'bcdeabcde':
@@ -278,7 +278,7 @@ def test_leadership_goes_round_and_each_proposal_is_committed_once() -> None:
     assert sorted(swarm.applied('a')) == sorted(request.encode() for request in requests)
 
 
-def test_who_waits_for_the_end_of_a_transfer_does_not_oversleep_it() -> None:
+def test_idle_ticks_respect_transfer_deadline() -> None:
     swarm = elected()
     swarm.crash('b')
     swarm.transfer('a', 'b')
@@ -290,7 +290,7 @@ def test_who_waits_for_the_end_of_a_transfer_does_not_oversleep_it() -> None:
     assert swarm.robots['a'].transfers == [TransferResult('b', TransferEnd.TIMEOUT)]
 
 
-def test_the_word_to_campaign_waits_for_the_targets_disk() -> None:
+def test_timeout_now_waits_for_target_to_persist_log() -> None:
     swarm = elected()
     swarm.lost = losing(AppendReply)
     swarm.propose('a')

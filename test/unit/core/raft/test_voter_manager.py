@@ -59,7 +59,9 @@ def planned(
         ({'voters': 'cba', 'voters_max': 1}, ('a', 'bc')),  # the leader stays a voter
     ],
 )
-def test_the_most_pressing_change(arguments: dict, expected: tuple[str, str] | None) -> None:
+def test_planner_picks_most_urgent_voter_change(
+    arguments: dict, expected: tuple[str, str] | None
+) -> None:
     assert planned(**arguments) == expected
 
 
@@ -74,7 +76,7 @@ def members(swarm: Cluster) -> Membership:
     return swarm[swarm.leaders[0]].status().membership
 
 
-def test_a_silent_voter_changes_places_with_a_learner_and_comes_back_as_one() -> None:
+def test_silent_voter_is_swapped_with_learner_and_returns_as_learner() -> None:
     swarm = cared('abc', 'd')
     swarm.crash('c')
     swarm.run(60)
@@ -98,7 +100,7 @@ def test_a_voter_that_lost_its_log_is_demoted_catches_up_and_votes_again() -> No
     assert swarm.applied('c') == swarm.applied('a')
 
 
-def test_a_robot_that_flaps_causes_no_endless_changes() -> None:
+def test_flapping_robot_does_not_cause_repeated_changes() -> None:
     swarm = cared('abc', 'd')
     for _ in range(8):
         swarm.crash('c')
@@ -109,7 +111,7 @@ def test_a_robot_that_flaps_causes_no_endless_changes() -> None:
     assert members(swarm) == Membership(('a', 'b', 'd'), ('c',))
 
 
-def test_without_voters_max_nobody_is_replaced() -> None:
+def test_no_voter_is_replaced_without_voters_max() -> None:
     swarm = Cluster('abc', learners='d', replace_ticks=20)
     swarm.elect('a')
     swarm.crash('c')
@@ -118,6 +120,6 @@ def test_without_voters_max_nobody_is_replaced() -> None:
 
 
 @pytest.mark.parametrize('voters_max', [2, 4, -1])
-def test_an_even_number_of_voters_is_refused(voters_max: int) -> None:
+def test_even_voters_max_is_rejected(voters_max: int) -> None:
     with pytest.raises(ConfigError, match='odd'):
         RaftConfig('a', ('a',), voters_max=voters_max)

@@ -51,7 +51,7 @@ def notes(tmp_path: Path) -> Iterator[Notes]:
         it.file.close()
 
 
-def test_it_can_be_read_while_it_grows_and_so_after_a_kill(notes: Notes) -> None:
+def test_recording_is_readable_while_being_written(notes: Notes) -> None:
     for count in range(1, 4):
         notes.add(b'%d' % count)
         assert notes.read() == [b'1', b'2', b'3'][:count]
@@ -64,7 +64,7 @@ def test_it_can_be_read_while_it_grows_and_so_after_a_kill(notes: Notes) -> None
     assert summary.statistics.message_count == 3
 
 
-def test_cut_off_in_the_middle_it_is_read_up_to_there(notes: Notes) -> None:
+def test_truncated_recording_is_readable_and_repairable(notes: Notes) -> None:
     notes.add(b'first')
     size = notes.path.stat().st_size
     notes.add(b'second' * 100)
@@ -81,7 +81,9 @@ def test_cut_off_in_the_middle_it_is_read_up_to_there(notes: Notes) -> None:
     assert rest is not None and notes.path.read_bytes()[: -len(END)] + rest.read_bytes() == data
 
 
-def test_the_disk_has_it_within_two_seconds(notes: Notes, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_recording_is_synced_within_two_seconds(
+    notes: Notes, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Data is synced at the next periodic check, however slow the machine is."""
     assert SYNC_S < 2.0
     synced = []
@@ -101,7 +103,7 @@ def test_the_disk_has_it_within_two_seconds(notes: Notes, monkeypatch: pytest.Mo
         time.sleep(0.01)
 
 
-def test_on_a_full_disk_it_ends_before_what_had_no_room(notes: Notes) -> None:
+def test_recording_stays_valid_on_full_disk(notes: Notes) -> None:
     notes.add(b'kept')
     limit = resource.getrlimit(resource.RLIMIT_FSIZE)
     before = signal.signal(signal.SIGXFSZ, signal.SIG_IGN)

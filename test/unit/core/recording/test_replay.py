@@ -64,12 +64,12 @@ from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.missions.node.recording import CODES, code_of, registry_from
 from swarm_consensus.features.missions.protocol.events import MissionStatus
-from swarm_consensus.features.models.protocol.blobs import HASH_BYTES, Blob
 from swarm_consensus.features.shared_state.messages import SharedRequest
 from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
 from swarm_consensus.features.tasks.messages import TaskRequest, WorkerUpdate
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import AddTask
+from swarm_consensus.inference.parameters.blobs import HASH_BYTES, Blob
 from swarm_consensus.missions import Mission, Registry
 from swarm_consensus.runtime import events
 from swarm_consensus.simulation import world as world_module
@@ -206,7 +206,7 @@ def studio(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Studio:
     return found
 
 
-def test_the_calls_of_a_station_replay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_station_calls_are_replayed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     keys = swarm_keys(names(1))
     studio = Studio(tmp_path, monkeypatch, StationSwarm, robots=1, keys=keys, faults=Faults(0.1))
     swarm = studio.swarm
@@ -223,7 +223,7 @@ def test_the_calls_of_a_station_replay(tmp_path: Path, monkeypatch: pytest.Monke
     assert replay(path, maker(config, keys['r1'])).divergence is not None
 
 
-def test_every_boot_of_every_robot_does_the_same_again(studio: Studio) -> None:
+def test_every_boot_of_every_robot_replays_identically(studio: Studio) -> None:
     """Every boot replays frame for frame, including a killed boot and the next one."""
     assert len(studio.configs) == 4
     decided: list[tuple[str, ...]] = []
@@ -238,7 +238,7 @@ def test_every_boot_of_every_robot_does_the_same_again(studio: Studio) -> None:
     assert sum(studio.replay(path).whole for path in studio.configs) == 1
 
 
-def test_signed_frames_the_common_coin_and_a_byte_budget_are_the_same_again(
+def test_replay_reproduces_signatures_common_coin_and_byte_budget(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     keys = deal('zoo', names(4), 1, Random(1).randbytes)
@@ -285,7 +285,7 @@ def not_run(context: object, given: object) -> object:
     raise AssertionError('a replay runs no activities')
 
 
-def test_missions_are_run_again_and_their_activities_are_not(
+def test_replay_reruns_missions_but_not_activities(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def code(_: str = '', function: Any = steps) -> Registry:
@@ -328,7 +328,7 @@ def test_missions_are_run_again_and_their_activities_are_not(
     assert worker in others
 
 
-def test_code_that_is_another_one_than_was_recorded_is_refused() -> None:
+def test_replay_rejects_mission_code_that_differs_from_recording() -> None:
     entry = f'{__name__}:steps'
     registry = Registry({'steps': steps}, {'step': not_run})
     recorded = {'missions': [f'steps={entry}']} | code_of(registry)
@@ -336,7 +336,7 @@ def test_code_that_is_another_one_than_was_recorded_is_refused() -> None:
     again = registry_from(recorded)
     assert (again.missions, again.activities) == (('steps',), ('step',))
     for wrong in (other, {**recorded, CODES: {}}):
-        with pytest.raises(ValueError, match="mission 'steps' is other code than was recorded"):
+        with pytest.raises(ValueError, match="mission 'steps' differs from the recorded code"):
             registry_from(wrong)
     with pytest.raises(ValueError, match='importing none.such failed'):
         registry_from({**recorded, 'missions': ['none.such:steps']})
@@ -345,7 +345,7 @@ def test_code_that_is_another_one_than_was_recorded_is_refused() -> None:
     assert code_of(None) == {}
 
 
-def test_it_is_the_same_again_under_another_hash_seed(studio: Studio) -> None:
+def test_replay_is_independent_of_hash_seed(studio: Studio) -> None:
     """A replay matches the recording in another process with a different hash seed."""
     path = next(iter(studio.configs))
     program = (
@@ -371,11 +371,11 @@ def test_it_is_the_same_again_under_another_hash_seed(studio: Studio) -> None:
         assert int(done.stdout) == len(studio.replay(path).decisions)
 
 
-def test_other_settings_are_told_by_the_first_thing_that_is_not_the_same(studio: Studio) -> None:
+def test_replay_with_other_settings_reports_first_divergence(studio: Studio) -> None:
     for path, config in studio.configs.items():
         found = studio.replay(path, heartbeat_ticks=config.heartbeat_ticks + 1)
         if found.divergence is not None:
-            assert found.divergence.what in ('sends frames', 'tells', 'looks at the clock')
+            assert found.divergence.what in ('sends frames', 'tells', 'reads the clock')
             assert found.divergence.recorded != found.divergence.replayed
             assert 0 <= found.divergence.call and 0 <= found.divergence.seconds < 60
             break
@@ -392,7 +392,7 @@ def changed(path: Path, change: Callable[[int, Any], Any]) -> Path:
     return other
 
 
-def test_a_decision_that_is_not_the_recorded_one_is_shown(studio: Studio) -> None:
+def test_replay_reports_diverging_decision(studio: Studio) -> None:
     path = next(path for path in studio.configs if studio.replay(path).whole)
 
     def other_choice(_number: int, message: Any) -> Any:
@@ -407,9 +407,7 @@ def test_a_decision_that_is_not_the_recorded_one_is_shown(studio: Studio) -> Non
     assert found.decisions == ()
 
 
-def test_a_recording_that_was_cut_off_anywhere_is_replayed_as_far_as_it_goes(
-    studio: Studio,
-) -> None:
+def test_truncated_recording_replays_up_to_truncation(studio: Studio) -> None:
     path = next(iter(studio.configs))
     data = path.read_bytes()
     whole = studio.replay(path).calls
@@ -435,7 +433,9 @@ def test_recordings_of_the_first_release_are_read(tmp_path: Path) -> None:
     assert list(read_journal(path)) == [[1], [2]]
 
 
-def test_a_recording_of_another_release_is_read_and_not_run(tmp_path, monkeypatch, capsys) -> None:
+def test_recording_of_another_release_is_read_but_not_replayed(
+    tmp_path, monkeypatch, capsys
+) -> None:
     """A recording that lacks parameters, as in the first release, is read but not run."""
     studio = Studio(tmp_path, monkeypatch)
     leader = studio.swarm.elect()
@@ -466,7 +466,7 @@ def test_a_replay_ignores_the_frames_that_the_recorded_release_ignored(recorded,
     assert (report.status.frames.received, report.status.frames.not_for_us) == (1, ignored)
 
 
-def test_a_recording_with_earlier_names_of_requests_is_replayed(studio: Studio) -> None:
+def test_recording_with_former_request_names_is_replayed(studio: Studio) -> None:
     """Recordings of releases that defined all requests in one module still replay."""
     earlier = {now: name for name, now in FORMER_NAMES.items()}
     renamed: set[str] = set()
@@ -491,7 +491,7 @@ def test_a_recording_with_earlier_names_of_requests_is_replayed(studio: Studio) 
     assert {'KeyValueRequest', 'KeyValueResponse', 'TaskRequest', 'WorkerUpdate'} <= renamed
 
 
-def test_what_requests_contain_is_read_by_earlier_names() -> None:
+def test_recorded_values_are_read_by_former_type_names() -> None:
     """Older recordings prefix each name with a module, which may have moved since."""
     blob = Blob(3, b'b' * HASH_BYTES)
     plain = VALUES.plain(blob)
@@ -499,7 +499,7 @@ def test_what_requests_contain_is_read_by_earlier_names() -> None:
     assert VALUES.value({**plain, '=': 'protocols.parameters.blobs:Blob'}) == blob
 
 
-def test_every_type_name_that_recordings_hold_is_still_known() -> None:
+def test_every_recorded_type_name_is_still_known() -> None:
     """A renamed type needs an entry in FORMER_NAMES, and a new type a line in the list."""
     listed = Path(__file__).with_name('recorded_types.txt').read_text().split()
     former = FORMER_NAMES | FORMER_QUALIFIED_NAMES
@@ -527,7 +527,7 @@ def messages(path: Path) -> tuple[list[Any], str]:
     return found, ''
 
 
-def test_a_damaged_recording_is_never_taken_for_another_run(studio: Studio) -> None:
+def test_corrupt_recording_yields_intact_prefix_and_reports_damage(studio: Studio) -> None:
     """Messages before a corrupt byte are intact, and the damage is reported."""
     path = next(iter(studio.configs))
     data = path.read_bytes()
@@ -547,9 +547,11 @@ def test_a_damaged_recording_is_never_taken_for_another_run(studio: Studio) -> N
 
 
 @pytest.mark.parametrize(
-    ('content', 'why'), [(b'', 'no recording'), (b'no recording at all', 'no recording')]
+    ('content', 'why'), [(b'', 'not a recording'), (b'no recording at all', 'not a recording')]
 )
-def test_what_is_no_recording_is_said(tmp_path: Path, content: bytes, why: str) -> None:
+def test_invalid_recording_is_rejected_with_reason(
+    tmp_path: Path, content: bytes, why: str
+) -> None:
     path = tmp_path / 'x.mcap'
     path.write_bytes(content)
     with pytest.raises(JournalError, match=why):
@@ -568,7 +570,7 @@ def test_a_recording_of_another_version_is_refused(studio: Studio) -> None:
         replay(changed(path, another_format), maker(studio.configs[path]))
 
 
-def test_a_full_disk_ends_the_recording_and_not_the_robot(
+def test_full_disk_stops_recording_but_not_robot(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     studio = Studio(tmp_path, monkeypatch)
@@ -586,16 +588,16 @@ def test_a_full_disk_ends_the_recording_and_not_the_robot(
     assert len(notices) == 3 and 'No space left' in repr(notices[0])
 
 
-def test_no_file_is_written_over(tmp_path: Path) -> None:
+def test_recording_does_not_overwrite_existing_file(tmp_path: Path) -> None:
     path = tmp_path / 'x.mcap'
     JournalWriter(path, '/a').close()
     with pytest.raises(FileExistsError):
         JournalWriter(path, '/a')
 
 
-def test_only_types_that_were_declared_come_back() -> None:
+def test_recording_accepts_only_declared_types() -> None:
     values = Values(Restored)
-    with pytest.raises(ValueFormError, match='no form in a recording'):
+    with pytest.raises(ValueFormError, match='cannot be serialized in a recording'):
         values.plain(Path('x'))
     for data in (
         {'=': 'pathlib:Path', 'f': ['x']},
@@ -606,7 +608,7 @@ def test_only_types_that_were_declared_come_back() -> None:
             values.value(data)
 
 
-def test_what_is_said_while_the_disk_is_slow_is_said_again(
+def test_frames_sent_during_disk_stall_are_replayed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Frames that the standby thread sends during a slow write are replayed correctly."""
@@ -634,7 +636,7 @@ def test_what_is_said_while_the_disk_is_slow_is_said_again(
     assert replayed.whole and replayed.divergence is None
 
 
-def test_other_outputs_than_notices_may_differ_only_by_a_known_rewording() -> None:
+def test_replayed_outputs_may_differ_only_by_known_rewording() -> None:
     recorded = [repr(NameTaken('its node told how it fares, and does no longer'))]
     _compare_outputs(recorded, [NameTaken('its node no longer publishes on inference_status')])
     with pytest.raises(Exception, match='tells'):
@@ -642,7 +644,7 @@ def test_other_outputs_than_notices_may_differ_only_by_a_known_rewording() -> No
 
 
 @pytest.mark.parametrize('text', ['', 'r2 is there', "'r2' lies", '"a\', warning=False)\\\n'])
-def test_the_text_of_a_notice_is_ignored_but_its_presence_and_level_count(text: str) -> None:
+def test_replay_compares_notice_level_but_not_text(text: str) -> None:
     recorded = [repr(Notice(text, warning=True))]
     same = Notice('reworded', warning=True)
     _compare_outputs(recorded, [same])

@@ -144,7 +144,7 @@ def fenced(swarm, *robots):
 
 @pytest.mark.parametrize(('robots', 'surviving'), [(3, 1), (5, 2)])
 @seeds(4, groups=2, soak=4)
-def test_a_swarm_is_recovered_and_its_old_majority_changes_nothing(seed, robots, surviving):
+def test_old_majority_cannot_commit_after_recovery(seed, robots, surviving):
     random = Random(seed)
     faults = Faults(random.choice((0, 0.05, 0.2)), 0.05, delay_max_ns=20 * MILLISECOND)
     swarm = Swarm(
@@ -257,7 +257,7 @@ def test_a_swarm_that_was_never_recovered_stores_and_sends_no_generation():
     assert all('generation' not in swarm.world.disk(r).record_keys for r in swarm.robots)
 
 
-def test_running_survivors_are_compared_by_their_frames_and_follow_without_an_error():
+def test_recovery_compares_running_survivors_and_they_follow():
     swarm = StationSwarm(5)
     put(swarm, 'r1', 'first')
     swarm.run(1)
@@ -288,7 +288,7 @@ def test_running_survivors_are_compared_by_their_frames_and_follow_without_an_er
     assert codes(swarm, 'r1') == codes(swarm, 'r2') == []
 
 
-def test_a_survivor_with_more_than_the_recovery_kept_is_fenced_and_keeps_it():
+def test_survivor_with_longer_log_is_fenced_and_keeps_its_log():
     swarm = Swarm(5)
     put(swarm, 'r1', 'first')
     crash(swarm, 'r1')
@@ -303,7 +303,7 @@ def test_a_survivor_with_more_than_the_recovery_kept_is_fenced_and_keeps_it():
     assert stored(swarm, 'r2').entries == entries
 
 
-def test_learners_and_new_disks_follow_but_found_no_log_of_their_own():
+def test_learners_and_new_disks_follow_but_do_not_bootstrap_log():
     swarm = recovered(robots=4, name_probe_ns=SECOND)
     for robot in ('r2', 'r3'):
         swarm.world.replace_disk(robot)
@@ -321,7 +321,7 @@ def test_learners_and_new_disks_follow_but_found_no_log_of_their_own():
     until(swarm, lambda: all(keys_of(swarm, r) == {'before', 'after'} for r in swarm.robots))
 
 
-def test_without_automatic_voters_a_robot_that_joined_is_promoted_by_hand():
+def test_joined_robot_is_promoted_manually_without_automatic_voters():
     swarm = recovered(voters_max=0)
     for robot in ('r2', 'r3'):
         join(swarm.world.disk(robot), robot, stored(swarm, robot), Generation(NUMBER), 0)
@@ -336,7 +336,7 @@ def test_without_automatic_voters_a_robot_that_joined_is_promoted_by_hand():
     put(swarm, 'r2', 'key')
 
 
-def test_of_two_recoveries_the_later_fences_the_earlier_and_its_sole_voter_stops():
+def test_later_recovery_fences_earlier_one():
     swarm = recovered()
     recover_from(swarm, 'r2', number=NUMBER + 1)
     start(swarm, 'r2')
@@ -347,7 +347,7 @@ def test_of_two_recoveries_the_later_fences_the_earlier_and_its_sole_voter_stops
     assert put(swarm, 'r2', 'late')
 
 
-def test_a_fenced_robot_passes_the_news_on_and_is_recovered_only_by_force():
+def test_fenced_robot_propagates_fence_and_recovers_only_by_force():
     swarm = recovered()
     token = put(swarm, 'r1', 'token')
     start(swarm, 'r2')
@@ -402,7 +402,7 @@ def announce(swarm, sender, signer, to='r1', nonce_offset=0):
     return fenced(swarm, to)
 
 
-def test_with_keys_only_fresh_news_that_a_robot_has_signed_counts():
+def test_signed_swarm_accepts_only_fresh_signed_recovery_announcements():
     keys = swarm_keys(names(3))
     signers = {name: Signer(each.signing_key) for name, each in keys.items()}
     swarm = StationSwarm(3, keys=keys)
@@ -414,7 +414,7 @@ def test_with_keys_only_fresh_news_that_a_robot_has_signed_counts():
     assert announce(swarm, 'r2', signers['r2'])
 
 
-def test_one_liar_cannot_fence_a_swarm_that_uses_the_level_agreed():
+def test_one_faulty_robot_cannot_fence_swarm_at_agreed_level():
     keys = swarm_keys(names(4), dealt_for='zoo')
     swarm = StationSwarm(4, keys=keys, **BYZANTINE)
     put(swarm, 'r1', 'key')
@@ -424,7 +424,7 @@ def test_one_liar_cannot_fence_a_swarm_that_uses_the_level_agreed():
 
 
 @pytest.mark.parametrize('new_disks', [0, 3])
-def test_the_level_agreed_decides_again_once_enough_robots_have_joined(new_disks):
+def test_agreed_level_resumes_once_enough_robots_have_joined(new_disks):
     keys = swarm_keys(names(4), dealt_for='zoo')
     swarm = recovered(robots=4, keys=keys, **BYZANTINE)
     for place, robot in enumerate(swarm.robots[1:]):

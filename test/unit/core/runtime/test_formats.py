@@ -33,7 +33,7 @@ def formats(swarm: Swarm) -> set[int]:
     return {swarm.status(robot).status.format for robot in swarm.robots}
 
 
-def test_a_swarm_uses_the_newest_format_that_all_members_know() -> None:
+def test_swarm_negotiates_newest_common_format() -> None:
     """The format is negotiated despite 30 % loss, and its key is hidden from users."""
     swarm = Swarm(3, faults=Faults(loss=0.3))
     swarm.elect()
@@ -52,7 +52,7 @@ def test_a_swarm_uses_the_newest_format_that_all_members_know() -> None:
     assert [event.key for event in swarm.watched(watch)] == ['swarm', 'tail']
 
 
-def test_one_member_that_holds_back_keeps_the_way_back_open_for_all() -> None:
+def test_format_max_on_one_member_blocks_format_upgrade() -> None:
     """The swarm keeps the old format until the last robot restarts without `format_max`."""
     swarm = Swarm(3, own={'r3': {'format_max': 1}})
     swarm.elect()
@@ -66,7 +66,7 @@ def test_one_member_that_holds_back_keeps_the_way_back_open_for_all() -> None:
     assert formats(swarm) == {NEWEST_FORMAT}
 
 
-def test_a_member_that_is_away_is_waited_for() -> None:
+def test_absent_member_blocks_format_upgrade() -> None:
     """An absent member blocks the upgrade, because it may return with any release."""
     swarm = Swarm(3)
     swarm.world.crash('r3')
@@ -75,7 +75,7 @@ def test_a_member_that_is_away_is_waited_for() -> None:
     assert {swarm.status(robot).status.format for robot in ('r1', 'r2')} == {1}
 
 
-def test_a_robot_that_went_back_to_an_older_release_is_named() -> None:
+def test_downgraded_robot_is_reported_as_lagging() -> None:
     swarm = Swarm(3)
     swarm.elect()
     swarm.run(5.0)
@@ -87,7 +87,7 @@ def test_a_robot_that_went_back_to_an_older_release_is_named() -> None:
     assert swarm.status('r1').status.lagging == ('r3',)
 
 
-def test_a_robot_stops_before_it_applies_what_it_does_not_know() -> None:
+def test_robot_stops_before_applying_unknown_format() -> None:
     """An outdated robot stops with its log intact, so that a newer release can resume."""
     swarm = Swarm(3)
     leader = swarm.elect()
@@ -101,7 +101,7 @@ def test_a_robot_stops_before_it_applies_what_it_does_not_know() -> None:
     assert swarm.changed(late) is None
 
 
-def test_users_do_not_write_the_keys_of_the_package() -> None:
+def test_writes_to_reserved_keys_are_refused() -> None:
     swarm = Swarm(1)
     swarm.elect()
     asked = swarm.change('r1', Put(FORMAT_KEY, b'99'))
@@ -111,7 +111,7 @@ def test_users_do_not_write_the_keys_of_the_package() -> None:
     assert "begin with 'swarm_consensus/'" in answer.reason
 
 
-def test_what_is_new_has_frames_of_its_own_that_the_first_release_drops_unread() -> None:
+def test_first_release_drops_frames_of_new_formats_unread() -> None:
     class Radio(Observer):
         frames: ClassVar[list[Frame]] = []
 
@@ -136,7 +136,7 @@ def test_what_is_new_has_frames_of_its_own_that_the_first_release_drops_unread()
     assert new and not first.counters.malformed
 
 
-def test_a_message_of_a_newer_release_does_not_cost_the_others_in_its_batch() -> None:
+def test_unknown_message_kind_does_not_discard_its_batch() -> None:
     older = Codec({kind: cls for kind, cls in MESSAGES.table.items() if cls is not KnownFormat})
     batch = MESSAGES.encode_batch([Presence(probing=False), KnownFormat(2), Presence(probing=True)])
     assert older.decode_batch(batch) == (

@@ -11,7 +11,7 @@ from swarm_consensus.features.keyvalue.protocol.operations import ELAPSED_MS_MAX
 PERIOD = 100 * MILLISECOND
 
 
-def test_a_leader_loses_no_time_between_two_moves() -> None:
+def test_lease_clock_loses_no_time_between_commands() -> None:
     """Each interval starts where the last one ended, regardless of the commit latency."""
     clock, now, counted = LeaseClock(PERIOD), 0, 0
     assert clock.poll(now, 1, True, 0) == 0
@@ -30,7 +30,7 @@ def test_a_leader_loses_no_time_between_two_moves() -> None:
     assert now - 21 * MILLISECOND - MILLISECOND <= counted * MILLISECOND <= now
 
 
-def test_it_runs_only_while_the_robot_leads_and_there_are_leases() -> None:
+def test_lease_clock_runs_only_on_leader_with_leases() -> None:
     """The clock restarts with each term, so that time without a leader is not counted."""
     clock = LeaseClock(PERIOD)
     assert clock.poll(0, 0, True, 0) == 0
@@ -43,7 +43,7 @@ def test_it_runs_only_while_the_robot_leads_and_there_are_leases() -> None:
     assert clock.poll(3 * SECOND + 2 * PERIOD, 4, True, 0) == 100
 
 
-def test_what_another_leader_counted_is_not_counted_again() -> None:
+def test_new_leader_does_not_count_lease_time_twice() -> None:
     """The leader measures from the moment it applied the previous leader's time command."""
     clock = LeaseClock(PERIOD)
     clock.poll(0, 2, True, 0)
@@ -54,7 +54,7 @@ def test_what_another_leader_counted_is_not_counted_again() -> None:
     assert clock.poll(4 * PERIOD, 2, True, 7) == 100
 
 
-def test_a_move_that_was_not_taken_is_made_up_for() -> None:
+def test_lost_time_command_is_compensated_up_to_limit() -> None:
     """
     A lost time command is made up for, up to `ELAPSED_MS_MAX`; beyond that leases last longer.
     """
@@ -74,7 +74,7 @@ def test_a_move_that_was_not_taken_is_made_up_for() -> None:
     assert clock.poll(now + PERIOD, 2, True, 1) == 100
 
 
-def test_two_robots_that_lead_in_turn_never_count_more_than_has_passed() -> None:
+def test_lease_time_never_exceeds_real_time_across_leaders() -> None:
     """Counted time never exceeds real time under random leaders, delays and losses."""
     for seed in range(50):
         draw = Random(seed)

@@ -55,7 +55,7 @@ def join(swarm: Swarm, **changes: object) -> None:
     swarm.world.add(replace(config, **changes))  # type: ignore[arg-type]
 
 
-def test_a_robot_that_dies_is_missed_soon_and_dead_a_little_later() -> None:
+def test_crashed_robot_is_suspected_then_declared_dead() -> None:
     swarm = Swarm(5)
     swarm.elect()
     swarm.run(2.0)
@@ -73,7 +73,7 @@ def test_a_robot_that_dies_is_missed_soon_and_dead_a_little_later() -> None:
     assert all(swarm.status(r).status.alive == swarm.robots for r in swarm.robots)
 
 
-def test_a_robot_that_leaves_is_missed_at_once_and_never_called_dead() -> None:
+def test_leaving_robot_is_marked_left_and_never_dead() -> None:
     swarm = Swarm(3)
     swarm.elect()
     swarm.run(1.0)
@@ -114,7 +114,7 @@ def test_an_idle_swarm_sends_no_probes() -> None:
     assert ears.kinds[Presence] >= 5 * 2 * 59
 
 
-def test_a_robot_that_hears_nobody_knows_it_as_soon_as_before() -> None:
+def test_isolated_robot_detects_isolation_without_declaring_peers_dead() -> None:
     swarm = Swarm(5)
     swarm.elect()
     swarm.run(2.0)
@@ -131,7 +131,7 @@ def test_a_robot_that_hears_nobody_knows_it_as_soon_as_before() -> None:
     assert not told(swarm, 'r1', News.DIED)
 
 
-def test_a_robot_that_two_cannot_hear_is_alive_to_them_by_the_others() -> None:
+def test_indirectly_reachable_robot_stays_alive() -> None:
     swarm = Swarm(4)
     swarm.elect()
     swarm.run(2.0)
@@ -143,14 +143,14 @@ def test_a_robot_that_two_cannot_hear_is_alive_to_them_by_the_others() -> None:
 
 
 @pytest.mark.parametrize('loss', [0.1, 0.3])
-def test_a_bad_radio_kills_nobody(loss: float) -> None:
+def test_lossy_radio_marks_no_robot_dead(loss: float) -> None:
     swarm = Swarm(5, faults=Faults(loss=loss))
     swarm.elect()
     swarm.run(60.0)
     assert not any(told(swarm, r, News.DIED) for r in swarm.robots)
 
 
-def test_a_robot_that_stalls_calls_nobody_dead_when_it_wakes() -> None:
+def test_stalled_robot_suspects_no_peer_after_resuming() -> None:
     swarm = Swarm(3)
     swarm.elect()
     swarm.run(2.0)
@@ -167,7 +167,7 @@ def test_a_robot_that_stalls_calls_nobody_dead_when_it_wakes() -> None:
     assert states(swarm, 'r2')['r1'] is MemberState.ALIVE
 
 
-def test_a_guest_joins_an_open_swarm_and_counts_at_the_level_fused_only() -> None:
+def test_guest_joins_open_swarm_and_counts_only_at_fused_level() -> None:
     swarm = open_swarm()
     swarm.elect()
     join(swarm)
@@ -192,7 +192,7 @@ def test_a_guest_joins_an_open_swarm_and_counts_at_the_level_fused_only() -> Non
     assert [d.voters for d in made] == [swarm.robots] * 3
 
 
-def test_a_guest_is_asked_in_vain_for_what_needs_the_log_or_an_agreement() -> None:
+def test_guest_refuses_committed_and_agreed_requests() -> None:
     swarm = open_swarm()
     swarm.elect()
     join(swarm)
@@ -212,7 +212,7 @@ def test_a_guest_is_asked_in_vain_for_what_needs_the_log_or_an_agreement() -> No
     assert swarm.status('r1').status.voters == swarm.robots
 
 
-def test_a_guest_that_is_gone_is_forgotten_and_makes_room() -> None:
+def test_departed_guest_is_forgotten_and_frees_its_slot() -> None:
     swarm = open_swarm(members_max=4, member_keep_ns=10 * SECOND)
     swarm.elect()
     join(swarm)
@@ -227,7 +227,7 @@ def test_a_guest_that_is_gone_is_forgotten_and_makes_room() -> None:
     assert states(swarm, 'r1')[GUEST] is MemberState.ALIVE
 
 
-def test_a_closed_swarm_does_not_hear_guests_nor_of_them() -> None:
+def test_closed_swarm_ignores_guests_and_claims_about_them() -> None:
     swarm = Swarm(3)
     swarm.elect()
     join(swarm)
@@ -237,7 +237,7 @@ def test_a_closed_swarm_does_not_hear_guests_nor_of_them() -> None:
         assert swarm.status(robot).status.frames.stranger > 0
 
 
-def test_the_status_is_told_when_a_robot_changes() -> None:
+def test_member_change_triggers_status_report() -> None:
     swarm = Swarm(3, status_period_ns=60 * SECOND)
     swarm.elect()
     swarm.run(2.0)
@@ -248,7 +248,7 @@ def test_the_status_is_told_when_a_robot_changes() -> None:
 
 
 @pytest.mark.parametrize('tick_ms', [1, 20, 100, 1000])
-def test_the_settings_fit_ticks_of_any_length(tick_ms: int) -> None:
+def test_swim_settings_are_valid_for_any_tick_length(tick_ms: int) -> None:
     config = RuntimeConfig(
         swarm='zoo', robot='r1', robots=('r1', 'r2'), policies=(), tick_ns=tick_ms * MILLISECOND
     )
@@ -263,13 +263,13 @@ def test_the_settings_fit_ticks_of_any_length(tick_ms: int) -> None:
         ({'probe_timeout_ns': 250 * MILLISECOND}, 'must be less than half of probe_period'),
     ],
 )
-def test_settings_that_cannot_work_are_refused(changes: dict[str, object], message: str) -> None:
+def test_invalid_membership_settings_are_rejected(changes: dict[str, object], message: str) -> None:
     config = RuntimeConfig(swarm='zoo', robot='r1', robots=('r1', 'r2'), policies=())
     with pytest.raises(ValueError, match=message):
         replace(config, **changes)  # type: ignore[arg-type]
 
 
-def test_what_a_guest_believes_travels_to_robots_that_do_not_hear_it() -> None:
+def test_guest_evidence_is_relayed_to_distant_robots() -> None:
     swarm = open_swarm()
     swarm.elect()
     join(swarm)
@@ -286,7 +286,7 @@ def test_what_a_guest_believes_travels_to_robots_that_do_not_hear_it() -> None:
 
 
 @pytest.mark.parametrize('gossip', [Gossip.AVERAGING, Gossip.ROBUST])
-def test_a_guest_does_not_disturb_what_needs_robots_that_all_know(gossip: Gossip) -> None:
+def test_guest_is_excluded_from_averaged_and_robust_subjects(gossip: Gossip) -> None:
     subject = policy(5, name='weather', level=Level.FUSED, quorum=1, gossip=gossip, liars=1)
     swarm = Swarm(5, policies=[subject], open_membership=True)
     swarm.elect()

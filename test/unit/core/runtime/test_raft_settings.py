@@ -10,9 +10,7 @@ from swarm_consensus.core.runtime_types.config import RuntimeConfig
 
 @pytest.mark.parametrize('frame_bytes_max', [12_000, 60_000, 1_000_000])
 @pytest.mark.parametrize('bytes_per_second', [0, 5_000, 20_000, 300_000, 1_000_000_000])
-def test_what_a_robot_makes_fits_into_its_frames(
-    frame_bytes_max: int, bytes_per_second: int
-) -> None:
+def test_derived_raft_limits_fit_frame_size(frame_bytes_max: int, bytes_per_second: int) -> None:
     config = RuntimeConfig(
         swarm='s', robot='r1', robots=('r1', 'r2', 'r3'), policies=(), value_bytes_max=2_000,
         frame_bytes_max=frame_bytes_max, bytes_per_second=bytes_per_second,

@@ -14,7 +14,7 @@ from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.simulation.network import Faults
 
 
-def test_only_what_has_ended_is_acknowledged() -> None:
+def test_only_finished_requests_are_acknowledged() -> None:
     """Only finished requests are acknowledged, in whatever order they finish."""
     ids = RequestIds('r1', 4)
     assert ids.acked == 1
@@ -35,7 +35,7 @@ def test_only_what_has_ended_is_acknowledged() -> None:
     assert ids.new_read() != ids.new_read()
 
 
-def test_what_is_acknowledged_is_all_below_the_lowest_that_is_open() -> None:
+def test_acked_covers_all_ids_below_lowest_open_request() -> None:
     """`acked` matches a scan of all open requests, for any order of starts and finishes."""
     for seed in range(50):
         random = Random(seed)
@@ -52,7 +52,7 @@ def test_what_is_acknowledged_is_all_below_the_lowest_that_is_open() -> None:
             assert ids.open == tuple(opened)
 
 
-def test_proposals_that_commit_out_of_order_are_all_done_once() -> None:
+def test_proposals_committed_out_of_order_are_each_applied_once() -> None:
     """Retried proposals may commit out of order, and none is mistaken for a duplicate."""
     reordered = 0
     for seed in range(6):

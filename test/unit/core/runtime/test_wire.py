@@ -127,7 +127,7 @@ RELEASED = [
 ]
 
 
-def test_released_messages_keep_their_rules() -> None:
+def test_released_messages_keep_traffic_class_and_format() -> None:
     table = MESSAGES.table
     for numbers, of_class, *expected in RELEASED:
         for number in numbers:
@@ -136,7 +136,7 @@ def test_released_messages_keep_their_rules() -> None:
             assert [rules.format, rules.named_only, rules.log_guests] == expected, number
 
 
-def test_the_command_of_stops_has_its_declared_number_and_format() -> None:
+def test_stop_command_has_declared_number_and_format() -> None:
     command = ReleaseStops('r', 0, 0, ())
     assert COMMANDS.table[16] is ReleaseStops and format_of(command) == 7
 

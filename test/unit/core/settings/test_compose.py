@@ -32,7 +32,7 @@ def environment_of(network: str) -> dict[str, str]:
     return dict(compose(read(SMALL + f'network: {network}\n'))[0].environment)
 
 
-def test_small_swarm_exactly() -> None:
+def test_small_swarm_composes_to_exact_node_specs() -> None:
     """A node of the smallest swarm is started with exactly the expected settings."""
     first, second = compose(read(SMALL))
     assert first == NodeSpec(
@@ -61,9 +61,7 @@ def test_small_swarm_exactly() -> None:
     assert second.parameters['robots'] == ['a', 'b']
 
 
-def test_inference_nodes_follow_their_consensus_node_and_know_robot_and_labels(
-    tmp_path: Path,
-) -> None:
+def test_inference_nodes_follow_consensus_node_and_get_robot_and_labels(tmp_path: Path) -> None:
     (tmp_path / 'm.onnx').touch()
     swarm = read(
         SMALL + 'inference:\n  - {subject: sign, model: m.onnx, topic: camera/image}\n'
@@ -90,7 +88,7 @@ def test_inference_nodes_follow_their_consensus_node_and_know_robot_and_labels(
     assert specs[5].executable == 'inference_node'
 
 
-def test_one_robot_alone_still_knows_the_others() -> None:
+def test_composing_one_robot_still_lists_all_robots() -> None:
     (spec,) = compose(read(SMALL), 'b')
     assert spec.robot == 'b'
     assert spec.parameters['robots'] == ['a', 'b']
@@ -104,12 +102,12 @@ def test_simulated_time_reaches_every_node() -> None:
     assert all('use_sim_time' not in spec.parameters for spec in compose(read(SMALL)))
 
 
-def test_storage_folder_is_absolute(tmp_path: Path) -> None:
+def test_storage_directory_is_absolute(tmp_path: Path) -> None:
     spec = compose(read(SMALL + 'storage: {folder: state}\n', tmp_path))[0]
     assert spec.parameters['storage_folder'] == str(tmp_path / 'state')
 
 
-def test_keys_folder_is_absolute_and_reaches_every_robot(tmp_path: Path) -> None:
+def test_keys_directory_is_absolute_and_passed_to_every_robot(tmp_path: Path) -> None:
     spec = compose(read(SMALL + 'keys: {folder: ""}\n', tmp_path))[0]
     assert 'keys_folder' not in spec.parameters
     specs = compose(read(SMALL + 'keys: {folder: keys}\n', tmp_path))
@@ -119,13 +117,13 @@ def test_keys_folder_is_absolute_and_reaches_every_robot(tmp_path: Path) -> None
     assert spec.parameters['keys_folder'] == '/etc/keys'
 
 
-def test_what_to_do_on_damage_follows_from_the_storage_section(tmp_path: Path) -> None:
+def test_storage_section_sets_on_damage_parameter(tmp_path: Path) -> None:
     assert 'storage_on_damage' not in compose(read(SMALL, tmp_path))[0].parameters
     spec = compose(read(SMALL + 'storage: {on_damage: refuse}\n', tmp_path))[0]
     assert spec.parameters['storage_on_damage'] == 'refuse'
 
 
-def test_every_robot_knows_the_weights_of_all() -> None:
+def test_every_robot_is_configured_with_all_weights() -> None:
     """All robots are configured with all weights, so none is trusted to report its own."""
     robots = '[a, {name: b, consensus: {weight: 0.5}}]'
     content = f'swarm: team\nrobots: {robots}\nsubjects: {{mode: {{}}}}\n'
@@ -136,7 +134,7 @@ def test_every_robot_knows_the_weights_of_all() -> None:
     assert 'weights' not in compose(read(SMALL))[0].parameters
 
 
-def test_hints_name_commands_that_work_in_a_shell_that_knows_nothing_of_the_swarm() -> None:
+def test_command_hints_work_in_unconfigured_shell() -> None:
     """Command hints are set only if the robot name alone does not reach the robot."""
     for network in ('', 'network: {transport: udp}\n'):
         assert 'members_commands' not in compose(read(SMALL + network))[0].parameters
@@ -186,7 +184,7 @@ def test_topics_become_remappings_and_qos_overrides(tmp_path: Path) -> None:
     assert inference.parameters['qos_overrides./a/seen.publisher.depth'] == 3
 
 
-def test_what_belongs_to_no_robot_meets_them_under_their_new_names(tmp_path: Path) -> None:
+def test_view_and_sim_nodes_get_topic_remappings(tmp_path: Path) -> None:
     (tmp_path / 'm.onnx').touch()
     swarm = read(
         SMALL + 'inference: [{subject: sign, model: m.onnx}]\n'
@@ -204,7 +202,7 @@ def test_what_belongs_to_no_robot_meets_them_under_their_new_names(tmp_path: Pat
     assert inference.remappings == (('~/adopt_model', '~/swap'),)
 
 
-def test_network_becomes_environment(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_network_section_sets_environment_variables(monkeypatch: pytest.MonkeyPatch) -> None:
     network = (
         '{domain_id: 42, discovery: subnet, static_peers: [10.0.0.2, base.local], '
         'middleware: rmw_fastrtps_cpp, transport: udp}'
@@ -222,9 +220,7 @@ def test_network_becomes_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     assert environment_of(network) == variables | {'FASTDDS_BUILTIN_TRANSPORTS': 'UDPv4'}
 
 
-def test_models_that_inference_nodes_share_are_known_to_their_consensus_node(
-    tmp_path: Path,
-) -> None:
+def test_shared_models_are_passed_to_consensus_node(tmp_path: Path) -> None:
     for name in ('a.onnx', 'b.onnx'):
         (tmp_path / name).touch()
     swarm = read(
@@ -240,7 +236,7 @@ def test_models_that_inference_nodes_share_are_known_to_their_consensus_node(
     assert parameters['model_trials'] == ['signs/left', 'signs/right', 'walls/other']
 
 
-def test_a_robot_tracks_what_its_own_detectors_find_a_place_for(tmp_path: Path) -> None:
+def test_tracking_is_enabled_by_detectors_that_locate_objects(tmp_path: Path) -> None:
     (tmp_path / 'yolo.onnx').write_bytes(b'')
 
     def consensus(*lines: str) -> dict[str, object]:
@@ -259,13 +255,15 @@ def test_a_robot_tracks_what_its_own_detectors_find_a_place_for(tmp_path: Path) 
         assert (parameters['tracks'], parameters['tracks_camera_info']) == (True, [topic]), lines
 
 
-def test_cyclone_is_held_on_loopback_by_default() -> None:
+def test_cyclone_is_restricted_to_loopback_by_default() -> None:
     uri = environment_of('{middleware: rmw_cyclonedds_cpp}')['CYCLONEDDS_URI']
     interfaces = ElementTree.fromstring(uri).findall('Domain/General/Interfaces/NetworkInterface')
     assert [interface.attrib for interface in interfaces] == [{'address': '127.0.0.1'}]
 
 
-def test_cyclone_leaves_loopback_for_static_peers(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_cyclone_is_not_restricted_to_loopback_with_static_peers(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """With static peers, ROS configures Cyclone's discovery, so loopback is not enforced."""
     without_a_profile_of_the_users(monkeypatch)
     peers = 'middleware: rmw_cyclonedds_cpp, transport: udp, static_peers: [10.0.0.2]'
@@ -280,7 +278,7 @@ def test_cyclone_leaves_loopback_for_static_peers(monkeypatch: pytest.MonkeyPatc
 @pytest.mark.parametrize(
     ('reach', 'said'), [('localhost', '0'), ('subnet', '0'), ('system_default', None)]
 )
-def test_the_file_and_not_an_old_variable_says_how_far_ros_reaches(
+def test_discovery_setting_overrides_ros_localhost_only(
     monkeypatch: pytest.MonkeyPatch, reach: str, said: str | None
 ) -> None:
     monkeypatch.delenv('ROS_LOCALHOST_ONLY', raising=False)
@@ -304,7 +302,7 @@ def fake_rclpy(monkeypatch: pytest.MonkeyPatch, installed: str) -> None:
         ('', {'FASTDDS_DEFAULT_PROFILES_FILE', 'FASTRTPS_DEFAULT_PROFILES_FILE'}),
     ],
 )
-def test_profile_stands_where_this_fast_dds_reads_it_and_only_there(
+def test_profile_is_set_only_in_variable_of_installed_fast_dds(
     monkeypatch: pytest.MonkeyPatch, installed: str, variables: set[str]
 ) -> None:
     fake_rclpy(monkeypatch, installed)
@@ -313,7 +311,7 @@ def test_profile_stands_where_this_fast_dds_reads_it_and_only_there(
 
 
 @pytest.mark.parametrize(('interface', 'key'), [('wlan0', 'name'), ('10.0.0.5', 'address')])
-def test_interface_reaches_both_middlewares(
+def test_interface_setting_applies_to_both_middlewares(
     monkeypatch: pytest.MonkeyPatch, interface: str, key: str
 ) -> None:
     fake_rclpy(monkeypatch, '9.1.2')
@@ -327,9 +325,7 @@ def test_interface_reaches_both_middlewares(
     assert [child.text for node in allowed for child in node] == [interface, '127.0.0.1']
 
 
-def test_udp_on_this_machine_is_kept_on_loopback_by_a_profile(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_local_udp_is_restricted_to_loopback_by_profile(monkeypatch: pytest.MonkeyPatch) -> None:
     """LOCALHOST would make Fast DDS use shared memory, and find 32 participants at most."""
     fake_rclpy(monkeypatch, '9.1.2')
     spec = compose(read(SMALL + 'network: {transport: udp}\n'))[0]
@@ -366,7 +362,7 @@ def without_a_profile_of_the_users(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize(
     'network', ['{}', '{transport: udp}', '{discovery: subnet, interface: wlan0}']
 )
-def test_a_consensus_node_does_not_hear_itself(
+def test_consensus_node_ignores_local_endpoints(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, network: str
 ) -> None:
     without_a_profile_of_the_users(monkeypatch)
@@ -395,7 +391,7 @@ def test_a_consensus_node_does_not_hear_itself(
         ('{}', {'RMW_IMPLEMENTATION': 'rmw_connextdds'}, False),
     ],
 )
-def test_only_nodes_that_take_pictures_use_shared_memory(
+def test_only_image_subscribing_nodes_use_shared_memory(
     monkeypatch: pytest.MonkeyPatch,
     tmp_path: Path,
     network: str,
@@ -424,7 +420,7 @@ def test_only_nodes_that_take_pictures_use_shared_memory(
     }
 
 
-def test_a_consensus_node_with_missions_hears_itself(
+def test_consensus_node_with_missions_keeps_local_endpoints(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     without_a_profile_of_the_users(monkeypatch)
@@ -434,7 +430,7 @@ def test_a_consensus_node_with_missions_hears_itself(
 
 
 @pytest.mark.parametrize('by', ['variable', 'working directory'])
-def test_a_profile_of_the_users_own_is_left_alone(
+def test_user_fast_dds_profile_is_not_overridden(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, by: str
 ) -> None:
     without_a_profile_of_the_users(monkeypatch)
@@ -448,7 +444,7 @@ def test_a_profile_of_the_users_own_is_left_alone(
     assert compose(read(SMALL))[0].files == {}
 
 
-def test_a_process_that_nobody_composed_has_a_profile_unless_the_user_has(
+def test_standalone_process_gets_default_profile_unless_user_set_one(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     fake_rclpy(monkeypatch, '9.1.2')
@@ -477,7 +473,7 @@ def test_a_process_that_nobody_composed_has_a_profile_unless_the_user_has(
     assert environ == {}
 
 
-def test_more_than_the_first_few_participants_of_a_static_peer_are_asked(
+def test_profile_raises_initial_peers_range_for_static_peers(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     """Fast DDS probes only 4 participants by default, too few for a robot with drivers."""
@@ -506,7 +502,7 @@ def test_more_than_the_first_few_participants_of_a_static_peer_are_asked(
     assert middleware.PEERS_PROFILE.read_text() == profile
 
 
-def test_cyclone_on_this_machine_needs_no_profile() -> None:
+def test_local_cyclone_needs_no_profile() -> None:
     spec = compose(read(SMALL + 'network: {transport: udp, middleware: rmw_cyclonedds_cpp}\n'))[0]
     assert spec.environment['ROS_AUTOMATIC_DISCOVERY_RANGE'] == 'LOCALHOST'
     assert spec.files == {}
@@ -521,7 +517,7 @@ def test_cyclone_on_this_machine_needs_no_profile() -> None:
         ('{discovery: subnet, interface: wlan0, transport: udp}', ['UDPv4']),
     ],
 )
-def test_who_is_out_of_reach_holds_nobody_up(
+def test_dds_sends_do_not_block_on_unreachable_peer(
     monkeypatch: pytest.MonkeyPatch, network: str, sends: list[str]
 ) -> None:
     """DDS must not block in `sendmsg` while the kernel queues datagrams for a silent peer."""
@@ -557,7 +553,7 @@ def test_who_is_out_of_reach_holds_nobody_up(
         ('{static_peers: [10.0.0.2]}', 2, ('3', '0'), ['3.0 s']),
     ],
 )
-def test_the_more_robots_the_more_seldom_each_announces_itself(
+def test_discovery_announcement_period_grows_with_swarm_size(
     monkeypatch: pytest.MonkeyPatch,
     tmp_path: Path,
     network: str,
@@ -585,7 +581,7 @@ def test_the_more_robots_the_more_seldom_each_announces_itself(
     assert 'SPDPInterval' not in inference.environment['CYCLONEDDS_URI']
 
 
-def test_what_the_user_says_of_transports_holds(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_user_transport_settings_take_precedence(monkeypatch: pytest.MonkeyPatch) -> None:
     without_a_profile_of_the_users(monkeypatch)
     fake_rclpy(monkeypatch, '9.1.2')
     monkeypatch.setenv('FASTDDS_BUILTIN_TRANSPORTS', 'LARGE_DATA')
@@ -612,7 +608,7 @@ def warnings(network: str, *, nodes: int = 1, robots: int = 2, sysctl: Path) -> 
         ('{middleware: rmw_cyclonedds_cpp}', 100, False),
     ],
 )
-def test_too_many_nodes_for_localhost_are_noticed(
+def test_too_many_localhost_nodes_cause_warning(
     tmp_path: Path, network: str, nodes: int, warned: bool
 ) -> None:
     assert bool(warnings(network, nodes=nodes, sysctl=tmp_path)) is warned
@@ -631,7 +627,7 @@ def test_too_many_nodes_for_localhost_are_noticed(
         ('{discovery: subnet}', 1_000, 16 << 20, 0),
     ],
 )
-def test_a_machine_with_too_little_room_for_what_it_sends_is_noticed(
+def test_small_kernel_send_buffer_causes_warning(
     tmp_path: Path, network: str, robots: int, granted: int, wanted: int
 ) -> None:
     # In a container, the sysctl values may be unavailable.
@@ -665,7 +661,7 @@ def test_a_machine_with_too_little_room_for_what_it_sends_is_noticed(
         ),
     ],
 )
-def test_a_shell_whose_requests_robots_do_not_take_is_noticed(
+def test_rmw_mismatch_between_shell_and_robots_causes_warning(
     network: str, shell: dict[str, str], wanted: str
 ) -> None:
     findings = check_findings(read(SMALL + f'network: {network}\n'), (), shell)
@@ -674,7 +670,7 @@ def test_a_shell_whose_requests_robots_do_not_take_is_noticed(
     assert said.rpartition('export RMW_IMPLEMENTATION=')[2] == (f'{wanted}`' if wanted else '')
 
 
-def test_environment_decides_where_the_file_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_system_default_discovery_defers_to_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     without_a_profile_of_the_users(monkeypatch)
     environment = environment_of('{discovery: system_default}')
     assert environment.pop('ROS_AUTOMATIC_DISCOVERY_RANGE') == 'SYSTEM_DEFAULT'
@@ -684,7 +680,7 @@ def test_environment_decides_where_the_file_says_so(monkeypatch: pytest.MonkeyPa
 OPEN = SMALL + 'consensus: {membership: open, weight: 2}\n'
 
 
-def test_a_guest_is_composed_of_what_the_file_says_for_all_robots() -> None:
+def test_guest_is_composed_from_settings_for_all_robots() -> None:
     swarm = parse_swarm(OPEN, Path('/somewhere/swarm.yaml'), robots=[], guests=['scout'])
     (spec,) = (spec for spec in compose(swarm) if spec.robot == 'scout')
     assert (spec.namespace, spec.parameters['robot']) == ('/scout', 'scout')
@@ -698,17 +694,17 @@ def test_a_guest_is_composed_of_what_the_file_says_for_all_robots() -> None:
 @pytest.mark.parametrize(
     ('content', 'guest', 'message'),
     [
-        (SMALL, 'scout', 'consensus.membership must be "open" where guests are to join'),
-        (OPEN, 'a', '"a" is a robot of the swarm, and no guest'),
+        (SMALL, 'scout', 'consensus.membership must be "open" for guests to join'),
+        (OPEN, 'a', '"a" is a robot of the swarm, not a guest'),
         (OPEN, 'no name', 'guest'),
     ],
 )
-def test_guests_that_cannot_join_are_refused(content: str, guest: str, message: str) -> None:
+def test_invalid_guests_are_rejected(content: str, guest: str, message: str) -> None:
     with pytest.raises(SwarmFileError, match=message):
         parse_swarm(content, Path('/somewhere/swarm.yaml'), guests=[guest])
 
 
-def test_the_node_for_people_is_of_no_robot_and_hears_as_the_robots_do(tmp_path: Path) -> None:
+def test_view_node_is_global_and_uses_network_settings_of_robots(tmp_path: Path) -> None:
     swarm = read(SMALL + 'network: {domain_id: 7}\n')
     spec = compose_view(swarm, use_sim_time=True)
     assert (spec.robot, spec.full_name) == ('', '/view_node')

@@ -39,7 +39,7 @@ def install(folder: Path, *libraries: str) -> str:
 )
 @pytest.mark.parametrize('network', NETWORKS)
 @pytest.mark.parametrize('robots', [0, 3])
-def test_peers_are_never_forgotten_where_cyclone_would(
+def test_peer_pruning_is_disabled_on_cyclone_releases_that_prune(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     libraries: tuple[str, ...],
@@ -64,9 +64,7 @@ def test_peers_are_never_forgotten_where_cyclone_would(
         ({}, False),
     ],
 )
-def test_clients_and_commands_are_where_the_robots_are(
-    environ: dict[str, str], pinned: bool
-) -> None:
+def test_clients_use_same_cyclone_config_as_robots(environ: dict[str, str], pinned: bool) -> None:
     users = environ | {'CYCLONEDDS_URI': '<CycloneDDS/>'}
     middleware.use_profile(environ)
     robots = middleware.environment(NETWORKS[0])['CYCLONEDDS_URI']
@@ -75,7 +73,7 @@ def test_clients_and_commands_are_where_the_robots_are(
     assert users['CYCLONEDDS_URI'] == '<CycloneDDS/>'
 
 
-def test_a_client_keeps_no_robots_of_its_program_on_loopback(
+def test_client_loopback_config_does_not_leak_to_launched_robots(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.delenv('CYCLONEDDS_URI', raising=False)
@@ -84,7 +82,7 @@ def test_a_client_keeps_no_robots_of_its_program_on_loopback(
     assert middleware.environment(NETWORKS[1]) == expected
 
 
-def test_the_line_for_ros_tools_is_the_configuration_of_the_robots(repository: Path) -> None:
+def test_config_line_for_ros_tools_matches_robot_config(repository: Path) -> None:
     text = (repository / 'docs' / 'network.md').read_text()
     (line,) = re.findall(r"^export CYCLONEDDS_URI='([^']*)'$", text, re.MULTILINE)
     assert re.sub(r'\n *', '', line) == cyclone.loopback({})
@@ -100,15 +98,13 @@ def test_the_line_for_ros_tools_is_the_configuration_of_the_robots(repository: P
         ('<CycloneDDS/>,/etc/cyclone.xml', True),
     ],
 )
-def test_interfaces_of_the_user_stay_as_they_are(users: str, kept: bool) -> None:
+def test_user_cyclone_interfaces_are_preserved(users: str, kept: bool) -> None:
     told = cyclone.with_loopback(users)
     assert told.endswith(users) and (told == users) is kept
     assert cyclone.with_loopback(told) == told
 
 
-def test_cyclone_itself_takes_what_it_is_told(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_cyclone_accepts_generated_config(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Cyclone DDS accepts the configuration; it would reject an unknown or invalid setting."""
     domain = pytest.importorskip('cyclonedds.domain')
     monkeypatch.delenv('CYCLONEDDS_URI', raising=False)

@@ -55,7 +55,7 @@ class Beacon(SettingsGroup):
     flashes: Annotated[int, DERIVED] = 0
 
 
-def test_each_field_yields_its_parameter() -> None:
+def test_each_settings_field_yields_a_parameter() -> None:
     assert Beacon.parameters() == (
         Parameter('beacon_period', 0.02, 'Time between two flashes.', 's', 0.01, 60, tunable=True),
         Parameter('beacon_color', 'green', 'Colour.', choices=('red', 'green')),
@@ -79,7 +79,7 @@ def test_values_are_converted_and_missing_ones_keep_their_default() -> None:
     )
 
 
-def test_each_listed_name_has_its_own_parameters() -> None:
+def test_each_list_entry_gets_its_own_parameters() -> None:
     found = Beacon.entry_parameters({'beacon_lamps': ['a', 'b']})
     assert [each.name for each in found] == ['lamp.a.watts', 'lamp.b.watts']
 

@@ -25,12 +25,12 @@ SECTIONS = sections().values()
 CONSENSUS, INFERENCE, JUDGE = (sections()[key] for key in ('consensus', 'inference', 'judges'))
 
 
-def test_default_file_in_the_repository_is_the_one_that_is_written(repository: Path) -> None:
+def test_default_swarm_yaml_is_up_to_date(repository: Path) -> None:
     """If this fails: `swarm params --write-yaml config/swarm.yaml`."""
     assert (repository / 'config' / 'swarm.yaml').read_text() == default_yaml()
 
 
-def test_every_file_in_config_is_right(repository: Path) -> None:
+def test_every_file_in_config_directory_is_valid(repository: Path) -> None:
     files = sorted((repository / 'config').glob('*.yaml'))
     assert files
     for file in files:
@@ -77,7 +77,7 @@ def test_default_file_shows_every_key_with_its_default(tmp_path: Path) -> None:
     assert swarm.network == NetworkSettings()
 
 
-def test_every_default_fits_its_own_declaration() -> None:
+def test_every_default_passes_validation() -> None:
     for section in SECTIONS:
         for parameter in section.parameters:
             if not parameter.required:
@@ -91,7 +91,7 @@ def test_every_description_is_a_sentence() -> None:
             assert parameter.description[0].isupper() or parameter.description[0] in '`', parameter
 
 
-def test_names_are_declared_once_in_a_section() -> None:
+def test_parameter_names_are_unique_per_section() -> None:
     for section in SECTIONS:
         names = [parameter.name for parameter in section.parameters]
         assert len(names) == len(set(names)), section.where
@@ -110,7 +110,7 @@ def test_every_name_in_the_ros_graph_is_documented(repository: Path) -> None:
     assert dict(named) == {name.name.replace('~', INFERENCE_NODE): name.type for name in NAMES}
 
 
-def test_the_page_holds_the_tables_that_are_written(repository: Path) -> None:
+def test_parameter_reference_page_is_up_to_date(repository: Path) -> None:
     """If this fails: `swarm params --write-readme docs/parameters.md`."""
     text = (repository / 'docs' / 'parameters.md').read_text()
     assert replace_tables(text) == text

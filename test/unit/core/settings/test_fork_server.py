@@ -52,7 +52,7 @@ def server() -> Iterator[ForkServer]:
         yield server
 
 
-def test_a_forked_program_is_a_process_as_any_other(
+def test_forked_program_behaves_like_ordinary_process(
     server: ForkServer, program: str, tmp_path: Path
 ) -> None:
     command = (sys.executable, '-m', program, 'a', 'b c')
@@ -77,7 +77,7 @@ def test_a_forked_program_is_a_process_as_any_other(
     process.stdout.close()
 
 
-def test_without_its_server_a_program_is_started_as_any_other(program: str) -> None:
+def test_program_starts_normally_without_fork_server(program: str) -> None:
     command = ProcessCommand('a/told', 'a', (sys.executable, '-m', program, 'a'))
     with ForkServer() as server:
         os.kill(server.pid, signal.SIGKILL)
@@ -90,7 +90,7 @@ def test_without_its_server_a_program_is_started_as_any_other(program: str) -> N
     process.release()
 
 
-def test_what_it_started_dies_with_whoever_asked_and_not_with_the_server(program: str) -> None:
+def test_forked_program_dies_with_requester_not_with_server(program: str) -> None:
     code = (
         'import os, signal, sys\n'
         'from swarm_consensus.core.processes.fork_server import ForkServer\n'
@@ -111,13 +111,13 @@ def test_what_it_started_dies_with_whoever_asked_and_not_with_the_server(program
         os.close(left)
 
 
-def test_few_programs_and_those_of_others_need_no_server() -> None:
+def test_no_fork_server_for_few_or_external_programs() -> None:
     ours = (sys.executable, '-m', 'told')
     with server_for([ours, ours, ('/bin/true',)]) as server:
         assert server is None
 
 
-def test_what_is_imported_before_a_fork_starts_no_thread_and_loads_no_ros() -> None:
+def test_preloaded_modules_start_no_thread_and_load_no_ros() -> None:
     """Forking does not copy threads, and ROS libraries start threads when loaded."""
     code = (
         'import importlib, os, sys\n'

@@ -24,7 +24,7 @@ subjects: {sign: {labels: [stop, go]}}
 HOST, GUEST = 'a/consensus_node', 'a/inference_node'
 
 
-def test_only_inference_shares_the_process_and_only_where_the_file_says_so(tmp_path: Path) -> None:
+def test_only_inference_is_hosted_in_process_and_only_if_configured(tmp_path: Path) -> None:
     (tmp_path / 'm.onnx').write_text('model')
     (tmp_path / 'swarm.yaml').write_text(FILE)
     specs = compose(load_swarm(tmp_path / 'swarm.yaml'))
@@ -46,7 +46,7 @@ def output(monkeypatch: pytest.MonkeyPatch) -> SharedOutput:
     return shared
 
 
-def test_each_line_of_a_message_belongs_to_its_logger(output: SharedOutput) -> None:
+def test_multiline_log_message_is_attributed_to_its_logger(output: SharedOutput) -> None:
     lines = {
         '\x1b[33m<a.inference_node> [WARN] first': (GUEST, '\x1b[33m[WARN] first'),
         '  second\x1e\x1b[0m': (GUEST, '  second\x1b[0m'),
@@ -58,7 +58,7 @@ def test_each_line_of_a_message_belongs_to_its_logger(output: SharedOutput) -> N
         assert output.read(line) == [HostedOutput(*wanted)]
 
 
-def test_a_report_is_recognized_by_its_token_even_inside_a_line(
+def test_hosted_node_report_is_recognized_by_token_inside_a_line(
     output: SharedOutput, capsys: pytest.CaptureFixture[str]
 ) -> None:
     report(GUEST, 'died', ProcessEventKind.DIED)
@@ -70,7 +70,7 @@ def test_a_report_is_recognized_by_its_token_even_inside_a_line(
 
 
 @pytest.mark.filterwarnings('ignore:.*fork:DeprecationWarning')
-def test_a_child_returns_its_result_or_says_how_it_ended() -> None:
+def test_in_child_returns_result_or_raises_with_exit_status() -> None:
     assert in_child(os.getppid) == os.getpid()
     with pytest.raises(ChildProcessError, match='exit code 1'):
         in_child(lambda: 1 / 0)

@@ -32,12 +32,12 @@ def read(folder: Path, labels: bytes | None, text: str = SWARM):
     return parse_swarm(text, folder / 'swarm.yaml')
 
 
-def test_labels_come_from_a_file_as_editors_save_it(tmp_path):
+def test_labels_file_tolerates_bom_crlf_and_blank_lines(tmp_path):
     swarm = read(tmp_path, '\ufefftraffic light\r\nno\r\nstöp \r\n\r\n'.encode())
     assert swarm.subjects['sign'] == {'level': 'fused', 'labels': ['traffic light', 'no', 'stöp']}
 
 
-def test_labels_of_an_editor_that_saves_utf16_are_the_same(tmp_path):
+def test_utf16_labels_file_is_read(tmp_path):
     swarm = read(tmp_path, 'no\r\n\u200bst\u00f6p\r\n'.encode('utf-16'))
     assert swarm.subjects['sign']['labels'] == ['no', 'st\u00f6p']
 
@@ -48,10 +48,10 @@ def test_labels_of_an_editor_that_saves_utf16_are_the_same(tmp_path):
         (None, 'subjects.sign.labels_file is "names.txt", but there is no file'),
         (b'', 'names.txt is empty; it must have one label a line'),
         (b'a\n\nb\n', 'but line 2 of'),
-        (b'\xff\xfe\x00', 'is no text in UTF-8'),
+        (b'\xff\xfe\x00', 'is not valid UTF-8'),
     ],
 )
-def test_a_file_that_will_not_do_is_said_with_the_line_that_names_it(tmp_path, labels, said):
+def test_invalid_labels_file_error_names_swarm_yaml_line(tmp_path, labels, said):
     with pytest.raises(SwarmFileError) as caught:
         read(tmp_path, labels)
     lines = str(caught.value).splitlines()
@@ -59,13 +59,13 @@ def test_a_file_that_will_not_do_is_said_with_the_line_that_names_it(tmp_path, l
     assert not any('missing' in line for line in lines), lines
 
 
-def test_labels_stand_in_one_place(tmp_path):
+def test_labels_and_labels_file_are_mutually_exclusive(tmp_path):
     text = SWARM.replace('level: fused', 'labels: [a, b]')
     with pytest.raises(SwarmFileError, match='has `labels` and `labels_file`; leave one'):
         read(tmp_path, b'a\nb\n', text)
 
 
-def test_duplicates_as_in_imagenet_get_their_class_number(tmp_path):
+def test_duplicate_labels_get_class_number_suffix(tmp_path):
     long = 'x' * 185
     swarm = read(tmp_path, f'crane\n{long}\ncrane\n'.encode())
     wanted = ['crane', long, 'crane (2)']
@@ -114,7 +114,7 @@ def classifier(path: Path, **properties: str) -> None:
         ('', "{0: 'a', 1: 'b', 2: 'a'}"),
     ],
 )
-def test_a_subject_without_labels_has_those_of_its_classifier(tmp_path, file, content):
+def test_subject_without_labels_uses_classifier_labels(tmp_path, file, content):
     classifier(tmp_path / 'm.onnx', **({} if file else {'names': content}))
     if file:
         (tmp_path / file).write_text(content)
@@ -124,7 +124,7 @@ def test_a_subject_without_labels_has_those_of_its_classifier(tmp_path, file, co
     assert swarm.subjects['sign']['labels'] == ['x', 'y', 'z']
 
 
-def test_models_that_cannot_give_a_subject_its_labels(tmp_path):
+def test_missing_labels_error_explains_why_model_provides_none(tmp_path):
     def refused(said: str, text: str = UNLABELLED) -> None:
         with pytest.raises(SwarmFileError, match=f'subjects.sign.labels: missing.*{said}'):
             parse_swarm(text, tmp_path / 'swarm.yaml')

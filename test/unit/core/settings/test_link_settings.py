@@ -29,7 +29,7 @@ def nodes(network: str):
 
 @pytest.mark.parametrize('link', ['private', 'zenoh'])
 @pytest.mark.parametrize('used', ['default', 'rmw_fastrtps_cpp', 'rmw_cyclonedds_cpp'])
-def test_the_reach_of_the_file_goes_to_the_link_and_no_node_gets_it(link, used, monkeypatch):
+def test_discovery_settings_apply_to_link_and_nodes_stay_on_loopback(link, used, monkeypatch):
     monkeypatch.setenv('ROS_STATIC_PEERS', '10.0.0.8')
     monkeypatch.setenv(middleware.FASTDDS_PROFILES[0], 'of_the_user.xml')
     consensus, gate = nodes(f'link: {link}, middleware: {used}, {FAR}')
@@ -52,7 +52,7 @@ def test_the_shared_link_adds_no_parameter():
     assert not [name for name in nodes(FAR)[0].parameters if name.startswith('network.')]
 
 
-def test_the_default_domain_of_a_link_is_another_safe_one(monkeypatch):
+def test_default_link_domain_is_safe_and_differs_from_swarm_domain(monkeypatch):
     for domain in (0, *DOMAIN_IDS):
         found = link_domain(NetworkSettings(domain, link='private'))
         assert found in DOMAIN_IDS and found != domain
@@ -72,7 +72,7 @@ def test_the_default_domain_of_a_link_is_another_safe_one(monkeypatch):
         ('link: privat, link_domain_id: 4', 'link is .* did you mean "private"'),
     ],
 )
-def test_a_mistake_gets_one_message(network, message):
+def test_invalid_link_setting_yields_one_error_message(network, message):
     with pytest.raises(SwarmFileError, match=f'^swarm.yaml:5: network.{message}') as caught:
         nodes(network)
     assert len(str(caught.value).splitlines()) == 1
@@ -95,9 +95,7 @@ def test_rmw_zenoh_is_accepted_with_a_warning(network, warning):
 
 
 @pytest.mark.parametrize(('link', 'warns'), [('shared', True), ('private', False)])
-def test_check_warns_that_keys_leave_the_services_of_a_shared_graph_open(
-    link, warns, tmp_path, capsys
-):
+def test_check_warns_that_services_stay_open_on_shared_link(link, warns, tmp_path, capsys):
     file = tmp_path / 'swarm.yaml'
     file.write_text(FILE % f'link: {link}' + 'keys: {folder: keys}\n')
     assert main(['keys', str(file)]) == 0

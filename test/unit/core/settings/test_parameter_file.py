@@ -32,7 +32,7 @@ VALUES = st.one_of(*SCALARS, *(st.lists(scalar) for scalar in SCALARS))
 
 
 @given(st.dictionaries(TEXT.filter(bool), VALUES))
-def test_every_value_comes_back_with_its_type(parameters: dict[str, Value]) -> None:
+def test_parameter_values_round_trip_with_their_types(parameters: dict[str, Value]) -> None:
     text = parameter_yaml('/robot_1/node', parameters)
     read = yaml.safe_load(text)['/robot_1/node']['ros__parameters']
     given = {name: value for name, value in parameters.items() if value != []}
@@ -40,7 +40,7 @@ def test_every_value_comes_back_with_its_type(parameters: dict[str, Value]) -> N
     assert [type(value) for value in read.values()] == [type(v) for v in given.values()]
 
 
-def test_text_that_looks_like_something_else_is_quoted() -> None:
+def test_ambiguous_strings_are_quoted() -> None:
     text = parameter_yaml('/n', {'a': '3', 'b': 'true', 'c': 3.0, 'd': 1e-05, 'e': ['1', '2']})
     assert text.splitlines()[2:] == [
         '    "a": "3"',
@@ -51,7 +51,7 @@ def test_text_that_looks_like_something_else_is_quoted() -> None:
     ]
 
 
-def test_prepared_node_names_its_files(tmp_path: Path) -> None:
+def test_prepared_node_arguments_point_to_generated_files(tmp_path: Path) -> None:
     swarm = parse_swarm(
         'swarm: t\nrobots: [{name: a, namespace: fleet/a}]\nsubjects: {sign: {}}\n'
         'topics: {decision: /d}\nnetwork: {discovery: subnet, interface: lo}\n',
@@ -77,7 +77,7 @@ def test_prepared_node_names_its_files(tmp_path: Path) -> None:
     assert profile.read_text() == prepared.spec.files['FASTDDS_DEFAULT_PROFILES_FILE']
 
 
-def test_a_tool_meets_the_robots(tmp_path: Path) -> None:
+def test_tool_environment_matches_robot_network_settings(tmp_path: Path) -> None:
     network = NetworkSettings(7, 'localhost', (), '', 'rmw_fastrtps_cpp', 'udp')
     environment = tool_environment(network, tmp_path)
     assert environment['ROS_DOMAIN_ID'] == '7'
@@ -86,5 +86,5 @@ def test_a_tool_meets_the_robots(tmp_path: Path) -> None:
         assert Path(environment[variable]).read_text() == text
 
 
-def test_logger_of_a_node_in_the_root_namespace() -> None:
+def test_logger_name_in_root_namespace_is_node_name() -> None:
     assert logger_name(NodeSpec('a', 'p', 'e', 'n', '/', {})) == 'n'

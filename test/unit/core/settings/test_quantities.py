@@ -44,12 +44,12 @@ def test_a_quantity_is_converted_exactly(text: str, unit: str, amount: str) -> N
         ('5 ns', 's', r'where none is written\)$'),
     ],
 )
-def test_a_hint_never_suggests_another_amount(text: str, unit: str, hint: str) -> None:
+def test_quantity_hint_never_suggests_different_amount(text: str, unit: str, hint: str) -> None:
     with pytest.raises(ValueError, match=hint):
         read_quantity(text, unit)
 
 
-def test_swarm_yaml_uses_the_same_reader() -> None:
+def test_swarm_yaml_parses_quantities_with_units() -> None:
     def read(default: float, unit: str, text: str) -> object:
         return read_value(Parameter('x', default, '', unit), Text(text, False, False, 1), 'x')
 
@@ -68,32 +68,32 @@ def test_swarm_yaml_uses_the_same_reader() -> None:
         ('1777636800.5', 1777636800.5),
     ],
 )
-def test_a_time_is_read(text: str, expected: float) -> None:
+def test_time_strings_are_parsed(text: str, expected: float) -> None:
     assert read_time(text, NOON) == expected
 
 
-def test_a_time_of_day_that_ends_a_period_follows_its_start() -> None:
+def test_end_time_of_day_is_resolved_after_start_time() -> None:
     since = read_time('07:00', NOON)
     assert read_time('18:00', NOON, since) == datetime(2026, 5, 2, 18).timestamp()
     assert read_time('11:00', NOON, since) == datetime(2026, 5, 2, 11).timestamp()
 
 
-def test_a_time_before_1970_is_neither_negative_nor_the_zero_that_means_no_limit() -> None:
+def test_time_before_1970_is_clamped_to_small_positive_value() -> None:
     assert 0 < read_time('100 years', NOON) < 1
 
 
 @pytest.mark.parametrize('text', ['', '10', '10 ago', '-5min', 'noon', '25:00'])
-def test_an_invalid_time_is_refused_with_what_can_be_given(text: str) -> None:
+def test_invalid_time_error_gives_examples(text: str) -> None:
     with pytest.raises(ValueError, match='such as 10min'):
         read_time(text, NOON)
 
 
-def test_milliseconds_since_1970_are_refused() -> None:
+def test_epoch_milliseconds_are_rejected() -> None:
     with pytest.raises(ValueError, match='not milliseconds'):
         read_time('1777636800000', NOON)
 
 
-def test_any_text_gives_a_value_or_a_value_error() -> None:
+def test_read_time_raises_only_value_error() -> None:
     rng = random.Random(1)
     parts = [*'0179.:-+_ eEmMhdG%\u0663\0', 'min', 'iB', ' ago', '9' * 12, '2026-05-01']
     for _ in range(5000):

@@ -46,12 +46,12 @@ def warnings(text: str) -> list[str]:
         ('agents: {confirm: ["begin_mission:clean"]}', 'there are patrol, tidy'),
     ],
 )
-def test_a_doubtful_rule_is_reported_with_its_likely_meaning(rule: str, words: str) -> None:
+def test_suspicious_rule_warns_with_likely_meaning(rule: str, words: str) -> None:
     (warning,) = warnings(HEAD + rule)
     assert words in warning
 
 
-def test_a_grant_to_remember_needs_memory() -> None:
+def test_remember_grant_without_memory_causes_warning() -> None:
     text = HEAD.replace('memory: true', 'memory: false') + 'agents: {grants: [remember]}'
     (warning,) = warnings(text)
     assert 'has no effect without' in warning

@@ -63,12 +63,12 @@ def test_a_manifest_adds_a_section_a_check_and_a_node() -> None:
 
 @pytest.mark.usefixtures('only_a_horn')
 @pytest.mark.parametrize('key', ['velocity_gate', 'memories', 'inference', 'simulation'])
-def test_the_core_knows_no_section_of_a_feature(key: str) -> None:
+def test_core_schema_has_no_feature_sections(key: str) -> None:
     with pytest.raises(SwarmFileError, match=f'{key}: unknown key'):
         parse_swarm(f'{HEAD}{key}:', 'swarm.yaml')
 
 
-def test_a_swarm_can_be_copied_and_has_no_other_attributes() -> None:
+def test_swarm_config_can_be_copied_and_rejects_unknown_attributes() -> None:
     swarm = parse_swarm('swarm: team\nrobots: 1\nstreams: {a: {copies: 1}}', 'swarm.yaml')
     assert copy.deepcopy(swarm).streams == {'a': {'copies': 1}}
     assert not hasattr(swarm, 'stream')

@@ -31,7 +31,7 @@ def read(content: str = FILE, **arguments: list[str]) -> Swarm:
     return parse_swarm(content, '/somewhere/swarm.yaml', **arguments)  # type: ignore[arg-type]
 
 
-def test_the_world_comes_first_and_knows_all_robots_and_their_namespaces() -> None:
+def test_sim_node_starts_first_and_gets_all_robots_and_namespaces() -> None:
     world, *others = simulated(read(), {'seed': 9})
     assert world.parameters == {
         'robots': ['a', 'b'],
@@ -50,14 +50,14 @@ def test_the_world_comes_first_and_knows_all_robots_and_their_namespaces() -> No
         assert spec.parameters == {**without.parameters, 'use_sim_time': True, 'radio': radio}
 
 
-def test_guests_are_in_the_world_as_well() -> None:
+def test_simulation_includes_guests() -> None:
     file = FILE.replace('starts: [1, 1, 0, 8, 1, 0], ', '')
     world, *others = simulated(read(file, guests=['scout']))
     assert world.parameters['robots'] == ['a', 'b', 'scout']
     assert others[-1].parameters['radio'] == '/radio_links'
 
 
-def test_it_becomes_a_process_of_its_own_module(tmp_path: Path) -> None:
+def test_sim_node_runs_as_separate_process(tmp_path: Path) -> None:
     world, robot, _ = node_commands(simulated(read()), tmp_path)
     assert world.label == 'sim_node' and robot.label == 'a/consensus_node'
     assert world.arguments[1:3] == ('-m', 'swarm_consensus.simulation.node.sim_node')
@@ -72,14 +72,14 @@ def test_it_becomes_a_process_of_its_own_module(tmp_path: Path) -> None:
         ('{robots: [a]}', 'simulation.robots: is not set here; it follows from `robots`'),
     ],
 )
-def test_a_wrong_section_is_said_with_its_line(simulation: str, why: str) -> None:
+def test_invalid_simulation_section_error_names_line(simulation: str, why: str) -> None:
     line = next(line for line in FILE.splitlines() if line.startswith('simulation'))
     with pytest.raises(SwarmFileError) as caught:
         read(FILE.replace(line, f'simulation: {simulation}'))
     assert f'swarm.yaml:6: {why}' in str(caught.value)
 
 
-def test_the_launch_file_asks_the_one_of_swarms_for_the_world(repository: Path) -> None:
+def test_simulation_launch_file_enables_simulation_in_swarm_launch(repository: Path) -> None:
     """The source is parsed, because `launch` is available only in a ROS 2 installation."""
     swarm = (repository / 'launch' / 'swarm.launch.py').read_text()
     tree = ast.parse((repository / 'launch' / 'sim.launch.py').read_text())
@@ -95,7 +95,7 @@ def test_the_launch_file_asks_the_one_of_swarms_for_the_world(repository: Path) 
     assert 'specs = simulated(swarm) if simulation else' in swarm
 
 
-def test_robots_get_what_they_need_to_drive_to_objects_unless_the_file_has_it() -> None:
+def test_simulation_fills_in_missing_object_navigation_settings() -> None:
     own = (
         'inference: [{task: detection, model: package://swarm_consensus/models/'
         'object_detector.onnx, topic: image, places: ground}]\nworker: {type: nav2, speed: 0.3}\n'

@@ -130,7 +130,7 @@ def watch() -> Iterator[Watch]:
         supervisor.close()
 
 
-def test_starts_passes_on_lines_and_ends_with_sigint(watch: Watch) -> None:
+def test_supervisor_starts_forwards_output_and_stops_with_sigint(watch: Watch) -> None:
     supervisor = watch(command(POLITE, 'a'), command(POLITE, 'b'))
     assert all(state.phase is Phase.DOWN for state in supervisor.states().values())
     supervisor.start()
@@ -145,7 +145,7 @@ def test_starts_passes_on_lines_and_ends_with_sigint(watch: Watch) -> None:
     assert [(s.phase, s.pid, s.exit_code) for s in states] == [(Phase.DOWN, 0, 0)] * 2
 
 
-def test_sigint_ends_processes_also_where_it_is_ignored_here(watch: Watch) -> None:
+def test_sigint_stops_children_even_if_parent_ignores_it(watch: Watch) -> None:
     """SIGINT stops children even if the parent ignores it, as a script's background job does."""
     supervisor = watch(command(PLAIN))
     before = signal.signal(signal.SIGINT, signal.SIG_IGN)
@@ -158,7 +158,7 @@ def test_sigint_ends_processes_also_where_it_is_ignored_here(watch: Watch) -> No
     assert supervisor.states()['a/node'].exit_code == -signal.SIGINT
 
 
-def test_a_signal_waits_for_a_program_that_still_imports(watch: Watch) -> None:
+def test_signal_is_deferred_while_child_is_importing(watch: Watch) -> None:
     arguments = (sys.executable, '-SEu', '-c', SLOW)
     supervisor = watch(ProcessCommand('a/node', 'a', arguments, signals_wait=True))
     supervisor.start()
@@ -168,7 +168,7 @@ def test_a_signal_waits_for_a_program_that_still_imports(watch: Watch) -> None:
     assert ('a/node', 'Traceback (most recent call last):') not in watch.lines
 
 
-def test_single_robots_are_stopped_killed_and_started(watch: Watch) -> None:
+def test_individual_robots_can_be_stopped_killed_and_started(watch: Watch) -> None:
     supervisor = watch(
         command(POLITE, 'a', 'x'), command(POLITE, 'a', 'y'), command(POLITE, 'b', 'x')
     )
@@ -184,7 +184,7 @@ def test_single_robots_are_stopped_killed_and_started(watch: Watch) -> None:
     assert (states['a/x'].starts, states['a/y'].starts, states['b/x'].starts) == (2, 1, 1)
 
 
-def test_killed_on_demand_stays_down_also_where_the_dead_are_restarted(watch: Watch) -> None:
+def test_process_killed_on_request_is_not_respawned(watch: Watch) -> None:
     supervisor = watch(command(POLITE), respawn=QUICK)
     supervisor.start()
     supervisor.kill()
@@ -192,7 +192,7 @@ def test_killed_on_demand_stays_down_also_where_the_dead_are_restarted(watch: Wa
     assert watch.said(ProcessEventKind.RESTARTING) == []
 
 
-def test_what_dies_is_restarted_after_growing_delays(watch: Watch) -> None:
+def test_crashed_process_is_restarted_with_backoff(watch: Watch) -> None:
     supervisor = watch(command('raise SystemExit(3)'), respawn=QUICK)
     supervisor.start()
     assert until(lambda: supervisor.states()['a/node'].starts >= 6)
@@ -202,7 +202,7 @@ def test_what_dies_is_restarted_after_growing_delays(watch: Watch) -> None:
     assert watch.said(ProcessEventKind.RESTARTING)[:5] == delays
 
 
-def test_killed_from_outside_is_restarted(watch: Watch) -> None:
+def test_externally_killed_process_is_restarted(watch: Watch) -> None:
     supervisor = watch(command(POLITE), respawn=QUICK)
     supervisor.start()
     first = supervisor.states()['a/node'].pid
@@ -212,12 +212,12 @@ def test_killed_from_outside_is_restarted(watch: Watch) -> None:
     assert supervisor.states()['a/node'].pid not in (0, first)
 
 
-def test_delay_begins_anew_after_a_healthy_run() -> None:
+def test_restart_delay_doubles_up_to_maximum() -> None:
     rule = Respawn(delay_min=0.5, delay_max=10.0)
     assert [rule.delay(n) for n in (1, 2, 3, 4, 5, 6, 1000)] == [0.5, 1, 2, 4, 8, 10, 10]
 
 
-def test_healthy_run_forgets_earlier_deaths(watch: Watch) -> None:
+def test_healthy_run_resets_restart_backoff(watch: Watch) -> None:
     rule = Respawn(delay_min=0.01, delay_max=10.0, healthy_after=0.0)
     supervisor = watch(command('raise SystemExit(3)'), respawn=rule)
     supervisor.start()
@@ -225,7 +225,7 @@ def test_healthy_run_forgets_earlier_deaths(watch: Watch) -> None:
     assert set(watch.said(ProcessEventKind.RESTARTING)) == {'died (exit code 3); restart in 0.01 s'}
 
 
-def test_wrong_configuration_is_not_restarted_and_its_reason_is_said(watch: Watch) -> None:
+def test_configuration_error_is_reported_and_not_restarted(watch: Watch) -> None:
     code = (
         'import sys\nprint("hello")\n'
         'print("cannot start: model m.onnx is missing;\\n  give its path", file=sys.stderr)\n'
@@ -240,7 +240,7 @@ def test_wrong_configuration_is_not_restarted_and_its_reason_is_said(watch: Watc
     assert supervisor.states()['a/node'].starts == 1
 
 
-def test_program_that_is_not_there(watch: Watch) -> None:
+def test_missing_executable_is_reported_as_failed(watch: Watch) -> None:
     supervisor = watch(ProcessCommand('a/node', 'a', ('/no/such/program',)), respawn=QUICK)
     supervisor.start()
     assert supervisor.states()['a/node'].phase is Phase.FAILED
@@ -249,22 +249,22 @@ def test_program_that_is_not_there(watch: Watch) -> None:
     assert '/no/such/program' in text
 
 
-def test_end_without_error_is_not_restarted(watch: Watch) -> None:
+def test_clean_exit_is_not_restarted(watch: Watch) -> None:
     supervisor = watch(command('print("done")'), respawn=QUICK)
     supervisor.start()
     assert until(lambda: supervisor.states()['a/node'].phase is Phase.ENDED)
-    assert watch.said(ProcessEventKind.ENDED) == ['ended by itself; not restarted']
+    assert watch.said(ProcessEventKind.ENDED) == ['exited by itself; not restarted']
     assert ('a/node', 'done') in watch.lines
 
 
-def test_death_without_respawn_is_said(watch: Watch) -> None:
+def test_crash_without_respawn_is_reported(watch: Watch) -> None:
     supervisor = watch(command('raise SystemExit(3)'))
     supervisor.start()
     assert until(lambda: supervisor.states()['a/node'].phase is Phase.ENDED)
     assert watch.said(ProcessEventKind.DIED) == ['died (exit code 3); not restarted']
 
 
-def test_who_hears_no_signal_is_killed(watch: Watch) -> None:
+def test_process_ignoring_signals_gets_sigkill(watch: Watch) -> None:
     supervisor = watch(command(STUBBORN), patience=Patience(0.05, 0.05, WAIT_S))
     supervisor.start()
     assert watch.has_line('a/node', 'ready')
@@ -274,7 +274,7 @@ def test_who_hears_no_signal_is_killed(watch: Watch) -> None:
     assert not alive(pid)
 
 
-def test_what_a_process_started_ends_with_it(watch: Watch) -> None:
+def test_grandchildren_end_with_their_process(watch: Watch) -> None:
     supervisor = watch(command(PARENT))
     supervisor.start()
     assert until(lambda: bool(watch.lines))
@@ -309,7 +309,7 @@ time.sleep(600)
     assert until(lambda: not alive(child))
 
 
-def test_children_outlive_the_thread_that_asked_for_them(watch: Watch) -> None:
+def test_children_outlive_requesting_thread(watch: Watch) -> None:
     """The kernel kills a child when the forking thread exits, so the owner thread must fork."""
     supervisor = watch(command(POLITE))
     thread = threading.Thread(target=supervisor.start)
@@ -320,7 +320,7 @@ def test_children_outlive_the_thread_that_asked_for_them(watch: Watch) -> None:
     assert alive(supervisor.states()['a/node'].pid)
 
 
-def test_last_words_without_a_newline_and_strange_bytes_come_through(watch: Watch) -> None:
+def test_unterminated_line_and_invalid_utf8_are_forwarded(watch: Watch) -> None:
     code = 'import os\nos.write(1, b"a\\xffb\\r\\n")\nos.write(2, b"no newline")'
     supervisor = watch(command(code))
     supervisor.start()
@@ -328,7 +328,7 @@ def test_last_words_without_a_newline_and_strange_bytes_come_through(watch: Watc
     assert watch.lines == [('a/node', 'a\ufffdb'), ('a/node', 'no newline')]
 
 
-def test_flood_of_output_and_a_line_without_end_are_borne(watch: Watch) -> None:
+def test_output_flood_and_endless_line_are_split_and_forwarded(watch: Watch) -> None:
     code = 'import os\nfor _ in range(200): os.write(1, b"x" * 9999)\nprint()\nprint("end")'
     supervisor = watch(command(code), command(POLITE, 'b'))
     supervisor.start()
@@ -338,7 +338,7 @@ def test_flood_of_output_and_a_line_without_end_are_borne(watch: Watch) -> None:
     assert max(len(line) for _, line in watch.lines) < 100_000
 
 
-def test_idle_supervisor_sleeps(watch: Watch) -> None:
+def test_idle_supervisor_uses_no_cpu(watch: Watch) -> None:
     supervisor = watch(command(POLITE))
     supervisor.start()
     assert watch.has_line('a/node', 'ready')
@@ -347,7 +347,7 @@ def test_idle_supervisor_sleeps(watch: Watch) -> None:
     assert time.process_time() - before < 0.1
 
 
-def test_wrong_name_and_use_after_the_end_are_errors(watch: Watch) -> None:
+def test_unknown_name_and_use_after_close_raise_errors(watch: Watch) -> None:
     supervisor = watch(command(POLITE))
     with pytest.raises(KeyError, match='no process belongs to "c"'):
         supervisor.start(['c'])
@@ -357,7 +357,7 @@ def test_wrong_name_and_use_after_the_end_are_errors(watch: Watch) -> None:
         supervisor.start()
 
 
-def test_failure_in_the_owners_thread_reaches_the_caller_and_leaves_no_process() -> None:
+def test_owner_thread_failure_reaches_caller_and_leaves_no_process() -> None:
     pids: list[int] = []
 
     def fail(label: str, line: str) -> None:
@@ -376,7 +376,7 @@ def test_failure_in_the_owners_thread_reaches_the_caller_and_leaves_no_process()
     assert until(lambda: not alive(pid))
 
 
-def test_patience_lasts_as_long_as_asked_for() -> None:
+def test_shutdown_timeouts_scale_to_requested_duration() -> None:
     assert Patience.lasting(Patience().before_kill) == Patience()
     longer = Patience.lasting(60.0)
     assert longer.before_kill == pytest.approx(60.0) and longer.interrupt > longer.terminate > 5.0

@@ -34,7 +34,7 @@ def test_subject_may_be_decided_by_proposals_alone() -> None:
     assert swarm.subjects == {'mode': {}, 'map': {}}
 
 
-def test_words_that_yaml_takes_for_something_else_stay_words() -> None:
+def test_yaml_boolean_and_number_lookalikes_stay_strings() -> None:
     swarm = read(
         'swarm: 2026\nrobots: [yes_man, null_island]\nnetwork: {discovery: off}\n'
         'subjects:\n  sign: {labels: [yes, no, on, 07, 1e3, 2001-01-01, "a: b"], quorum: 2}\n'
@@ -63,7 +63,7 @@ def test_words_that_yaml_takes_for_something_else_stay_words() -> None:
         ('1', 1.0),
     ],
 )
-def test_time_may_carry_its_unit(written: str, seconds: float) -> None:
+def test_duration_accepts_unit_suffix(written: str, seconds: float) -> None:
     swarm = read(SMALL + f'consensus: {{tick: {written}}}\n')
     value = swarm.robots[0].consensus['tick']
     assert value == seconds
@@ -74,13 +74,13 @@ def test_time_may_carry_its_unit(written: str, seconds: float) -> None:
     ('written', 'number'),
     [('40000', 40_000), ('40 kB', 40_000), ('64 KiB', 65_536), ('4e4', 40_000), ('40_000', 40_000)],
 )
-def test_size_may_carry_its_unit(written: str, number: int) -> None:
+def test_size_accepts_unit_suffix(written: str, number: int) -> None:
     value = read(SMALL + f'consensus: {{frame_bytes_max: {written}}}\n').robots[0].consensus
     assert value['frame_bytes_max'] == number
     assert type(value['frame_bytes_max']) is int
 
 
-def test_robot_has_the_settings_for_all_and_its_own_above_them(tmp_path: Path) -> None:
+def test_robot_settings_override_common_settings(tmp_path: Path) -> None:
     (tmp_path / 'a.onnx').touch()
     (tmp_path / 'b.onnx').touch()
     swarm = read(
@@ -145,7 +145,7 @@ def test_topics_take_a_name_or_a_mapping() -> None:
     }
 
 
-def test_files_count_from_the_folder_of_the_file(
+def test_relative_paths_resolve_from_swarm_file_directory(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (tmp_path / 'models').mkdir()
@@ -160,9 +160,7 @@ def test_files_count_from_the_folder_of_the_file(
     assert swarm.storage_folder == str(tmp_path / 'state')
 
 
-def test_a_file_that_need_not_be_may_be_left_empty_and_counts_from_the_folder(
-    tmp_path: Path,
-) -> None:
+def test_optional_file_may_be_empty_or_relative_to_swarm_file(tmp_path: Path) -> None:
     for name in ('m.onnx', 'held.npz'):
         (tmp_path / name).touch()
     for held_out, wanted in (('held.npz', str(tmp_path / 'held.npz')), ("''", '')):
@@ -173,7 +171,7 @@ def test_a_file_that_need_not_be_may_be_left_empty_and_counts_from_the_folder(
         assert swarm.robots[0].inference[0].parameters['held_out'] == wanted
 
 
-def test_package_scheme_finds_the_share_folder(
+def test_package_urls_and_home_paths_are_resolved(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     share = tmp_path / 'share' / 'my_models'
@@ -193,7 +191,7 @@ def test_own_package_is_found_in_its_source_tree(monkeypatch: pytest.MonkeyPatch
     assert path.is_file()
 
 
-def test_only_the_models_of_robots_that_run_here_must_be_here(tmp_path: Path) -> None:
+def test_model_files_are_required_only_for_local_robots(tmp_path: Path) -> None:
     content = (
         'swarm: team\n'
         'robots:\n'
@@ -205,7 +203,7 @@ def test_only_the_models_of_robots_that_run_here_must_be_here(tmp_path: Path) ->
     assert [robot.name for robot in swarm.robots] == ['a', 'b']
 
 
-def test_non_breaking_spaces_are_spaces() -> None:
+def test_non_breaking_spaces_are_accepted_as_whitespace() -> None:
     """Non-breaking spaces from web pages count as spaces, even in the indentation."""
     content = SMALL.replace(' ', '\u00a0') + 'consensus: {tick: 10\u202fms}\n'
     swarm = read(content.replace('go', '"turn\\_left"'))
@@ -213,7 +211,7 @@ def test_non_breaking_spaces_are_spaces() -> None:
     assert swarm.robots[0].consensus['tick'] == 0.01
 
 
-def test_byte_order_mark_and_windows_lines_are_fine(tmp_path: Path) -> None:
+def test_byte_order_mark_and_crlf_are_accepted(tmp_path: Path) -> None:
     path = tmp_path / 'swarm.yaml'
     path.write_bytes(b'\xef\xbb\xbf' + SMALL.replace('\n', '\r\n').encode())
     assert load_swarm(path).name == 'team'

@@ -52,11 +52,11 @@ CASES = {
     ),
     'tab': (
         'swarm: team\nnetwork:\n\tdomain_id: 3\n',
-        'swarm.yaml:3: indented with a tab; YAML wants spaces',
+        'swarm.yaml:3: indented with a tab; YAML requires spaces',
     ),
     'tab after a value': (
         'network:\n  domain_id: 3\n\tdiscovery: off\n',
-        'swarm.yaml:3: indented with a tab; YAML wants spaces',
+        'swarm.yaml:3: indented with a tab; YAML requires spaces',
     ),
     'syntax': (
         'swarm: team\nrobots: [a, b\nsubjects: {}\n',
@@ -80,29 +80,28 @@ CASES = {
     'unknown alias': ('swarm: *team\n', "swarm.yaml:1: not YAML: found undefined alias 'team'"),
     'quotes of a word processor': (
         GOOD.replace('stop', '\u201cstop\u201d'),
-        'swarm.yaml:4: \u201cstop\u201d has curly quotes, which are letters to YAML; write "stop"',
+        'swarm.yaml:4: “stop” has curly quotes, which are not quotes in YAML; write "stop"',
     ),
     'a key in quotes of a word processor': (
         GOOD.replace('robots', '\u2018robots\u2019'),
-        'swarm.yaml:2: \u2018robots\u2019 has curly quotes, which are letters to YAML; '
-        'write "robots"',
+        'swarm.yaml:2: ‘robots’ has curly quotes, which are not quotes in YAML; write "robots"',
     ),
     'labels with the commas of an East Asian keyboard': (
         GOOD.replace('stop, go', 'stop\uff0cgo, wait'),
-        'swarm.yaml:4: stop\uff0cgo has "\uff0c", which is a letter to YAML; write ", ", or '
-        '"stop\uff0cgo" in quotes if it is one item',
+        'swarm.yaml:4: stop，go has "，", which is not a separator in YAML; write ", ", or '
+        '"stop，go" in quotes if it is one item',
     ),
     'a colon of an East Asian keyboard': (
         GOOD.replace('swarm: ', 'swarm\uff1a'),
-        'swarm.yaml:1: "\uff1a" is a letter to YAML; write ": "',
+        'swarm.yaml:1: "：" is not a separator in YAML; write ": "',
     ),
     'no space behind a colon': (
         GOOD.replace('swarm: ', 'swarm:'),
-        'swarm.yaml:1: has no space behind ":"; write `key: value`',
+        'swarm.yaml:1: has no space after ":"; write `key: value`',
     ),
     'as in a program': (
         GOOD.replace('swarm: ', 'swarm = '),
-        'swarm.yaml:1: has "=" behind a key; write ": "',
+        'swarm.yaml:1: has "=" after a key; write ": "',
     ),
     'dots of a word processor before items': (
         GOOD.replace('3', '\n  \u2022 name: a\n    namespace: b'),
@@ -110,11 +109,11 @@ CASES = {
     ),
     'copied with the marks of a chat': (
         f'```yaml\n{GOOD}```\n',
-        'swarm.yaml:1: a mark of code from a web page or a chat; delete the line',
+        'swarm.yaml:1: a Markdown code fence from a web page or a chat; delete the line',
     ),
     'a conflict of git': (
         f'<<<<<<< HEAD\nswarm: a\n=======\n{GOOD}>>>>>>> b\n',
-        'swarm.yaml:1: `<<<<<<<` is a conflict that git left; settle it',
+        'swarm.yaml:1: `<<<<<<<` is a git conflict marker; resolve the conflict',
     ),
     'a document of a word processor': (
         '{\\rtf1\\ansi\\deff0 ' + GOOD.replace('\n', '\\par\n') + '}',
@@ -122,8 +121,8 @@ CASES = {
     ),
     'a name of its own for what all robots share': (
         with_section('topics: {frames_belief: radio}\n'),
-        'swarm.yaml:5: topics.frames_belief is "radio", but all robots meet there; begin it with '
-        '`/`',
+        'swarm.yaml:5: topics.frames_belief is "radio", but all robots share this topic; begin it '
+        'with `/`',
     ),
     # -- keys --------------------------------------------------------------------------------
     'unknown key at the top': (
@@ -156,11 +155,11 @@ CASES = {
     ),
     'key twice': (
         GOOD + 'network:\n  domain_id: 3\n  domain_id: 4\n',
-        'swarm.yaml:7: key "domain_id" again; it stands in line 6 already',
+        'swarm.yaml:7: duplicate key "domain_id"; first used in line 6',
     ),
     'section twice': (
         GOOD + 'robots: 5\n',
-        'swarm.yaml:5: key "robots" again; it stands in line 2 already',
+        'swarm.yaml:5: duplicate key "robots"; first used in line 2',
     ),
     'key that is a list': (
         GOOD + '[a, b]: 1\n',
@@ -190,7 +189,8 @@ CASES = {
     # -- missing keys ------------------------------------------------------------------------------
     'no swarm': (
         'robots: 3\nsubjects: {sign: {}}\n',
-        'swarm.yaml:1: swarm: missing; name the swarm, so that others on the network stay apart',
+        'swarm.yaml:1: swarm: missing; name the swarm, to separate it from other swarms on the '
+        'network',
     ),
     'no robots': (
         'swarm: team\nsubjects: {sign: {}}\n',
@@ -333,7 +333,7 @@ CASES = {
     'name of the swarm': (
         'swarm: search team\nrobots: 3\nsubjects: {sign: {}}\n',
         'swarm.yaml:1: swarm is "search team", but must be letters, digits, `_`, `-` and `.`, '
-        'beginning with a letter or digit; "search_team" would do',
+        'beginning with a letter or digit; "search_team" would be valid',
     ),
     'name that leads out of its folder': (
         'swarm: ../team\nrobots: 3\nsubjects: {sign: {}}\n',
@@ -342,8 +342,8 @@ CASES = {
     ),
     'name of a robot': (
         'swarm: team\nrobots: [robot-1]\nsubjects: {sign: {}}\n',
-        'swarm.yaml:2: robots[0] is "robot-1", but must be letters, digits and `_`, not '
-        'beginning with a digit; "robot_1" would do',
+        'swarm.yaml:2: robots[0] is "robot-1", but must be letters, digits and `_`, not beginning '
+        'with a digit; "robot_1" would be valid',
     ),
     'name that is too long': (
         f'swarm: team\nrobots: [{"a" * 65}]\nsubjects: {{sign: {{}}}}\n',
@@ -352,7 +352,7 @@ CASES = {
     'namespace': (
         'swarm: team\nrobots:\n  - {name: a, namespace: /fleet/1st}\nsubjects: {sign: {}}\n',
         'swarm.yaml:3: robots[0].namespace is "/fleet/1st", but must be words of letters, digits '
-        'and `_`, none beginning with a digit, joined by `/`; "/fleet/_1st" would do',
+        'and `_`, none beginning with a digit, joined by `/`; "/fleet/_1st" would be valid',
     ),
     'host': (
         'swarm: team\nrobots:\n  - {name: a, host: 10.0.0.0/24}\nsubjects: {sign: {}}\n',
@@ -361,12 +361,12 @@ CASES = {
     'name of a subject': (
         'swarm: team\nrobots: 1\nsubjects:\n  road.sign: {}\n',
         'swarm.yaml:4: subjects.road.sign is "road.sign", but must be words of letters, digits, '
-        '`_` and `-`, joined by `/`; "road_sign" would do',
+        '`_` and `-`, joined by `/`; "road_sign" would be valid',
     ),
     'name of a topic': (
         with_section('topics:\n  decision: my decision\n'),
-        'swarm.yaml:6: topics.decision is "my decision", but must be words of letters, digits '
-        'and `_`, none beginning with a digit, joined by `/`; "my_decision" would do',
+        'swarm.yaml:6: topics.decision is "my decision", but must be words of letters, digits and '
+        '`_`, none beginning with a digit, joined by `/`; "my_decision" would be valid',
     ),
     'robot twice': (
         'swarm: team\nrobots:\n  - a\n  - b\n  - a\nsubjects: {sign: {}}\n',
@@ -414,8 +414,8 @@ CASES = {
     ),
     'presence rarer than the timeout': (
         with_section('consensus: {peer_timeout: 0.2}\n'),
-        'swarm.yaml:5: consensus.presence_period is 0.5 s, peer_timeout is 0.2 s; '
-        'signs of life must come more often than robots count as gone',
+        'swarm.yaml:5: consensus.presence_period is 0.5 s, peer_timeout is 0.2 s; heartbeats must '
+        'be more frequent than the peer timeout',
     ),
     'one label': (
         'swarm: team\nrobots: 2\nsubjects:\n  sign: {labels: [stop]}\n',
@@ -456,7 +456,7 @@ CASES = {
     ),
     'model that is a folder': (
         with_section('inference:\n  - {subject: sign, model: .}\n'),
-        'swarm.yaml:6: inference[0].model is ".", but {folder} is a folder, but must be a file',
+        'swarm.yaml:6: inference[0].model is ".", but {folder} is a directory, but must be a file',
     ),
     'model of an unknown package': (
         with_section('inference:\n  - {subject: sign, model: package://no_such/m.onnx}\n'),
@@ -484,8 +484,8 @@ CASES = {
     ),
     'peer that is no address': (
         with_section('network:\n  static_peers: [10.0.0.2;10.0.0.3]\n'),
-        'swarm.yaml:6: network.static_peers: "10.0.0.2;10.0.0.3" is no address; write a host '
-        'name or an IP address',
+        'swarm.yaml:6: network.static_peers: "10.0.0.2;10.0.0.3" is not a valid address; write a '
+        'host name or an IP address',
     ),
     'interface that is not used': (
         with_section('network: {interface: wlan0}\n'),
@@ -498,11 +498,11 @@ CASES = {
     ),
     'half a character': (
         'swarm: team\nrobots: 2\nsubjects:\n  sign: {labels: [stop, "\\ud800"]}\n',
-        'swarm.yaml:4: half of a surrogate pair is no character',
+        'swarm.yaml:4: an unpaired surrogate is not a valid character',
     ),
     'merge of a word': (
         with_section('network: {<<: fast}\n'),
-        'swarm.yaml:5: `<<` merges mappings; this is none',
+        'swarm.yaml:5: `<<` merges mappings, but this is not a mapping',
     ),
     # -- level `agreed` ----------------------------------------------------------------------------
     'rule that is none': (
@@ -533,15 +533,14 @@ CASES = {
     ),
     'average of what is no sum': (
         with_policy('level: fused\n    fusion: median\n    gossip: averaging'),
-        "swarm.yaml:8: subjects.sign.gossip is 'averaging', which adds up what robots believe, "
+        "swarm.yaml:8: subjects.sign.gossip is 'averaging', which sums the beliefs of the robots, "
         'as `fusion: log_linear` or `fusion: linear` do; median needs `exact`',
     ),
     'trimming of what is not trimmed': (
         with_policy('level: fused\n    fusion: linear\n    gossip: robust'),
         "swarm.yaml:8: subjects.sign.gossip is 'robust', which trims log-likelihoods; write "
         '`fusion: log_linear`, not linear',
-        'swarm.yaml:8: subjects.sign.liars is 1, which takes 5 robots that all hear each other; '
-        'there are 3',
+        'swarm.yaml:8: subjects.sign.liars is 1, which needs 5 fully connected robots; there are 3',
     ),
     'liars that nobody outvotes': (
         with_policy('level: fused\n    liars: 1'),
@@ -549,13 +548,11 @@ CASES = {
     ),
     'more liars than robots can outvote': (
         with_policy('level: fused\n    gossip: robust\n    liars: 2'),
-        'swarm.yaml:8: subjects.sign.liars is 2, which takes 9 robots that all hear each other; '
-        'there are 3',
+        'swarm.yaml:8: subjects.sign.liars is 2, which needs 9 fully connected robots; there are 3',
     ),
     'robust with too few robots': (
         with_policy('level: fused\n    gossip: robust'),
-        'swarm.yaml:7: subjects.sign.liars is 1, which takes 5 robots that all hear each other; '
-        'there are 3',
+        'swarm.yaml:7: subjects.sign.liars is 1, which needs 5 fully connected robots; there are 3',
     ),
     'own rule that cannot be a name': (
         with_policy('level: agreed\n    fusion: my-rules:nearest'),
@@ -578,9 +575,9 @@ CASES = {
     ),
     'n = 3f': (
         with_section('consensus: {agreed_faults: byzantine, agreed_faults_max: 1}\n'),
-        'swarm.yaml:5: consensus.agreed_faults_max is 1, but 1 liar among 3 robots could tell two '
-        'halves of the others different things, and both would believe it; it takes 4 robots to '
-        'bear 1, and 3 bear 0: add robots, or lower agreed_faults_max, or write '
+        'swarm.yaml:5: consensus.agreed_faults_max is 1, but 1 liar among 3 robots could send '
+        'conflicting values to two halves of the others, and both would accept them; 4 robots are '
+        'needed to tolerate 1, and 3 tolerate 0: add robots, or lower agreed_faults_max, or write '
         '`agreed_faults: crash` if no robot can lie',
     ),
     'liars among three': (
@@ -592,15 +589,15 @@ CASES = {
     'n = 2f': (
         'swarm: team\nrobots: 4\nsubjects: {sign: {}}\n'
         'consensus: {agreed_faults: crash, agreed_faults_max: 2}\n',
-        'swarm.yaml:4: consensus.agreed_faults_max is 2, but of 4 robots 2 are no majority, so two '
-        'parts of the swarm could decide differently; it takes 5 robots to bear 2, and 4 bear 1: '
-        'add robots, or lower agreed_faults_max',
+        'swarm.yaml:4: consensus.agreed_faults_max is 2, but of 4 robots 2 are not a majority, so '
+        'two parts of the swarm could decide differently; 5 robots are needed to tolerate 2, and '
+        '4 tolerate 1: add robots, or lower agreed_faults_max',
     ),
     'more faults than any assumption bears': (
         with_section('consensus: {agreed_faults_max: 2}\n'),
-        'swarm.yaml:5: consensus.agreed_faults_max is 2, but of 3 robots 1 are no majority, so two '
-        'parts of the swarm could decide differently; it takes 5 robots to bear 2, and 3 bear 1: '
-        'add robots, or lower agreed_faults_max',
+        'swarm.yaml:5: consensus.agreed_faults_max is 2, but of 3 robots 1 are not a majority, so '
+        'two parts of the swarm could decide differently; 5 robots are needed to tolerate 2, and '
+        '3 tolerate 1: add robots, or lower agreed_faults_max',
     ),
     'robots that count differently': (
         'swarm: team\nrobots:\n  - a\n  - b\n  - name: c\n    consensus:\n'
@@ -619,7 +616,8 @@ CASES = {
     ),
     'swarm too large to agree': (
         'swarm: team\nrobots: 300\nsubjects:\n  goal: {level: agreed}\n',
-        'swarm.yaml:4: subjects.goal.level: the level agreed serves 256 robots, and these are 300',
+        'swarm.yaml:4: subjects.goal.level: the level agreed supports 256 robots, but the swarm '
+        'has 300',
     ),
     'unknown assumption': (
         with_section('consensus: {agreed_faults: byzantin}\n'),
@@ -637,7 +635,7 @@ CASES = {
 
 
 @pytest.mark.parametrize('name', CASES)
-def test_wrong_file_has_its_message(name: str, tmp_path: Path) -> None:
+def test_invalid_file_yields_exact_error_messages(name: str, tmp_path: Path) -> None:
     """An invalid file yields exactly the expected messages and no follow-up errors."""
     (tmp_path / 'm.onnx').write_bytes(b'model')
     content, *expected = CASES[name]
@@ -647,13 +645,13 @@ def test_wrong_file_has_its_message(name: str, tmp_path: Path) -> None:
     assert errors(content, tmp_path) == expected
 
 
-def test_all_problems_of_a_file_are_said_at_once_in_its_order(tmp_path: Path) -> None:
+def test_all_errors_are_reported_together_in_line_order(tmp_path: Path) -> None:
     content = 'swarm: a b\nrobots: [x, x]\nnetwork: {domain: 3}\nsubjects:\n  sign: {quorom: 2}\n'
     lines = errors(content, tmp_path)
     assert [line.split(':')[1] for line in lines] == ['1', '2', '3', '5']
 
 
-def test_missing_file_is_named_as_the_user_named_it(
+def test_missing_file_error_shows_path_as_given(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -661,8 +659,8 @@ def test_missing_file_is_named_as_the_user_named_it(
         load_swarm('config/swarm.yaml')
 
 
-def test_folder_in_place_of_a_file(tmp_path: Path) -> None:
-    with pytest.raises(SwarmFileError, match='is a folder; name the swarm.yaml in it'):
+def test_directory_instead_of_file_is_rejected(tmp_path: Path) -> None:
+    with pytest.raises(SwarmFileError, match='is a directory; name the swarm.yaml in it'):
         load_swarm(tmp_path)
 
 
@@ -687,7 +685,7 @@ def test_file_that_is_not_utf8_names_line_and_byte(tmp_path: Path) -> None:
     ],
     ids='utf16 utf16-be unmarked windows tabs trailing-tabs odd-spaces invisible'.split(),
 )
-def test_a_file_is_read_as_meant_however_an_editor_saves_it(
+def test_swarm_file_loads_in_any_editor_encoding(
     save: Callable[[str], bytes], tmp_path: Path
 ) -> None:
     file = tmp_path / 'swarm.yaml'
@@ -709,17 +707,17 @@ def test_file_that_is_far_too_large_is_not_parsed(tmp_path: Path) -> None:
     [
         ('40.000', 'is "40.000", which may be 40 or 40000; write it without the point'),
         ('40.000 bytes', 'is "40.000", which may be 40 or 40000; write it without the point'),
-        ("40'000", 'write numbers without marks for thousands, and fractions with a point'),
-        ('40 000', 'write numbers without marks for thousands, and fractions with a point'),
+        ("40'000", 'write numbers without thousands separators, and with a decimal point'),
+        ('40 000', 'write numbers without thousands separators, and with a decimal point'),
         ('1.000.000', 'which may be 1 or 1000000; write it without the point'),
     ],
 )
-def test_marks_for_thousands_are_named(written: str, said: str, tmp_path: Path) -> None:
+def test_thousands_separator_error_has_hint(written: str, said: str, tmp_path: Path) -> None:
     (line,) = errors(with_section(f'consensus:\n  frame_bytes_max: {written}\n'), tmp_path)
     assert line.startswith('swarm.yaml:6: consensus.frame_bytes_max is') and said in line
 
 
-def test_a_comma_in_a_fraction_is_named(tmp_path: Path) -> None:
+def test_decimal_comma_error_has_hint(tmp_path: Path) -> None:
     (line,) = errors(with_section('consensus:\n  tick: 0,05 s\n'), tmp_path)
     assert line.startswith('swarm.yaml:6: consensus.tick is "0,05 s"; write numbers without')
 
@@ -739,14 +737,14 @@ def test_a_comma_in_a_fraction_is_named(tmp_path: Path) -> None:
         ('$(env HOME)/x', '`$(...)` is for launch files'),
     ],
 )
-def test_folders_that_a_shell_would_know_are_refused_where_they_are_unknown(
+def test_unresolvable_shell_expansion_in_directory_is_rejected(
     section: str, path: str, folder: str, said: str, tmp_path: Path
 ) -> None:
     (line,) = errors(with_section(f'{section}:\n  {path}: {folder}\n'), tmp_path)
     assert line.startswith(f'swarm.yaml:6: {section}.{path} is "{folder}", but {said}')
 
 
-def test_long_lists_have_the_limits_of_counts(tmp_path: Path) -> None:
+def test_overlong_lists_fail_with_one_limit_error(tmp_path: Path) -> None:
     """An overlong list fails fast with one message, without validating each name."""
     names = ', '.join(f'r{number}' for number in range(7_000))
     (line,) = errors(GOOD.replace('3', f'[{names}]'), tmp_path)
@@ -758,7 +756,7 @@ def test_long_lists_have_the_limits_of_counts(tmp_path: Path) -> None:
     )
 
 
-def test_robot_that_the_swarm_does_not_have(tmp_path: Path) -> None:
+def test_unknown_robot_error_suggests_closest_name(tmp_path: Path) -> None:
     path = tmp_path / 'swarm.yaml'
     path.write_text(GOOD)
     with pytest.raises(SwarmFileError, match='has no robot "robot_4"; did you mean "robot_'):
@@ -776,7 +774,7 @@ def test_robot_that_the_swarm_does_not_have(tmp_path: Path) -> None:
     ],
     ids=['recursion', 'depth', 'depth of the parser', 'billion laughs'],
 )
-def test_hostile_trees_end_in_an_error_soon(content: str, tmp_path: Path) -> None:
+def test_deeply_nested_yaml_fails_fast(content: str, tmp_path: Path) -> None:
     lines = errors(content, tmp_path)
     assert len(lines) == 1
     assert 'nested too deeply' in lines[0]
@@ -833,7 +831,7 @@ subjects:
 """
 
 
-def test_files_that_were_mangled_are_read_or_refused_and_never_crash(tmp_path: Path) -> None:
+def test_mutated_files_never_crash_parser(tmp_path: Path) -> None:
     """The parser survives 2000 mutations of a complex file; a failure reports its seed."""
     (tmp_path / 'm.onnx').touch()
     outcomes = {'read': 0, 'refused': 0}

@@ -181,9 +181,7 @@ def flip(path: Path, offset: int, bit: int = 0) -> None:
     path.write_bytes(data)
 
 
-def test_a_bit_in_the_middle_of_the_wal_is_damage_with_its_offset(
-    crashed: Path, tmp_path: Path
-) -> None:
+def test_bit_flip_inside_wal_is_reported_with_offset(crashed: Path, tmp_path: Path) -> None:
     folder = copy_of(crashed, tmp_path)
     offset = frames((folder / WAL_FILE).read_bytes())[20]
     flip(folder / WAL_FILE, offset + 500)
@@ -191,7 +189,7 @@ def test_a_bit_in_the_middle_of_the_wal_is_damage_with_its_offset(
     assert error.where == f'offset {offset}' and error.path.name == WAL_FILE
 
 
-def test_a_torn_tail_is_cut(crashed: Path, tmp_path: Path) -> None:
+def test_torn_last_transaction_is_discarded(crashed: Path, tmp_path: Path) -> None:
     """A torn last transaction is discarded, and all earlier ones are kept."""
     whole = (crashed / WAL_FILE).read_bytes()
     last = frames(whole)[-1]
@@ -201,9 +199,7 @@ def test_a_torn_tail_is_cut(crashed: Path, tmp_path: Path) -> None:
         assert read(folder) == states(WRITES)[-2]
 
 
-def test_a_last_transaction_that_was_written_out_of_order_is_cut(
-    crashed: Path, tmp_path: Path
-) -> None:
+def test_last_transaction_written_out_of_order_is_discarded(crashed: Path, tmp_path: Path) -> None:
     """At a power cut, the disk may have written the commit frame but not the page before it."""
     whole = (crashed / WAL_FILE).read_bytes()
     *_, page, commit = frames(whole)
@@ -213,7 +209,7 @@ def test_a_last_transaction_that_was_written_out_of_order_is_cut(
     assert read(folder) == states(WRITES)[-2]
 
 
-def test_what_a_transaction_that_was_given_up_left_behind_the_tail_says_nothing(
+def test_aborted_transaction_pages_after_wal_tail_are_ignored(
     crashed: Path, tmp_path: Path
 ) -> None:
     """Leftover pages of an aborted transaction after the end of the WAL are ignored."""
@@ -227,7 +223,7 @@ def test_what_a_transaction_that_was_given_up_left_behind_the_tail_says_nothing(
         assert read(folder) == states(WRITES)[-1 if any(tail[:24]) else -2]
 
 
-def test_a_commit_whose_own_header_rots_is_missed(crashed: Path, tmp_path: Path) -> None:
+def test_corrupt_commit_header_is_detected(crashed: Path, tmp_path: Path) -> None:
     """A corrupt commit header is detected; otherwise the last two transactions would be lost."""
     whole = (crashed / WAL_FILE).read_bytes()
     *_, before_last, last = (o for o in frames(whole) if any(whole[o + 4 : o + 8]))
@@ -241,7 +237,7 @@ def test_a_commit_whose_own_header_rots_is_missed(crashed: Path, tmp_path: Path)
         assert read(folder) == states(WRITES)[-2]
 
 
-def test_a_large_last_transaction_is_cut_wherever_it_is_torn(
+def test_large_torn_transaction_is_discarded_at_any_tear_point(
     crashed: Path, tmp_path: Path, repository: Path
 ) -> None:
     """
@@ -261,14 +257,14 @@ def test_a_large_last_transaction_is_cut_wherever_it_is_torn(
         assert read(folder) == replace(states(WRITES)[-1], incarnation=1001)
 
 
-def test_the_header_of_the_wal_is_watched(crashed: Path, tmp_path: Path) -> None:
+def test_corrupt_wal_header_is_detected(crashed: Path, tmp_path: Path) -> None:
     for offset in range(0, 32, 5):
         folder = copy_of(crashed, tmp_path)
         flip(folder / WAL_FILE, offset)
         assert damage_twice(folder).where == 'offset 0'
 
 
-def test_a_lost_database_beside_its_wal_is_damage(crashed: Path, tmp_path: Path) -> None:
+def test_missing_database_with_wal_is_reported_as_damaged(crashed: Path, tmp_path: Path) -> None:
     folder = copy_of(crashed, tmp_path)
     (folder / DATABASE_FILE).unlink()
     damage_twice(folder)
@@ -276,7 +272,7 @@ def test_a_lost_database_beside_its_wal_is_damage(crashed: Path, tmp_path: Path)
     damage_twice(folder)
 
 
-def test_an_empty_or_cut_database_is_damage(closed: Path, tmp_path: Path) -> None:
+def test_empty_or_truncated_database_is_rejected(closed: Path, tmp_path: Path) -> None:
     for size in (0, 1, 4096, 5 * 4096):
         folder = copy_of(closed, tmp_path)
         with (folder / DATABASE_FILE).open('r+b') as file:
@@ -285,7 +281,7 @@ def test_an_empty_or_cut_database_is_damage(closed: Path, tmp_path: Path) -> Non
             read(folder)
 
 
-def test_a_database_that_cannot_be_opened_is_closed(closed: Path, tmp_path: Path) -> None:
+def test_failed_open_closes_database(closed: Path, tmp_path: Path) -> None:
     """A failed open closes the database, even while the caller still holds the exception."""
     folder = copy_of(closed, tmp_path)
     with (folder / DATABASE_FILE).open('r+b') as file:
@@ -347,7 +343,7 @@ def test_a_database_that_cannot_be_opened_is_closed(closed: Path, tmp_path: Path
         ('DROP TABLE record', 'an unknown place'),
     ],
 )
-def test_rows_that_are_not_as_written_are_named(
+def test_corrupt_rows_are_reported_with_location(
     closed: Path, tmp_path: Path, statement: str, where: str
 ) -> None:
     folder = copy_of(closed, tmp_path)
@@ -356,7 +352,7 @@ def test_rows_that_are_not_as_written_are_named(
     assert error.where == where and error.path.name == DATABASE_FILE
 
 
-def test_an_old_entry_in_the_place_of_a_newer_one_is_found(closed: Path, tmp_path: Path) -> None:
+def test_stale_log_entry_from_lost_write_is_detected(closed: Path, tmp_path: Path) -> None:
     """A lost write, which leaves an intact but outdated row, is detected."""
     folder = copy_of(closed, tmp_path)
     storage = SqliteStorage(folder, swarm='team', robot='r1')
@@ -374,7 +370,7 @@ def test_an_old_entry_in_the_place_of_a_newer_one_is_found(closed: Path, tmp_pat
     assert damage_twice(folder).where.startswith('log entry 6')
 
 
-def test_an_old_snapshot_in_the_place_of_a_newer_one_is_found(closed: Path, tmp_path: Path) -> None:
+def test_stale_snapshot_from_lost_write_is_detected(closed: Path, tmp_path: Path) -> None:
     folder = copy_of(closed, tmp_path)
     storage = SqliteStorage(folder, swarm='team', robot='r1')
     storage.write(Persist(snapshot=Snapshot(SnapshotMark(35, 35, Membership(('r1',))), b'new')))
@@ -389,17 +385,17 @@ def test_an_old_snapshot_in_the_place_of_a_newer_one_is_found(closed: Path, tmp_
 
 
 @pytest.mark.parametrize('change', ["data = x'00'", f'slot = {1 << 50}', 'checksum = 0'])
-def test_a_damaged_record_is_named_with_its_table_and_key(
+def test_corrupt_record_error_names_table_and_key(
     closed: Path, tmp_path: Path, change: str
 ) -> None:
     folder = copy_of(closed, tmp_path)
     execute(folder, f"UPDATE record SET {change} WHERE key = 'robot/05'")
     finding = damage_twice(folder).finding
     assert 'damaged at table record: the checksum of row ' in finding
-    assert "key 'robot/05', is not that of its content" in finding
+    assert "key 'robot/05', does not match its content" in finding
 
 
-def test_old_records_in_the_place_of_newer_ones_are_found(closed: Path, tmp_path: Path) -> None:
+def test_stale_records_from_lost_write_are_detected(closed: Path, tmp_path: Path) -> None:
     """Intact but outdated record rows are detected, whether one, some or all."""
     newer = copy_of(closed, tmp_path)
     storage = SqliteStorage(newer, swarm='team', robot='r1')
@@ -427,14 +423,14 @@ def test_old_records_in_the_place_of_newer_ones_are_found(closed: Path, tmp_path
             assert 'written last' in damage_twice(folder).finding
 
 
-def test_what_is_damaged_below_the_snapshot_harms_nobody(closed: Path, tmp_path: Path) -> None:
+def test_corruption_below_snapshot_is_ignored(closed: Path, tmp_path: Path) -> None:
     """Damage in rows below the snapshot is ignored; later writes delete them."""
     folder = copy_of(closed, tmp_path)
     execute(folder, "INSERT INTO entry VALUES (3, 'x', 9, 'y', -1)")
     assert read(folder) == states(WRITES)[-1]
 
 
-def test_a_log_is_not_cut_by_what_a_rotten_entry_says(closed: Path, tmp_path: Path) -> None:
+def test_corrupt_entry_term_does_not_discard_log(closed: Path, tmp_path: Path) -> None:
     """A corrupt term must not make a snapshot look foreign, which would discard the log."""
     folder = copy_of(closed, tmp_path)
     execute(folder, 'UPDATE entry SET term = 46 WHERE idx = 47')
@@ -445,7 +441,7 @@ def test_a_log_is_not_cut_by_what_a_rotten_entry_says(closed: Path, tmp_path: Pa
     storage.close()
 
 
-def test_nothing_is_believed_after_damage(closed: Path, tmp_path: Path) -> None:
+def test_storage_refuses_further_use_after_damage(closed: Path, tmp_path: Path) -> None:
     folder = copy_of(closed, tmp_path)
     execute(folder, 'DELETE FROM entry WHERE idx = 47')
     storage = SqliteStorage(folder, swarm='team', robot='r1')
@@ -456,7 +452,7 @@ def test_nothing_is_believed_after_damage(closed: Path, tmp_path: Path) -> None:
     storage.close()
 
 
-def test_another_program_s_file_and_a_newer_version_are_told_apart(tmp_path: Path) -> None:
+def test_foreign_file_and_unsupported_version_raise_distinct_errors(tmp_path: Path) -> None:
     other = tmp_path / 'other'
     other.mkdir()
     connection = sqlite3.connect(other / DATABASE_FILE)
@@ -484,7 +480,7 @@ def test_another_program_s_file_and_a_newer_version_are_told_apart(tmp_path: Pat
 
 @pytest.mark.parametrize('pragma', ['user_version', 'application_id'])
 @pytest.mark.parametrize('value', [0, 99])
-def test_a_header_that_names_another_program_is_damage_where_the_content_is_ours(
+def test_corrupt_application_id_is_reported_as_damage(
     closed: Path, tmp_path: Path, pragma: str, value: int
 ) -> None:
     folder = copy_of(closed, tmp_path)
@@ -493,7 +489,7 @@ def test_a_header_that_names_another_program_is_damage_where_the_content_is_ours
 
 
 @pytest.mark.parametrize('which', ['database', 'wal'])
-def test_random_damage_is_never_read_as_another_state(
+def test_random_corruption_never_yields_wrong_state(
     which: str, closed: Path, crashed: Path, tmp_path: Path
 ) -> None:
     """Each of 150 random bit or sector errors yields the true state or a reported error."""
@@ -525,7 +521,7 @@ def test_random_damage_is_never_read_as_another_state(
     assert found > 30
 
 
-def test_a_bit_in_each_page_is_harmless_or_damage(closed: Path, tmp_path: Path) -> None:
+def test_bit_flip_in_any_page_is_harmless_or_detected(closed: Path, tmp_path: Path) -> None:
     """Corruption is detected in every database page that is in use."""
     original = (closed / DATABASE_FILE).read_bytes()
     found = []

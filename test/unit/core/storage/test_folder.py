@@ -15,7 +15,7 @@ from swarm_consensus.core.storage.folder import default_folder, holder_of, make_
 from swarm_consensus.core.storage.sqlite import SqliteStorage
 
 
-def test_the_default_is_the_state_directory_of_the_user() -> None:
+def test_default_storage_directory_is_user_state_directory() -> None:
     where = default_folder('team', 'robot_1', {'XDG_STATE_HOME': '/var/state', 'HOME': '/home/a'})
     assert where == Path('/var/state/swarm_consensus/team/robot_1')
     for variables in ({'HOME': '/home/a'}, {'HOME': '/home/a', 'XDG_STATE_HOME': 'relative'}):
@@ -23,14 +23,14 @@ def test_the_default_is_the_state_directory_of_the_user() -> None:
         assert where == Path('/home/a/.local/state/swarm_consensus/team/robot_1')
 
 
-def test_a_named_base_is_used_as_it_is(tmp_path: Path) -> None:
+def test_explicit_base_directory_is_used_unchanged(tmp_path: Path) -> None:
     assert robot_folder(tmp_path, 'team', 'r1') == tmp_path / 'team' / 'r1'
 
 
 @pytest.mark.parametrize(
     'name', ['', '.', '..', '../x', 'a/b', '-a', '.a', 'a b', 'a\0', 'ä', 'x' * 101, 'a\n']
 )
-def test_names_that_could_leave_the_folder_are_refused(name: str) -> None:
+def test_path_traversal_in_names_is_rejected(name: str) -> None:
     for swarm, robot in (('team', name), (name, 'r1')):
         with pytest.raises(ValueError, match='letters, digits'):
             default_folder(swarm, robot, {'HOME': '/home/a'})
@@ -45,7 +45,7 @@ sys.stdin.read()
 """
 
 
-def test_a_second_process_is_refused_by_name_and_the_kernel_frees_the_lock(
+def test_lock_error_names_holder_and_lock_is_freed_on_exit(
     tmp_path: Path, repository: Path
 ) -> None:
     environment = {**os.environ, 'PYTHONPATH': str(repository)}
@@ -68,7 +68,7 @@ def test_a_second_process_is_refused_by_name_and_the_kernel_frees_the_lock(
     SqliteStorage(tmp_path, swarm='team', robot='robot_1').close()
 
 
-def test_the_same_process_is_refused_too(tmp_path: Path) -> None:
+def test_second_open_in_same_process_is_refused(tmp_path: Path) -> None:
     storage = SqliteStorage(tmp_path, swarm='team', robot='r1')
     with pytest.raises(StorageLocked):
         SqliteStorage(tmp_path, swarm='team', robot='r1')
@@ -76,13 +76,13 @@ def test_the_same_process_is_refused_too(tmp_path: Path) -> None:
     SqliteStorage(tmp_path, swarm='team', robot='r1').close()
 
 
-def test_a_lock_file_without_a_readable_note_is_only_a_lock(tmp_path: Path) -> None:
+def test_unreadable_lock_file_does_not_block_open(tmp_path: Path) -> None:
     (tmp_path / 'lock').write_text('nonsense')
     SqliteStorage(tmp_path, swarm='team', robot='r1').close()
 
 
 @pytest.mark.parametrize(('swarm', 'robot'), [('team', 'r2'), ('other', 'r1')])
-def test_the_folder_of_another_robot_or_swarm_is_foreign(
+def test_directory_of_another_robot_or_swarm_is_rejected(
     tmp_path: Path, swarm: str, robot: str
 ) -> None:
     SqliteStorage(tmp_path, swarm='team', robot='r1').close()
@@ -92,14 +92,14 @@ def test_the_folder_of_another_robot_or_swarm_is_foreign(
     SqliteStorage(tmp_path, swarm='team', robot='r1').close()
 
 
-def test_a_file_in_the_place_of_the_folder_is_said(tmp_path: Path) -> None:
+def test_file_in_place_of_directory_is_rejected(tmp_path: Path) -> None:
     (tmp_path / 'file').write_text('x')
     for place in (tmp_path / 'file', tmp_path / 'file' / 'below'):
         with pytest.raises(StorageError, match='file'):
             SqliteStorage(place, swarm='team', robot='r1')
 
 
-def test_a_disk_that_is_read_only_is_no_missing_right(
+def test_read_only_filesystem_is_distinguished_from_missing_permission(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(os, 'access', lambda *_: False)
@@ -110,7 +110,7 @@ def test_a_disk_that_is_read_only_is_no_missing_right(
         make_folder(tmp_path)
 
 
-def test_the_folder_is_the_user_s_alone(tmp_path: Path) -> None:
+def test_storage_directory_is_private_to_user(tmp_path: Path) -> None:
     folder = tmp_path / 'a' / 'b'
     SqliteStorage(folder, swarm='team', robot='r1').close()
     assert folder.stat().st_mode & 0o077 == 0

@@ -68,13 +68,13 @@ def write_until_full(storage: SqliteStorage, index: int) -> int:
         try:
             storage.write(Persist(HardState(index, ''), (entry(index),)))
         except StorageFull as error:
-            assert 'no room' in str(error)
+            assert 'no space left' in str(error)
             return index
         index += 1
     pytest.fail('the disk never became full')
 
 
-def test_a_full_disk_refuses_loses_nothing_and_goes_on(small_disk: Path) -> None:
+def test_full_disk_refuses_writes_without_data_loss_and_recovers(small_disk: Path) -> None:
     storage = open_at(small_disk / 'r')
     storage.boot(1)
     filler = fill(small_disk, leave=100_000)
@@ -103,7 +103,7 @@ def test_a_full_disk_refuses_loses_nothing_and_goes_on(small_disk: Path) -> None
     storage.close()
 
 
-def test_a_robot_cannot_begin_on_a_full_disk_and_can_when_there_is_room(small_disk: Path) -> None:
+def test_boot_fails_on_full_disk_and_succeeds_once_space_is_free(small_disk: Path) -> None:
     storage = open_at(small_disk / 'r')
     storage.write(Persist(HardState(3, 'r2'), (entry(1),)))
     before = storage.load()
@@ -130,7 +130,7 @@ def snapshot(index: int, size: int) -> Snapshot:
     return Snapshot(SnapshotMark(index, 1, Membership(('r1',))), b'%07d ' % index * (size // 8))
 
 
-def test_a_snapshot_that_finds_no_room_loses_nothing_and_fits_later(small_disk: Path) -> None:
+def test_snapshot_on_full_disk_loses_nothing_and_can_be_retried(small_disk: Path) -> None:
     storage = open_at(small_disk / 'r')
     storage.write(Persist(HardState(1, ''), tuple(entry(index) for index in range(1, 21))))
     storage.write(Persist(snapshot=snapshot(5, 200_000)))
@@ -160,13 +160,13 @@ def write_records_until_full(storage: SqliteStorage, number: int) -> int:
             batch = [Record('number', b'%d' % number), Record(f'{number:06}', bytes(3000))]
             storage.write_records(batch)
         except StorageFull as error:
-            assert 'no room' in str(error)
+            assert 'no space left' in str(error)
             return number
         number += 1
     pytest.fail('the disk never became full')
 
 
-def test_records_that_find_no_room_change_nothing_and_fit_later(small_disk: Path) -> None:
+def test_record_write_on_full_disk_changes_nothing_and_can_be_retried(small_disk: Path) -> None:
     storage = open_at(small_disk / 'r')
     storage.write(Persist(HardState(3, 'r2'), (entry(1),)))
     filler = fill(small_disk, leave=100_000)
@@ -199,7 +199,7 @@ def test_records_that_find_no_room_change_nothing_and_fit_later(small_disk: Path
     storage.close()
 
 
-def test_a_recovery_that_finds_no_room_changes_nothing_and_goes_on_later(small_disk: Path) -> None:
+def test_recovery_on_full_disk_changes_nothing_and_can_be_retried(small_disk: Path) -> None:
     folder = small_disk / 'r'
     storage = open_at(folder)
     storage.write(Persist(HardState(3, 'r2'), (entry(1),)))

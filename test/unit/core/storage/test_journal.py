@@ -94,7 +94,7 @@ def test_a_power_failure_during_an_append_keeps_all_earlier_records(tmp_path: Pa
             assert list(read_journal(path).records) == records, step
 
 
-def test_an_append_syncs_one_block_and_leaves_the_database_alone(
+def test_append_syncs_one_block_and_does_not_touch_database(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with closing(started(tmp_path)) as storage:
@@ -111,7 +111,7 @@ def test_an_append_syncs_one_block_and_leaves_the_database_alone(
     assert old[:BLOCK_BYTES] + old[2 * BLOCK_BYTES :] == new[:BLOCK_BYTES] + new[2 * BLOCK_BYTES :]
 
 
-def test_any_writes_and_kills_leave_the_state_of_a_plain_storage(
+def test_random_writes_and_kills_match_reference_storage(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(tail, 'ENTRIES_MAX', 8)
@@ -148,7 +148,7 @@ def test_any_writes_and_kills_leave_the_state_of_a_plain_storage(
     storage.close()
 
 
-def test_a_damaged_journal_is_reported_and_only_a_torn_last_write_is_cut(tmp_path: Path) -> None:
+def test_damaged_journal_is_reported_and_torn_last_write_is_discarded(tmp_path: Path) -> None:
     folder = tmp_path / 'r'
     with closing(started(folder)) as storage:
         append(storage, range(1, 6))
@@ -164,7 +164,7 @@ def test_a_damaged_journal_is_reported_and_only_a_torn_last_write_is_cut(tmp_pat
         opened.storage.close()
         assert opened.restored.hard_state.lost and list(copy.glob(f'damaged-*/{TAIL}'))
         (killed(folder) / TAIL).unlink()
-        with pytest.raises(StorageDamaged, match='cut off or gone'):
+        with pytest.raises(StorageDamaged, match='truncated or missing'):
             loaded(copy)
 
 
@@ -179,7 +179,7 @@ def test_a_database_that_lost_its_last_transaction_is_damaged(tmp_path: Path) ->
         loaded(older)
 
 
-def test_a_copy_has_the_entries_of_the_journal(tmp_path: Path) -> None:
+def test_storage_copy_includes_journal_entries(tmp_path: Path) -> None:
     with closing(started(tmp_path / 'r')) as storage:
         append(storage, range(1, 4))
         storage.copy_to(tmp_path / 'copy')
@@ -202,7 +202,9 @@ def test_the_commit_index_survives_a_kill(tmp_path: Path, format_in_force: int) 
     assert loaded(tmp_path / 'other').committed == 0
 
 
-def test_the_last_release_reads_all_entries_or_refuses(tmp_path: Path, repository: Path) -> None:
+def test_previous_release_reads_all_entries_or_refuses_to_open(
+    tmp_path: Path, repository: Path
+) -> None:
     environment = {**os.environ, **sources_of(SECOND_RELEASE, repository, tmp_path / 'old')}
 
     def read(folder: Path) -> str:

@@ -60,7 +60,7 @@ def kill(
     child.wait()
 
 
-def test_what_was_acknowledged_survives_kills(tmp_path: Path, repository: Path) -> None:
+def test_acknowledged_writes_survive_kills(tmp_path: Path, repository: Path) -> None:
     seed = 7
     rng = random.Random(seed)
     environment = {**os.environ, 'PYTHONPATH': str(repository)}
@@ -154,9 +154,7 @@ def test_snapshots_and_compaction_survive_kills(tmp_path: Path, repository: Path
     print(f'{told_term} writes, {snapshots} snapshots, {boots} boots')
 
 
-def test_records_survive_kills_with_the_log_that_they_were_written_with(
-    tmp_path: Path, repository: Path
-) -> None:
+def test_records_and_log_survive_kills_atomically(tmp_path: Path, repository: Path) -> None:
     """The state holds all acknowledged writes and at most one more, each complete."""
     seed = 13
     rng = random.Random(seed)

@@ -27,7 +27,7 @@ def batch(index: int, term: int = 1) -> Persist:
     return Persist(HardState(term, ''), (Entry(index, term, EntryKind.NOOP),))
 
 
-def test_an_honest_disk_loses_nothing_in_a_crash() -> None:
+def test_synced_disk_loses_nothing_in_crash() -> None:
     disk = MemoryDisk()
     storage = MemoryStorage(disk)
     incarnation = storage.boot(7)
@@ -40,7 +40,7 @@ def test_an_honest_disk_loses_nothing_in_a_crash() -> None:
 
 
 @pytest.mark.parametrize('keep', [0, 1, 2, 3])
-def test_a_lying_disk_loses_a_suffix_of_whole_writes(keep: int) -> None:
+def test_unsynced_disk_loses_suffix_of_whole_writes(keep: int) -> None:
     disk = MemoryDisk()
     storage = MemoryStorage(disk)
     storage.write(batch(1))
@@ -54,7 +54,7 @@ def test_a_lying_disk_loses_a_suffix_of_whole_writes(keep: int) -> None:
     assert again.hard_state.term == 1 + keep
 
 
-def test_a_sync_makes_up_for_the_lie() -> None:
+def test_explicit_sync_makes_unsynced_writes_durable() -> None:
     disk = MemoryDisk()
     disk.lies = True
     storage = MemoryStorage(disk)
@@ -65,7 +65,7 @@ def test_a_sync_makes_up_for_the_lie() -> None:
     assert MemoryStorage(disk).load().hard_state.term == 1
 
 
-def test_a_crashed_storage_is_dead_and_its_disk_free() -> None:
+def test_crashed_storage_is_unusable_and_disk_can_be_reopened() -> None:
     disk = MemoryDisk()
     old = MemoryStorage(disk)
     with pytest.raises(StorageError):
@@ -79,7 +79,7 @@ def test_a_crashed_storage_is_dead_and_its_disk_free() -> None:
     assert len(new.load().entries) == 1
 
 
-def test_a_full_disk_refuses_and_loses_nothing() -> None:
+def test_full_disk_refuses_write_and_loses_nothing() -> None:
     disk = MemoryDisk()
     storage = MemoryStorage(disk)
     storage.write(batch(1))
@@ -95,7 +95,7 @@ def test_a_full_disk_refuses_and_loses_nothing() -> None:
     assert len(storage.load().entries) == 2
 
 
-def test_damage_is_named() -> None:
+def test_damage_error_names_log_entry() -> None:
     disk = MemoryDisk()
     storage = MemoryStorage(disk)
     disk.damaged = 'log entry 3'
@@ -103,7 +103,7 @@ def test_damage_is_named() -> None:
         storage.load()
 
 
-def test_what_was_loaded_does_not_change_with_later_writes() -> None:
+def test_loaded_state_is_unaffected_by_later_writes() -> None:
     storage = MemoryStorage()
     storage.write(batch(1))
     before = storage.load()
@@ -117,7 +117,7 @@ def snapshot(index: int, term: int = 1) -> Snapshot:
 
 @pytest.mark.parametrize('lies', [False, True])
 @pytest.mark.parametrize('point', DurabilityPoint)
-def test_the_process_may_die_at_each_point_of_a_write(point: DurabilityPoint, lies: bool) -> None:
+def test_crash_can_be_injected_at_each_point_of_write(point: DurabilityPoint, lies: bool) -> None:
     disk = MemoryDisk()
     storage = MemoryStorage(disk)
     storage.write(batch(1))
@@ -144,7 +144,7 @@ def test_the_process_may_die_at_each_point_of_a_write(point: DurabilityPoint, li
 @pytest.mark.parametrize('lies', [False, True])
 @pytest.mark.parametrize('point', DurabilityPoint)
 @pytest.mark.parametrize('persist', [Persist(), batch(2)])
-def test_the_process_may_die_at_each_point_of_a_write_of_records(
+def test_crash_can_be_injected_at_each_point_of_record_write(
     persist: Persist, point: DurabilityPoint, lies: bool
 ) -> None:
     """Records are persisted atomically with their batch."""
@@ -175,7 +175,7 @@ def test_the_process_may_die_at_each_point_of_a_write_of_records(
 
 
 @pytest.mark.parametrize('keep', [0, 1, 2])
-def test_a_lying_disk_loses_the_newest_records(keep: int) -> None:
+def test_unsynced_disk_loses_newest_records(keep: int) -> None:
     disk = MemoryDisk()
     storage = MemoryStorage(disk)
     storage.write_records([Record('a', b'0')])
@@ -199,7 +199,7 @@ def test_a_full_disk_refuses_records() -> None:
     assert storage.load().records == (Record('a', b'1'),)
 
 
-def test_a_crash_in_a_boot_is_asked_for_too() -> None:
+def test_crash_can_be_injected_during_boot() -> None:
     disk = MemoryDisk()
     disk.crash_at = lambda point, persist: point is DurabilityPoint.AFTER_WRITE and persist is None
     with pytest.raises(SimulatedCrash):
@@ -209,7 +209,7 @@ def test_a_crash_in_a_boot_is_asked_for_too() -> None:
     assert MemoryStorage(disk).load().incarnation == 5
 
 
-def test_a_torn_batch_is_cut_whole_at_the_next_opening() -> None:
+def test_torn_batch_is_discarded_on_next_open() -> None:
     disk = MemoryDisk()
     storage = MemoryStorage(disk)
     disk.lies = True
@@ -221,7 +221,7 @@ def test_a_torn_batch_is_cut_whole_at_the_next_opening() -> None:
     assert disk.cuts == 1
 
 
-def test_what_rots_is_named_until_it_is_replaced() -> None:
+def test_corrupt_data_is_reported_until_replaced() -> None:
     disk = MemoryDisk()
     storage = MemoryStorage(disk)
     for index in (1, 2, 3, 4):
@@ -252,7 +252,7 @@ def test_what_rots_is_named_until_it_is_replaced() -> None:
         MemoryDisk().rot_snapshot()
 
 
-def test_a_record_that_rots_is_named_until_it_is_written_anew() -> None:
+def test_corrupt_record_is_reported_until_rewritten() -> None:
     disk = MemoryDisk()
     storage = MemoryStorage(disk)
     storage.write_records([Record('b', b'1'), Record('a', b'1')])

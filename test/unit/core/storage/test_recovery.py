@@ -33,7 +33,7 @@ def written(disk: StorageLocation) -> Opened:
     return opened
 
 
-def test_a_whole_storage_is_only_opened() -> None:
+def test_intact_storage_opens_without_recovery() -> None:
     disk = MemoryDisk()
     assert written(disk).incarnation == 100
     opened = start(disk)
@@ -41,7 +41,7 @@ def test_a_whole_storage_is_only_opened() -> None:
     assert opened.restored == Restored(HardState(3, 'r2'), (Entry(1, 3, EntryKind.NOOP),))
 
 
-def test_a_damaged_memory_disk_is_recovered_once_and_stays_lost() -> None:
+def test_damaged_memory_disk_is_recovered_once_and_stays_marked_lost() -> None:
     disk = MemoryDisk()
     written(disk)
     disk.rot_entry(1)
@@ -61,7 +61,7 @@ def test_a_damaged_memory_disk_is_recovered_once_and_stays_lost() -> None:
     assert disk.replaced == 2
 
 
-def test_refuse_leaves_everything_as_it_is() -> None:
+def test_on_damage_refuse_leaves_storage_untouched() -> None:
     disk = MemoryDisk()
     written(disk)
     disk.rot_entry(1)
@@ -71,7 +71,9 @@ def test_refuse_leaves_everything_as_it_is() -> None:
 
 
 @pytest.mark.parametrize('point', DurabilityPoint)
-def test_a_crash_within_a_recovery_leaves_it_damaged_or_lost(point: DurabilityPoint) -> None:
+def test_crash_during_recovery_leaves_storage_damaged_or_marked_lost(
+    point: DurabilityPoint,
+) -> None:
     disk = MemoryDisk()
     written(disk)
     disk.rot_entry(1)
@@ -90,7 +92,7 @@ def test_a_crash_within_a_recovery_leaves_it_damaged_or_lost(point: DurabilityPo
     assert start(disk).restored.hard_state.lost
 
 
-def test_a_full_disk_changes_nothing() -> None:
+def test_recovery_on_full_disk_changes_nothing() -> None:
     disk = MemoryDisk()
     written(disk)
     disk.damaged = 'log entry 1'
@@ -116,7 +118,7 @@ def on_disk(tmp_path: Path) -> SqlitePlace:
     return place
 
 
-def test_a_damaged_folder_is_set_aside_and_the_robot_comes_back_lost(tmp_path: Path) -> None:
+def test_damaged_directory_is_moved_aside_and_log_is_marked_lost(tmp_path: Path) -> None:
     place = on_disk(tmp_path)
     with pytest.raises(StorageDamaged, match='log entry 1'):
         open_recovering(place, robot='r1', now_ms=0, on_damage=OnDamage.REFUSE)
@@ -126,7 +128,7 @@ def test_a_damaged_folder_is_set_aside_and_the_robot_comes_back_lost(tmp_path: P
     assert opened.incarnation == 103
     assert opened.restored == Restored(HardState(lost='r1:103'))
     assert b'open the gape' in (aside / DATABASE_FILE).read_bytes()
-    for said in (str(place.folder / DATABASE_FILE), 'log entry 1', str(aside), '1 such in all'):
+    for said in (str(place.folder / DATABASE_FILE), 'log entry 1', str(aside), '1 in total'):
         assert said in opened.notice
     assert sorted(path.name for path in place.folder.iterdir() if path != aside) == [
         'lock', DATABASE_FILE, f'{DATABASE_FILE}-wal'
@@ -143,7 +145,7 @@ def test_a_damaged_folder_is_set_aside_and_the_robot_comes_back_lost(tmp_path: P
 
 
 @pytest.mark.parametrize('last_step', range(4))
-def test_a_crash_between_the_steps_of_setting_aside_leaves_it_damaged_or_lost(
+def test_crash_while_moving_files_aside_is_recoverable(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, last_step: int
 ) -> None:
     """Recovery survives a crash before each of its renames."""
@@ -175,7 +177,7 @@ def test_a_crash_between_the_steps_of_setting_aside_leaves_it_damaged_or_lost(
     assert not list(place.folder.glob('*.lost-*')) and not list(place.folder.glob('*.new*'))
 
 
-def test_a_second_damage_keeps_the_first_one_s_files(tmp_path: Path) -> None:
+def test_second_recovery_keeps_files_of_first_damage(tmp_path: Path) -> None:
     place = on_disk(tmp_path)
     first = start(place)
     first.storage.close()
@@ -185,10 +187,10 @@ def test_a_second_damage_keeps_the_first_one_s_files(tmp_path: Path) -> None:
     # The last incarnation survives only in the directory name of the first recovery.
     assert second.incarnation > first.incarnation
     assert second.restored.hard_state.lost == f'r1:{second.incarnation}'
-    assert len(list(place.folder.glob('damaged-*'))) == 2 and '2 such in all' in second.notice
+    assert len(list(place.folder.glob('damaged-*'))) == 2 and '2 in total' in second.notice
 
 
-def test_where_no_number_can_be_read_time_takes_its_place(tmp_path: Path) -> None:
+def test_unreadable_incarnation_falls_back_to_current_time(tmp_path: Path) -> None:
     place = on_disk(tmp_path)
     (place.folder / DATABASE_FILE).write_bytes(b'')
     opened = start(place, 1_700_000_000_000)
@@ -220,7 +222,7 @@ def sqlite_with_a_rotten_record(tmp_path: Path) -> StorageLocation:
 
 
 @pytest.mark.parametrize('make', [memory_with_a_rotten_record, sqlite_with_a_rotten_record])
-def test_a_robot_whose_records_are_damaged_is_told_so_until_it_says_otherwise(
+def test_records_lost_flag_persists_until_cleared(
     tmp_path: Path, make: Callable[[Path], StorageLocation]
 ) -> None:
     place = make(tmp_path)
@@ -241,7 +243,7 @@ def test_a_robot_whose_records_are_damaged_is_told_so_until_it_says_otherwise(
     whole.storage.close()
 
 
-def test_records_go_with_a_damaged_log(tmp_path: Path) -> None:
+def test_damaged_log_also_marks_records_lost(tmp_path: Path) -> None:
     for place in (on_disk(tmp_path), MemoryDisk()):
         if isinstance(place, MemoryDisk):
             written(place)
@@ -252,9 +254,7 @@ def test_records_go_with_a_damaged_log(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize('point', DurabilityPoint)
-def test_a_crash_within_a_recovery_never_forgets_that_records_were_lost(
-    point: DurabilityPoint,
-) -> None:
+def test_records_lost_flag_survives_crash_during_recovery(point: DurabilityPoint) -> None:
     disk = memory_with_a_rotten_record(Path())
     assert isinstance(disk, MemoryDisk)
     passed: list[DurabilityPoint] = []
@@ -272,7 +272,7 @@ def test_a_crash_within_a_recovery_never_forgets_that_records_were_lost(
     assert start(disk).records_lost
 
 
-def test_a_new_place_has_lost_no_records(tmp_path: Path) -> None:
+def test_new_storage_reports_no_lost_records(tmp_path: Path) -> None:
     for place in (MemoryDisk(), SqlitePlace(tmp_path / 'r', 'team', 'r1')):
         opened = start(place)
         assert not opened.records_lost and opened.records == ()

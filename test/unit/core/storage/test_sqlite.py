@@ -31,7 +31,7 @@ def loaded(folder: Path) -> Recovered:
         return storage.load()
 
 
-def test_a_commit_waits_for_the_disk(tmp_path: Path) -> None:
+def test_sqlite_is_configured_for_synchronous_commits(tmp_path: Path) -> None:
     """Only a power cut would reveal a missing sync, so this test checks the settings."""
     storage = open_at(tmp_path)
     connection = storage._connection
@@ -41,7 +41,7 @@ def test_a_commit_waits_for_the_disk(tmp_path: Path) -> None:
     storage.close()
 
 
-def test_one_thread_may_open_and_another_use_it(tmp_path: Path) -> None:
+def test_storage_can_be_used_from_another_thread(tmp_path: Path) -> None:
     storage = open_at(tmp_path)
     failures: list[Exception] = []
 
@@ -59,7 +59,7 @@ def test_one_thread_may_open_and_another_use_it(tmp_path: Path) -> None:
     assert loaded(tmp_path).hard_state == HardState(1, 'r2')
 
 
-def test_small_writes_stay_in_the_space_that_was_taken(tmp_path: Path) -> None:
+def test_small_writes_do_not_grow_preallocated_wal(tmp_path: Path) -> None:
     """The write-ahead log is reused, because a growing file syncs more slowly."""
     storage = open_at(tmp_path)
     wal = tmp_path / f'{DATABASE_FILE}-wal'
@@ -90,7 +90,7 @@ def test_records_and_log_in_one_batch_are_one_transaction(tmp_path: Path) -> Non
     storage.close()
 
 
-def test_records_that_come_and_go_use_their_room_again(tmp_path: Path) -> None:
+def test_space_of_deleted_records_is_reused(tmp_path: Path) -> None:
     """Neither the files nor the slots grow, even if batches span many pages."""
     storage = open_at(tmp_path)
     sizes = []
@@ -118,7 +118,7 @@ def test_records_that_come_and_go_use_their_room_again(tmp_path: Path) -> None:
     assert len(loaded(tmp_path).records) == 9 * 32 + 1
 
 
-def test_an_interrupted_creation_is_begun_again(tmp_path: Path) -> None:
+def test_interrupted_database_creation_is_retried(tmp_path: Path) -> None:
     draft = tmp_path / f'{DATABASE_FILE}.new'
     connection = sqlite3.connect(draft)
     connection.execute('CREATE TABLE half (a)')
@@ -145,7 +145,7 @@ def stored_rows(storage: SqliteStorage) -> int:
     return count
 
 
-def test_compacted_rows_go_a_few_a_write_and_their_room_is_used_again(tmp_path: Path) -> None:
+def test_compacted_rows_are_deleted_incrementally_and_space_is_reused(tmp_path: Path) -> None:
     storage = open_at(tmp_path)
     threshold, index, sizes = 2000, 0, []
     for _ in range(6):

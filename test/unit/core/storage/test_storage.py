@@ -64,11 +64,11 @@ def snapshot(
     return Snapshot(SnapshotMark(index, term, membership), data)
 
 
-def test_a_new_place_is_empty(open_storage: Open) -> None:
+def test_new_storage_is_empty(open_storage: Open) -> None:
     assert open_storage().load() == Recovered()
 
 
-def test_what_was_written_is_there_after_reopening(open_storage: Open) -> None:
+def test_written_state_survives_reopen(open_storage: Open) -> None:
     storage = open_storage()
     storage.boot(1000)
     storage.write(Persist(HardState(3, 'robot_2'), (entry(1), entry(2, 2, b''))))
@@ -84,7 +84,7 @@ def test_what_was_written_is_there_after_reopening(open_storage: Open) -> None:
     assert after.restored.entries == after.entries
 
 
-def test_entries_that_overwrite_cut_off_what_is_behind(open_storage: Open) -> None:
+def test_overwriting_entries_truncates_log_suffix(open_storage: Open) -> None:
     storage = open_storage()
     storage.write(Persist(None, tuple(entry(i) for i in range(1, 8))))
     storage.write(Persist(None, (entry(4, 2), entry(5, 2))))
@@ -99,7 +99,7 @@ def test_entries_that_overwrite_cut_off_what_is_behind(open_storage: Open) -> No
 
 
 @pytest.mark.parametrize('indexes', [(5,), (0,), (3, 5), (4, 3), (3, 3)])
-def test_a_gap_is_a_broken_invariant_and_changes_nothing(
+def test_log_gap_raises_invariant_error_and_changes_nothing(
     open_storage: Open, indexes: tuple[int, ...]
 ) -> None:
     storage = open_storage()
@@ -111,7 +111,7 @@ def test_a_gap_is_a_broken_invariant_and_changes_nothing(
     storage.write(Persist(None, (entry(4),)))
 
 
-def test_the_boot_number_grows_whatever_the_clock_says(open_storage: Open) -> None:
+def test_incarnation_increases_regardless_of_clock(open_storage: Open) -> None:
     numbers = []
     for now_ms in (1000, 500, -7, 5000, 5000, 0):
         storage = open_storage()
@@ -124,7 +124,7 @@ def test_the_boot_number_grows_whatever_the_clock_says(open_storage: Open) -> No
     assert storage.load().incarnation == 5002
 
 
-def test_a_closed_storage_says_so(open_storage: Open) -> None:
+def test_closed_storage_raises_error(open_storage: Open) -> None:
     storage = open_storage()
     storage.close()
     storage.close()
@@ -138,14 +138,14 @@ def test_a_closed_storage_says_so(open_storage: Open) -> None:
             use()
 
 
-def test_an_empty_batch_is_no_work(open_storage: Open) -> None:
+def test_empty_batch_changes_nothing(open_storage: Open) -> None:
     storage = open_storage()
     storage.write(Persist())
     storage.write_records([])
     assert storage.load() == Recovered()
 
 
-def test_a_snapshot_takes_the_place_of_the_log_up_to_its_mark(open_storage: Open) -> None:
+def test_snapshot_replaces_log_up_to_its_index(open_storage: Open) -> None:
     storage = open_storage()
     storage.write(Persist(HardState(1, 'a'), tuple(entry(i) for i in range(1, 8))))
     storage.write(Persist(snapshot=snapshot(4)))
@@ -167,9 +167,7 @@ def test_a_snapshot_takes_the_place_of_the_log_up_to_its_mark(open_storage: Open
 
 
 @pytest.mark.parametrize('mark', [(9, 1), (20, 5), (3, 2)])
-def test_a_snapshot_of_another_log_cuts_off_the_whole_log(
-    open_storage: Open, mark: tuple[int, int]
-) -> None:
+def test_conflicting_snapshot_discards_whole_log(open_storage: Open, mark: tuple[int, int]) -> None:
     """A snapshot beyond the end of the log, or with a different term, discards the log."""
     storage = open_storage()
     storage.write(Persist(None, tuple(entry(i) for i in range(1, 8))))
@@ -183,7 +181,7 @@ def test_a_snapshot_of_another_log_cuts_off_the_whole_log(
     assert open_storage().load().entries == new
 
 
-def test_a_batch_may_hold_all_three(open_storage: Open) -> None:
+def test_batch_can_hold_hard_state_snapshot_and_entries(open_storage: Open) -> None:
     storage = open_storage()
     storage.write(Persist(None, (entry(1), entry(2))))
     storage.write(Persist(HardState(3, 'a', 'r1:5'), (entry(9, 3), entry(10, 3)), snapshot(8, 2)))
@@ -208,7 +206,7 @@ def test_a_batch_may_hold_all_three(open_storage: Open) -> None:
         Persist(HardState(9), (entry(9),), snapshot(6)),
     ],
 )
-def test_what_does_not_join_a_snapshot_changes_nothing(
+def test_entries_not_contiguous_with_snapshot_are_rejected(
     open_storage: Open, persist: Persist
 ) -> None:
     storage = open_storage()
@@ -221,7 +219,7 @@ def test_what_does_not_join_a_snapshot_changes_nothing(
     storage.write(Persist(None, (entry(8),)))
 
 
-def test_a_large_snapshot_is_whole(open_storage: Open) -> None:
+def test_large_snapshot_round_trips(open_storage: Open) -> None:
     data = b''.join(b'%08d' % i for i in range(1_250_000))
     storage = open_storage()
     for round_number in (1, 2):
@@ -232,7 +230,7 @@ def test_a_large_snapshot_is_whole(open_storage: Open) -> None:
     assert open_storage().load().snapshot == snapshot(2, 1, data[2:])
 
 
-def test_what_was_lost_stays_lost_until_it_is_said_otherwise(open_storage: Open) -> None:
+def test_lost_marker_persists_until_cleared(open_storage: Open) -> None:
     storage = open_storage()
     storage.write(Persist(HardState(0, '', 'robot_1:17')))
     storage.close()
@@ -245,7 +243,7 @@ def test_what_was_lost_stays_lost_until_it_is_said_otherwise(open_storage: Open)
     assert open_storage().load().hard_state == HardState(4)
 
 
-def test_records_are_there_after_reopening_sorted_by_key(open_storage: Open) -> None:
+def test_records_survive_reopen_sorted_by_key(open_storage: Open) -> None:
     storage = open_storage()
     large = bytes(range(256)) * 100
     storage.write_records([Record('b/10', b'x'), Record('b/9', b''), Record('ø\0', large)])
@@ -266,7 +264,7 @@ def test_records_are_there_after_reopening_sorted_by_key(open_storage: Open) -> 
     )  # fmt: skip
 
 
-def test_of_several_records_of_one_key_the_last_counts(open_storage: Open) -> None:
+def test_last_record_of_a_key_wins(open_storage: Open) -> None:
     storage = open_storage()
     storage.write_records([Record('a', b'1'), Record('a', b'2')])
     storage.write_records([Record('b', b'1'), Record('b', None), Record('a', None)])
@@ -276,7 +274,7 @@ def test_of_several_records_of_one_key_the_last_counts(open_storage: Open) -> No
     assert open_storage().load().records == (Record('a', b'3'),)
 
 
-def test_records_outlive_the_log_that_they_were_written_with(open_storage: Open) -> None:
+def test_records_survive_snapshot_that_discards_log(open_storage: Open) -> None:
     storage = open_storage()
     storage.write(Persist(None, (entry(1), entry(2))), [Record('a', b'1')])
     storage.write(Persist(snapshot=snapshot(9, 3)))
@@ -307,7 +305,7 @@ def test_a_batch_that_is_refused_writes_neither_log_nor_records(
     assert open_storage().load().records == (Record('a', b'old'), Record('b', b''))
 
 
-def test_a_loss_of_records_is_told_until_it_is_taken_back(open_storage: Open) -> None:
+def test_records_lost_flag_persists_until_cleared(open_storage: Open) -> None:
     storage = open_storage()
     storage.write_records([Record(RECORDS_LOST_KEY, b'')])
     storage.close()
@@ -409,7 +407,7 @@ def batch_from(twin: ListTwin, step: object) -> Persist:
     max_examples=80,
     suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
 )
-def test_both_storages_equal_a_list(history: list[object]) -> None:
+def test_both_storages_match_list_model(history: list[object]) -> None:
     with tempfile.TemporaryDirectory() as folder:
         disk = MemoryDisk()
         opens: list[Open] = [lambda: MemoryStorage(disk), sqlite_in(Path(folder) / 'r')]

@@ -73,7 +73,7 @@ def frames(framer: Framer, count: int, batch: bytes = SMALL, of_class: int = LOG
 
 
 @pytest.mark.parametrize('batch', [MANY_MESSAGES, MANY_ITEMS, MANY_BYTES], ids=len)
-def test_tiny_frames_that_expand_are_limited_in_each_step_and_others_are_served(batch) -> None:
+def test_compression_bombs_are_limited_per_step_and_others_are_served(batch) -> None:
     assert len(batch) < 100
     it, flood, honest = Receiver(), sender(KEYS['r2']), sender(KEYS['r3'])
     first = it.step(0, *frames(flood, 100, batch))
@@ -87,13 +87,13 @@ def test_tiny_frames_that_expand_are_limited_in_each_step_and_others_are_served(
     assert it.allowances.limited() == (replace(limited, problem=''),)
 
 
-def test_a_robot_has_no_limit_in_time_while_the_receiver_keeps_up() -> None:
+def test_robot_is_not_rate_limited_while_receiver_keeps_up() -> None:
     it, fast = Receiver(), sender(KEYS['r2'])
     for _ in range(60):
         assert it.step(0, *frames(fast, 256)) == {ACCEPTED: 256}
 
 
-def test_the_leader_may_fill_its_window_of_appends_but_not_flood_other_classes() -> None:
+def test_leader_may_fill_append_window_but_not_flood_other_classes() -> None:
     it, leader = Receiver(), sender(KEYS['r2'])
     for of_class, limited in ((LOG, False), (BULK, True)):
         it.allowances.begin_step(0, leader='r2')
@@ -102,14 +102,14 @@ def test_the_leader_may_fill_its_window_of_appends_but_not_flood_other_classes()
         assert bool(it.allowances.limited()) is limited
 
 
-def test_batches_from_pieces_count_although_one_frame_completes_them() -> None:
+def test_reassembled_batches_count_against_allowance() -> None:
     it, flood = Receiver(), sender(KEYS['r2'])
     header, whole = frames(flood, 1)[0].header, flood.whole(LOG, MANY_MESSAGES)
     decoded = sum(bool(it.guard.assembled(header, whole).messages) for _ in range(400))
     assert 30 < decoded < 50 and it.allowances.limited()[0].excess == 400 - decoded
 
 
-def test_a_station_is_limited_in_time_over_all_its_processes_but_can_still_stop() -> None:
+def test_station_rate_limit_spans_its_processes_but_allows_stop() -> None:
     it, processes = Receiver(), [sender(KEYS[OBSERVER], nonce) for nonce in range(10)]
     accepted = 0
     for step in range(200):
@@ -122,7 +122,7 @@ def test_a_station_is_limited_in_time_over_all_its_processes_but_can_still_stop(
 
 
 @pytest.mark.parametrize('keyed', [True, False])
-def test_frames_that_are_not_authentic_leave_the_allowance_of_their_name(keyed: bool) -> None:
+def test_forged_frames_do_not_consume_allowance_of_claimed_sender(keyed: bool) -> None:
     it, real = Receiver(keyed=keyed), sender(KEYS['r2'] if keyed else 'r2')
     forger = sender(stranger_keys('r2', KEYS['r1'], 1) if keyed else 'r2')
     assert it.step(0, *frames(forger, 1_000, MANY_BYTES)).keys() <= {FORGED, FrameVerdict.MALFORMED}
@@ -131,7 +131,7 @@ def test_frames_that_are_not_authentic_leave_the_allowance_of_their_name(keyed: 
 
 
 @pytest.mark.parametrize('replayed_probe', [False, True])
-def test_wasted_signature_checks_are_bounded_and_spare_macs_and_other_names(replayed_probe) -> None:
+def test_failed_signature_checks_are_bounded_per_sender_and_spare_macs(replayed_probe) -> None:
     it, real = Receiver(), sender(KEYS['r2'])
     wasted = real.frame(ELECTION, 'r2', SMALL)
     if not replayed_probe:
@@ -173,7 +173,7 @@ def test_a_station_needs_a_valid_key_and_cannot_pass_as_a_robot() -> None:
     assert closed.step(0, *frames(sender(KEYS[OBSERVER]), 1)) == {FrameVerdict.STRANGER: 1}
 
 
-def test_invented_stations_cannot_fill_the_memory_of_a_swarm_without_keys() -> None:
+def test_fake_stations_use_bounded_memory_without_keys() -> None:
     it = Receiver(keyed=False)
     for number in range(3 * STATIONS_MAX):
         assert it.step(0, *frames(sender(f's{number}'), 1)) == {ACCEPTED: 1}

@@ -103,7 +103,7 @@ def check_windows(taken: list[tuple[int, int]], rate: int, burst: int) -> None:
     st.integers(1, 10**6),
     st.lists(st.tuples(st.integers(0, 10**10), st.integers(0, 10**6)), max_size=40),
 )
-def test_the_bucket_never_gives_more_than_rate_times_time_and_burst(
+def test_token_bucket_never_exceeds_rate_and_burst(
     rate: int, burst: int, history: list[tuple[int, int]]
 ) -> None:
     now_ns, taken = 3, []
@@ -120,9 +120,7 @@ def test_the_bucket_never_gives_more_than_rate_times_time_and_burst(
 
 
 @given(st.integers(1, 10**6), st.integers(1, 10**6), st.data())
-def test_the_bucket_says_to_the_nanosecond_when_it_will_do(
-    rate: int, burst: int, data: st.DataObject
-) -> None:
+def test_token_bucket_wait_time_is_exact(rate: int, burst: int, data: st.DataObject) -> None:
     bucket = TokenBucket(rate, burst, 0)
     bucket.take(data.draw(st.integers(0, burst)), 0)
     wanted = data.draw(st.integers(0, burst))
@@ -152,7 +150,7 @@ def test_the_bucket_says_to_the_nanosecond_when_it_will_do(
     ),
     st.sampled_from([0, 2_000_000, SECOND]),
 )
-def test_whatever_is_offered_the_budget_holds_and_every_message_is_accounted_for(
+def test_budget_holds_and_counters_add_up_for_random_traffic(
     rate: int, history: list[Any], linger_ns: int
 ) -> None:
     radio = Radio(rate, linger_ns={BELIEF: linger_ns, BULK: linger_ns})
@@ -184,7 +182,7 @@ def test_whatever_is_offered_the_budget_holds_and_every_message_is_accounted_for
     radio.check()
 
 
-def test_in_a_flood_of_beliefs_and_bulk_what_is_urgent_leaves_at_once() -> None:
+def test_urgent_messages_bypass_belief_and_bulk_flood() -> None:
     radio = Radio()
     waits = []
     for step in range(2_000):
@@ -206,7 +204,7 @@ def test_in_a_flood_of_beliefs_and_bulk_what_is_urgent_leaves_at_once() -> None:
     assert radio.box.classes[BELIEF].dropped and radio.box.classes[BULK].dropped
 
 
-def test_a_log_that_could_take_all_leaves_each_class_below_its_share() -> None:
+def test_log_flood_leaves_lower_classes_their_shares() -> None:
     radio = Radio(100_000)
     for _ in range(3_000):
         for traffic_class in (LOG, AGREEMENT, BELIEF, BULK):
@@ -223,7 +221,7 @@ def test_a_log_that_could_take_all_leaves_each_class_below_its_share() -> None:
     assert all(radio.box.pressure(c, radio.now_ns) == 1.0 for c in (LOG, AGREEMENT, BELIEF, BULK))
 
 
-def test_elections_without_end_leave_the_log_and_all_others_their_shares() -> None:
+def test_election_flood_leaves_other_classes_their_shares() -> None:
     radio = Radio(50_000)
     for _ in range(3_000):
         for traffic_class in TrafficClass:
@@ -240,7 +238,7 @@ def test_elections_without_end_leave_the_log_and_all_others_their_shares() -> No
 
 @pytest.mark.parametrize('large', [LOG, AGREEMENT, BELIEF, BULK])
 @pytest.mark.parametrize('rate', [RATE_MIN, 20_000])
-def test_the_largest_frame_of_any_class_leaves_in_any_flood(large: TrafficClass, rate: int) -> None:
+def test_largest_frame_of_any_class_is_sent_during_flood(large: TrafficClass, rate: int) -> None:
     radio = Radio(rate)
     size = FRAME_BYTES_MAX // (3 if large is AGREEMENT else 1) - 60
     assert radio.offer(large, size)
@@ -256,7 +254,7 @@ def test_the_largest_frame_of_any_class_leaves_in_any_flood(large: TrafficClass,
     radio.check()
 
 
-def test_pressure_is_how_long_a_queue_stands() -> None:
+def test_pressure_grows_with_queue_wait_time() -> None:
     radio = Radio()
     for _ in range(30):
         radio.offer(BELIEF, 1_000)
@@ -270,7 +268,7 @@ def test_pressure_is_how_long_a_queue_stands() -> None:
     assert radio.box.pressure(BELIEF, radio.now_ns) == 0.0 and not radio.budget.waits(BELIEF)
 
 
-def test_what_waits_is_replaced_by_what_is_newer() -> None:
+def test_queued_message_is_replaced_by_newer_one() -> None:
     radio = Radio()
     for number in range(1_000):
         radio.box.offer(Data(number, bytes(700)), (), BELIEF, number % 20)
@@ -284,7 +282,7 @@ def test_what_waits_is_replaced_by_what_is_newer() -> None:
     radio.check()
 
 
-def test_frames_are_small_where_the_budget_is() -> None:
+def test_small_budget_limits_frame_size() -> None:
     radio = Radio(20_000)
     for _ in range(20):
         radio.offer(LOG, 300)
@@ -293,7 +291,7 @@ def test_frames_are_small_where_the_budget_is() -> None:
     assert len(radio.left) == 10
 
 
-def test_settings_with_which_something_could_never_leave_are_refused() -> None:
+def test_budget_settings_that_would_block_messages_are_rejected() -> None:
     with pytest.raises(ValueError, match=f'at least {RATE_MIN}'):
         Budget(RATE_MIN - 1, 10**6, 0)
     with pytest.raises(ValueError, match='at least the rate'):
@@ -302,7 +300,7 @@ def test_settings_with_which_something_could_never_leave_are_refused() -> None:
         TokenBucket(0, 1, 0)
 
 
-def test_a_frame_of_several_packets_counts_the_header_of_each() -> None:
+def test_wire_bytes_count_header_of_each_packet() -> None:
     assert wire_bytes(2, 0, 100, 0) - wire_bytes(2, 0, 99, 0) == 1
     assert wire_bytes(2, 3, 100, 64) - wire_bytes(2, 0, 100, 0) == 67
     alone = wire_bytes(2, 0, 0, 0)

@@ -122,7 +122,7 @@ def check_hostile(data: bytes) -> None:
 
 @given(st.lists(st.tuples(messages, receivers), max_size=4))
 @relaxed
-def test_every_message_comes_back_equal_and_of_its_own_type(sent: list[Any]) -> None:
+def test_every_message_round_trips_with_its_type(sent: list[Any]) -> None:
     batch = CODEC.join([CODEC.encode(message, to) for message, to in sent])
     assert CODEC.decode_batch(batch) == tuple(message for message, _ in sent)
     items = CODEC.inspect_batch(batch)
@@ -139,7 +139,7 @@ def test_every_message_comes_back_equal_and_of_its_own_type(sent: list[Any]) -> 
 
 @given(st.lists(st.tuples(messages, receivers), max_size=4))
 @relaxed
-def test_a_receiver_gets_what_is_meant_for_it_or_for_all(sent: list[Any]) -> None:
+def test_decode_returns_only_messages_addressed_to_receiver(sent: list[Any]) -> None:
     batch = CODEC.join([CODEC.encode(message, to) for message, to in sent])
     mine = tuple(message for message, to in sent if not to or 'robot_2' in to)
     assert CODEC.decode_batch(batch, 'robot_2') == mine
@@ -147,13 +147,13 @@ def test_a_receiver_gets_what_is_meant_for_it_or_for_all(sent: list[Any]) -> Non
 
 @given(st.binary(max_size=400))
 @relaxed
-def test_random_bytes_are_malformed_at_worst(data: bytes) -> None:
+def test_random_bytes_raise_only_malformed_error(data: bytes) -> None:
     check_hostile(data)
 
 
 @given(st.lists(messages, min_size=1, max_size=3), st.data())
 @relaxed
-def test_truncated_and_flipped_batches_are_malformed_at_worst(
+def test_truncated_or_flipped_batches_raise_only_malformed_error(
     sent: list[Any], data: st.DataObject
 ) -> None:
     batch = CODEC.encode_batch(sent, ['robot_1'])
@@ -184,7 +184,9 @@ anything = st.recursive(
 
 @given(st.sampled_from(sorted(TYPES)), st.lists(anything, max_size=8), anything)
 @relaxed
-def test_well_formed_nonsense_is_malformed_at_worst(kind: int, body: list[Any], to: Any) -> None:
+def test_invalid_msgpack_structures_raise_only_malformed_error(
+    kind: int, body: list[Any], to: Any
+) -> None:
     for form in ([[kind, body]], [[kind, body, to]], [kind, body], [[kind, to]]):
         check_hostile(msgspec.msgpack.encode(form))
 
@@ -201,7 +203,7 @@ def test_well_formed_nonsense_is_malformed_at_worst(kind: int, body: list[Any], 
         b'\xdc\xff\xff',
     ],
 )
-def test_a_claimed_length_takes_no_memory(claim: bytes, fill: bytes) -> None:
+def test_huge_claimed_length_allocates_no_memory(claim: bytes, fill: bytes) -> None:
     """A header that claims four billion items is refused before memory is allocated."""
     heads = [
         b'',
@@ -221,13 +223,13 @@ def test_a_claimed_length_takes_no_memory(claim: bytes, fill: bytes) -> None:
         assert peak < 200_000
 
 
-def test_depth_is_bounded() -> None:
+def test_nesting_depth_is_bounded() -> None:
     for deep in (b'\x91' * 100_000, b'\x91\x92\x03\x96' + b'\x91' * 100_000, b'\x81' * 100_000):
         with pytest.raises(MalformedError):
             CODEC.decode_batch(deep)
 
 
-def test_the_error_text_of_a_flood_is_short() -> None:
+def test_malformed_error_message_is_bounded_in_length() -> None:
     with pytest.raises(MalformedError) as caught:
         CODEC.decode_batch(msgspec.msgpack.encode([['x' * 10_000, []]]))
     assert len(str(caught.value)) <= 200
@@ -278,7 +280,7 @@ def nth(place: int, value: Any) -> Callable[[], list[Any]]:
         nth(16, ['s']), nth(17, None), lambda: good()[:-1], lambda: [*good(), 0], dict,
     ],
 )  # fmt: skip
-def test_each_bound_holds(body: Callable[[], list[Any]]) -> None:
+def test_each_decode_limit_is_enforced(body: Callable[[], list[Any]]) -> None:
     CODEC.decode(msgspec.msgpack.encode([200, good()]))
     with pytest.raises(MalformedError):
         CODEC.decode(msgspec.msgpack.encode([200, body()]))
@@ -302,7 +304,7 @@ def test_unknown_kinds_and_too_many_messages_are_malformed() -> None:
         CODEC.join([one] * 1025)
 
 
-def test_a_batch_may_come_in_any_buffer() -> None:
+def test_batch_decodes_from_any_buffer_type() -> None:
     batch = CODEC.encode_batch([Point(1.0, 2.0)])
     for form in (bytearray(batch), memoryview(batch), array('B', batch)):
         assert CODEC.decode_batch(form) == (Point(1.0, 2.0),)
@@ -322,12 +324,12 @@ def test_a_batch_may_come_in_any_buffer() -> None:
         lambda: Colour.RED,
     ],
 )
-def test_our_own_wrong_message_is_said_at_once(wrong: Callable[[], Any]) -> None:
+def test_encoding_invalid_message_raises_encode_error(wrong: Callable[[], Any]) -> None:
     with pytest.raises(EncodeError):
         CODEC.encode(wrong())
 
 
-def test_the_length_of_a_tuple_of_fixed_size_is_checked_when_encoding() -> None:
+def test_fixed_tuple_length_is_checked_when_encoding() -> None:
     body = [
         True, 1, 1, 1, 1, 1.0, '', '', b'', Colour.RED, Point(0.0, 0.0), None, None, (), (), (),
     ]  # fmt: skip
@@ -335,7 +337,7 @@ def test_the_length_of_a_tuple_of_fixed_size_is_checked_when_encoding() -> None:
         CODEC.encode(Everything(*body, ('only',)))  # type: ignore[arg-type]
 
 
-def test_the_wire_form_is_the_documented_one() -> None:
+def test_encoding_matches_golden_bytes() -> None:
     """Golden bytes: these change only with VERSION of the frame."""
     message = AppendEntries(5, 'r1', 7, 4, (Entry(8, 5, EntryKind.COMMAND, b'hi'),), 6)
     plain = '920396' + '05' + 'a27231' + '07' + '04' + '91' + '94080501' + 'c4026869' + '06'
@@ -344,7 +346,7 @@ def test_the_wire_form_is_the_documented_one() -> None:
     assert CODEC.join([CODEC.encode(message)]).hex() == '91' + plain
 
 
-def test_a_check_in_the_dataclass_counts_as_malformed() -> None:
+def test_dataclass_validation_failure_is_malformed_error() -> None:
     @dataclass(frozen=True, slots=True)
     class Even:
         number: int
@@ -387,7 +389,7 @@ def refused() -> list[type]:
 
 
 @pytest.mark.parametrize('cls', refused(), ids=lambda cls: str(cls.__name__))
-def test_what_cannot_be_bounded_is_refused_when_the_codec_is_built(cls: type) -> None:
+def test_codec_rejects_unbounded_field_types(cls: type) -> None:
     with pytest.raises(TypeError):
         Codec({1: cls})
 
@@ -397,18 +399,18 @@ class Nest:
     inside: tuple[Nest, ...]
 
 
-def test_a_type_that_contains_itself_is_refused() -> None:
+def test_codec_rejects_recursive_type() -> None:
     with pytest.raises(TypeError, match='contains itself'):
         Codec({1: Nest})
 
 
-def test_tables_are_checked() -> None:
+def test_codec_rejects_invalid_kind_tables() -> None:
     for table in ({}, {-1: Empty}, {2**16: Empty}, {1: Empty, 2: Empty}):
         with pytest.raises(ValueError):
             Codec(table)
 
 
-def test_limits_can_be_narrowed() -> None:
+def test_codec_limits_can_be_lowered() -> None:
     codec: Codec[Any] = Codec(
         {1: Entry}, Limits(integer_max=10, text_characters_max=3, bytes_max=2, receivers_max=1)
     )
@@ -423,7 +425,7 @@ def test_limits_can_be_narrowed() -> None:
             codec.encode(entry, to)
 
 
-def test_mutations_of_real_traffic_are_malformed_at_worst() -> None:
+def test_mutated_batches_raise_only_malformed_error() -> None:
     """Many seeded mutations of an AppendEntries batch raise only MalformedError."""
     seed = 20
     rng = random.Random(seed)

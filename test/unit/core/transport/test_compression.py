@@ -51,7 +51,7 @@ def block(kind: int, size: int, data: bytes, last: bool = True) -> bytes:
 
 
 @given(st.binary(max_size=4_000), st.integers(1, 50))
-def test_what_is_expanded_is_what_was_compressed(data: bytes, times: int) -> None:
+def test_compression_round_trips(data: bytes, times: int) -> None:
     batch = b'\x91' + data * times
     sent = Compressor(0).compress(LOG, batch)
     assert len(sent) <= len(batch)
@@ -60,7 +60,7 @@ def test_what_is_expanded_is_what_was_compressed(data: bytes, times: int) -> Non
     assert (sent[0] == MARK) == (sent != batch)
 
 
-def test_small_batches_and_those_of_the_agreement_are_left_as_they_are() -> None:
+def test_small_and_agreement_batches_are_not_compressed() -> None:
     compressor = Compressor(len(TEXT) + 1)
     assert compressor.compress(LOG, TEXT) is TEXT
     compressor = Compressor(1)
@@ -68,7 +68,7 @@ def test_small_batches_and_those_of_the_agreement_are_left_as_they_are() -> None
     assert len(compressor.compress(LOG, TEXT)) < len(TEXT) // 8
 
 
-def test_where_it_gains_nothing_it_is_seldom_tried() -> None:
+def test_compression_backs_off_on_incompressible_data() -> None:
     compressor = Compressor(0)
     tries = 0
     zstd = compressor._zstd
@@ -92,13 +92,13 @@ def test_where_it_gains_nothing_it_is_seldom_tried() -> None:
     assert tries == 50
 
 
-def test_a_little_gain_is_none() -> None:
+def test_batch_with_little_compression_gain_is_sent_plain() -> None:
     batch = b'\x91' + Random(1).randbytes(2_000) + bytes(200)
     assert len(zstandard.ZstdCompressor(level=1).compress(batch)) < len(batch)
     assert Compressor(0).compress(LOG, batch) is batch
 
 
-def test_a_bomb_is_refused_before_memory_is_taken_for_it() -> None:
+def test_compression_bomb_is_rejected_before_allocation() -> None:
     expander = Expander(60_000)
     # 3 GB of zeros compressed to 100 kB, and a frame that only claims a huge size.
     largest = 1 << 17
@@ -139,13 +139,13 @@ def test_a_bomb_is_refused_before_memory_is_taken_for_it() -> None:
         zstandard.ZstdCompressor().compress(TEXT)[:-3],
     ],
 )
-def test_what_is_wrong_with_a_frame_is_malformed_and_nothing_else(batch: bytes) -> None:
+def test_invalid_compressed_frame_raises_malformed_error(batch: bytes) -> None:
     with pytest.raises(MalformedError):
         Expander().expand(batch)
 
 
 @given(st.binary(max_size=300))
-def test_garbage_behind_the_mark_never_raises_anything_else(data: bytes) -> None:
+def test_garbage_after_compression_mark_raises_only_expected_errors(data: bytes) -> None:
     expander = Expander(1_000)
     for batch in (b'\x28' + data, MAGIC + data):
         try:
@@ -154,7 +154,7 @@ def test_garbage_behind_the_mark_never_raises_anything_else(data: bytes) -> None
             pass
 
 
-def test_every_form_that_the_standard_allows_is_read() -> None:
+def test_expander_accepts_any_standard_zstd_frame() -> None:
     """Frames from other compressors are accepted: any level, checksums, individual blocks."""
     expander = Expander(len(TEXT))
     assert expander.expand(framed(5, block(0, 5, b'hello'))) == b'hello'
@@ -182,7 +182,7 @@ def receiver(bytes_max: int = 9_000, verifier: Verifier | None = None) -> Guard[
     )  # fmt: skip
 
 
-def test_a_frame_is_compressed_on_its_way_and_both_sizes_are_counted() -> None:
+def test_outbox_compresses_frame_and_counts_both_sizes() -> None:
     box, guard = sender(), receiver()
     message = Data(1, bytes(5_000))
     for _ in range(2):
@@ -197,7 +197,7 @@ def test_a_frame_is_compressed_on_its_way_and_both_sizes_are_counted() -> None:
     assert box.counters.sent_bytes == count.bytes + election.bytes
 
 
-def test_the_signature_is_of_what_is_on_the_wire() -> None:
+def test_signature_covers_compressed_bytes() -> None:
     signer = Signer(bytes(32))
     verifier = Verifier(Keyring([KeyHolder('r2', signer.public_key)]))
     box = sender(signer=signer)
@@ -215,7 +215,7 @@ def test_the_signature_is_of_what_is_on_the_wire() -> None:
     )
 
 
-def test_the_guard_counts_bombs_as_oversize_and_the_rest_as_malformed() -> None:
+def test_guard_counts_bombs_as_oversize_and_garbage_as_malformed() -> None:
     box, guard = sender(), receiver(bytes_max=4_000)
     box.offer(Data(1, bytes(5_000)))
     [(header, batch, _)] = box.flush()
@@ -230,7 +230,7 @@ def test_the_guard_counts_bombs_as_oversize_and_the_rest_as_malformed() -> None:
     assert guard.receive(header, CODEC.encode_batch([Data(1)])).verdict is FrameVerdict.ACCEPTED
 
 
-def test_a_batch_of_the_agreement_is_never_taken_compressed() -> None:
+def test_compressed_agreement_batch_is_rejected() -> None:
     box, guard = sender(), receiver()
     box.offer(Data(1, bytes(2_000)))
     [(header, batch, _)] = box.flush()
@@ -240,7 +240,7 @@ def test_a_batch_of_the_agreement_is_never_taken_compressed() -> None:
     assert receipt.verdict is FrameVerdict.MALFORMED and 'never compressed' in receipt.reason
 
 
-def test_garbage_in_our_own_name_is_told_apart_from_claims() -> None:
+def test_corrupt_compressed_frame_with_own_name_yields_no_claims() -> None:
     box, guard = sender(robot='r1', nonce=99), receiver()
     box.offer(Data(1, bytes(5_000)))
     [(header, batch, _)] = box.flush()
@@ -249,7 +249,7 @@ def test_garbage_in_our_own_name_is_told_apart_from_claims() -> None:
     assert guard.receive(header, framed(10**9, b'')).verdict is FrameVerdict.IMPOSTOR
 
 
-def test_under_a_budget_frames_are_filled_by_what_is_left_of_them() -> None:
+def test_budgeted_frames_are_filled_by_compressed_size() -> None:
     budget = Budget(20_000, 60_000, 0)
     box = sender(budget=budget, frame_bytes_max=60_000)
     for number in range(190):

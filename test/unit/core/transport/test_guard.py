@@ -55,7 +55,7 @@ def counts(counters: FrameCounters) -> dict[str, int]:
     return {name: count for name, count in found.items() if count}
 
 
-def test_a_good_frame_is_accepted_with_its_sender() -> None:
+def test_valid_frame_is_accepted_with_its_sender() -> None:
     g = guard()
     data = batch('a', 'b')
     receipt = g.receive(header(), data)
@@ -98,7 +98,7 @@ def test_a_good_frame_is_accepted_with_its_sender() -> None:
         ({}, b'\xdd\xff\xff\xff\xff', FrameVerdict.MALFORMED),
     ],
 )
-def test_each_fault_has_its_counter(
+def test_each_drop_reason_has_its_counter(
     changes: dict[str, Any], data: bytes, verdict: FrameVerdict
 ) -> None:
     g = guard()
@@ -110,13 +110,13 @@ def test_each_fault_has_its_counter(
     assert g.receive(header(), batch('a')).contact is Contact.FIRST
 
 
-def test_own_frames_that_come_back_are_not_counted() -> None:
+def test_own_echoed_frames_are_not_counted() -> None:
     g = guard()
     assert g.receive(header(sender='r1', nonce=OWN_NONCE), b'\xff').verdict is FrameVerdict.OWN
     assert g.counters == FrameCounters()
 
 
-def test_an_impostor_s_words_are_kept_apart() -> None:
+def test_impostor_messages_are_not_delivered() -> None:
     g = guard()
     receipt = g.receive(header(sender='r1', nonce=5), batch('me', to=('r3',)))
     assert receipt.messages == () and receipt.claims == ()
@@ -127,7 +127,7 @@ def test_an_impostor_s_words_are_kept_apart() -> None:
     assert counts(g.counters) == {'impostor': 4}
 
 
-def test_messages_for_others_in_a_shared_frame_are_left_out() -> None:
+def test_messages_for_other_robots_are_filtered_from_shared_frame() -> None:
     g = guard()
     parts = [CODEC.encode(Note(t), to) for t, to in
              (('all', ()), ('r3', ('r3',)), ('both', ('r3', 'r1')))]  # fmt: skip
@@ -150,7 +150,7 @@ def test_a_frame_is_accepted_once_in_any_order_with_gaps() -> None:
     assert counts(g.counters) == {'accepted': 300, 'replayed': 300}
 
 
-def test_a_slow_class_is_not_pushed_out_by_a_fast_one() -> None:
+def test_replay_windows_are_separate_per_traffic_class() -> None:
     g = guard()
     for sequence in range(2, 3 * WINDOW):
         g.receive(header(sequence=sequence, traffic_class=TrafficClass.ELECTION), batch())
@@ -159,7 +159,7 @@ def test_a_slow_class_is_not_pushed_out_by_a_fast_one() -> None:
     assert g.receive(late, batch('chunk')).verdict is FrameVerdict.REPLAYED
 
 
-def test_a_reboot_is_noted_and_the_older_boot_is_over() -> None:
+def test_reboot_is_detected_and_frames_of_older_boot_are_dropped() -> None:
     g = guard()
     g.receive(header(sequence=500), batch('a'))
     receipt = g.receive(header(incarnation=1001, nonce=223, sequence=1), batch('b'))
@@ -171,7 +171,7 @@ def test_a_reboot_is_noted_and_the_older_boot_is_over() -> None:
     assert g.incarnation('r2') == 1001
 
 
-def test_one_boot_has_one_nonce() -> None:
+def test_second_nonce_for_same_incarnation_is_rejected() -> None:
     g = guard()
     g.receive(header(), batch('a'))
     assert g.receive(header(nonce=9, sequence=2), batch('a')).verdict is FrameVerdict.REPLAYED
@@ -186,7 +186,9 @@ def test_one_boot_has_one_nonce() -> None:
     ],
 )
 @pytest.mark.parametrize('garbage', [b'', b'\xff', batch('a')[:-1], bytes(BYTES_MAX + 1)])
-def test_garbage_cannot_lock_the_true_sender_out(forged: dict[str, int], garbage: bytes) -> None:
+def test_malformed_frame_cannot_lock_out_real_sender(
+    forged: dict[str, int], garbage: bytes
+) -> None:
     g = guard()
     g.receive(header(), batch('a'))
     g.receive(header(**forged), garbage)
@@ -194,7 +196,7 @@ def test_garbage_cannot_lock_the_true_sender_out(forged: dict[str, int], garbage
     assert g.incarnation('r2') == 1000
 
 
-def test_a_robot_that_left_and_returns_cannot_be_replayed() -> None:
+def test_replay_window_survives_removal_and_return_of_robot() -> None:
     g = guard()
     g.receive(header(), batch('a'))
     g.set_robots(['r1', 'r3'])
@@ -225,7 +227,7 @@ batches = st.one_of(
 
 
 @given(st.lists(st.tuples(headers, batches), max_size=40))
-def test_whatever_comes_the_counters_add_up(frames: list[tuple[FrameHeader, bytes]]) -> None:
+def test_guard_counters_add_up_for_random_frames(frames: list[tuple[FrameHeader, bytes]]) -> None:
     g = guard()
     own = 0
     accepted = set()
@@ -253,7 +255,7 @@ def open_guard(guests_max: int, verifier: Verifier | None = None) -> Guard[Any]:
 BATCH = CODEC.encode_batch([Note('hello')])
 
 
-def test_guests_are_heard_where_there_is_room_for_them() -> None:
+def test_guests_are_accepted_up_to_limit() -> None:
     it = open_guard(2)
     for name in ('g1', 'g2'):
         assert it.receive(header(sender=name), BATCH).verdict is FrameVerdict.ACCEPTED
@@ -269,7 +271,7 @@ def test_guests_are_heard_where_there_is_room_for_them() -> None:
     assert it.receive(header(sender='r3'), BATCH).verdict is FrameVerdict.REPLAYED
 
 
-def test_garbage_takes_no_room_of_guests() -> None:
+def test_malformed_frames_use_no_guest_slots() -> None:
     it = open_guard(1)
     for number in range(50):
         assert it.receive(header(sender=f'g{number}'), b'garbage').verdict is FrameVerdict.MALFORMED
@@ -277,11 +279,11 @@ def test_garbage_takes_no_room_of_guests() -> None:
 
 
 @pytest.mark.parametrize('name', ['', 'x' * 257])
-def test_a_guest_has_a_name(name: str) -> None:
+def test_guest_with_invalid_name_is_rejected(name: str) -> None:
     assert open_guard(9).receive(header(sender=name), BATCH).verdict is FrameVerdict.STRANGER
 
 
-def test_a_guest_has_a_key_where_the_swarm_has_keys() -> None:
+def test_guest_needs_key_in_signed_swarm() -> None:
     signer = Signer(bytes(32))
     it = open_guard(9, Verifier(Keyring([KeyHolder('g1', signer.public_key)])))
     head = header(sender='g1')

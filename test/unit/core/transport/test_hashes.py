@@ -10,7 +10,7 @@ import pytest
 from swarm_consensus.core.transport.hashes import labels_hash, swarm_hash
 
 
-def test_golden_vectors_and_the_document_that_gives_them(repository: Path) -> None:
+def test_hashes_match_documented_vectors(repository: Path) -> None:
     text = (repository / 'docs' / 'wire.md').read_text()
     rows = re.findall(r'^\| `(swarm|labels)` \| `(.*)` \| `0x([0-9a-f]{16})` \|$', text, re.M)
     assert len(rows) >= 7
@@ -20,17 +20,17 @@ def test_golden_vectors_and_the_document_that_gives_them(repository: Path) -> No
         assert result == int(expected, 16), (what, argument)
 
 
-def test_labels_are_told_apart_by_order_and_by_their_ends() -> None:
+def test_labels_hash_depends_on_order_and_label_boundaries() -> None:
     lists = [[], [''], ['', ''], ['ab'], ['a', 'b'], ['b', 'a'], ['a', 'b', '']]
     assert len({labels_hash(labels) for labels in lists}) == len(lists)
 
 
-def test_hashes_fit_signed_integers_and_labels_are_never_zero() -> None:
+def test_hashes_fit_int64_and_labels_hash_is_nonzero() -> None:
     for number in range(2000):
         assert 0 <= swarm_hash(str(number)) < 2**63
         assert 0 < labels_hash([str(number)]) < 2**63
 
 
-def test_a_name_without_utf8_is_the_caller_s_mistake() -> None:
+def test_hashing_non_utf8_name_raises_value_error() -> None:
     with pytest.raises(ValueError):
         swarm_hash('\ud800')

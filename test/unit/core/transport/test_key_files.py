@@ -56,25 +56,25 @@ def change(path: Path, old: str, new: str) -> None:
     path.write_text(text.replace(old, new))
 
 
-def test_each_robot_reads_what_was_dealt_to_it(folder: Path) -> None:
+def test_key_files_round_trip_for_each_robot(folder: Path) -> None:
     for robot in ROBOTS:
         assert load(folder, robot) == DEALT[robot]
     assert load_public(folder, 'team', ROBOTS) == DEALT['r1'].public
 
 
-def test_a_robot_needs_two_files_of_the_folder(folder: Path) -> None:
+def test_robot_needs_only_public_file_and_own_key_file(folder: Path) -> None:
     for name in existing_files(folder):
         if name not in (PUBLIC_FILE, 'r2.key'):
             (folder / name).unlink()
     assert load(folder, 'r2') == DEALT['r2']
 
 
-def test_secret_files_are_closed_to_others_and_the_public_one_is_open(folder: Path) -> None:
+def test_secret_files_are_private_and_public_file_is_readable(folder: Path) -> None:
     modes = {path.name: stat.S_IMODE(path.stat().st_mode) for path in folder.iterdir()}
     assert modes == {PUBLIC_FILE: 0o644, **{f'{robot}.key': 0o600 for robot in ROBOTS}}
 
 
-def test_the_files_are_yaml_of_texts(folder: Path) -> None:
+def test_key_files_are_yaml_with_string_values(folder: Path) -> None:
     """Any YAML library reads names and keys as strings, not as numbers or booleans."""
     public = yaml.safe_load((folder / PUBLIC_FILE).read_text())
     assert list(public) == ['version', 'swarm', 'robots', 'coin']
@@ -91,9 +91,7 @@ def test_the_files_are_yaml_of_texts(folder: Path) -> None:
 
 
 @pytest.mark.parametrize('names', [('no', 'yes'), ('1', '0x10'), ('null', 'küche'), ('a b', 'c')])
-def test_names_that_yaml_takes_for_something_else_are_names(
-    tmp_path: Path, names: tuple[str, ...]
-) -> None:
+def test_yaml_keyword_names_round_trip_in_key_files(tmp_path: Path, names: tuple[str, ...]) -> None:
     dealt = deal('true', names, 0, Random(1).randbytes)
     write_keys(tmp_path, dealt)
     for name in names:
@@ -103,7 +101,7 @@ def test_names_that_yaml_takes_for_something_else_are_names(
 # -- invalid key files -----------------------------------------------------------------------------
 
 
-def test_no_folder_and_no_file(tmp_path: Path, folder: Path) -> None:
+def test_missing_keys_directory_or_file_is_reported(tmp_path: Path, folder: Path) -> None:
     nowhere = tmp_path / 'nowhere'
     assert failure(nowhere) == (
         ': there is no such directory; make the keys of the swarm with `swarm keys FILE`, and '
@@ -123,21 +121,22 @@ def test_no_folder_and_no_file(tmp_path: Path, folder: Path) -> None:
 def test_a_key_that_others_can_read_is_refused(folder: Path, mode: int) -> None:
     (folder / 'r1.key').chmod(mode)
     assert failure(folder) == (
-        f'r1.key: is open to others (mode {mode:04o}), who may have read the secrets in it; close '
-        f'it with: chmod 600 {folder / "r1.key"} (and generate new keys if it may have been read)'
+        f'r1.key: is accessible to other users (mode {mode:04o}), who may have read its secrets; '
+        f'restrict it with: chmod 600 {folder / "r1.key"} (and generate new keys if it may have '
+        'been read)'
     )
     (folder / 'r1.key').chmod(0o400)
     assert load(folder) == DEALT['r1']
 
 
-def test_another_swarm(folder: Path) -> None:
+def test_keys_of_another_swarm_are_rejected(folder: Path) -> None:
     change(folder / PUBLIC_FILE, 'swarm: "team"', 'swarm: "other"')
     assert failure(folder).startswith(
         "public.yaml:4: holds the keys of swarm 'other', not of 'team'; specify the directory "
     )
 
 
-def test_a_key_file_under_another_name(folder: Path) -> None:
+def test_key_file_of_another_robot_is_rejected(folder: Path) -> None:
     (folder / 'r2.key').replace(folder / 'r1.key')
     assert failure(folder) == (
         "r1.key:5: is for robot 'r2', not 'r1'; copy the file that `swarm keys` wrote for robot "
@@ -145,7 +144,7 @@ def test_a_key_file_under_another_name(folder: Path) -> None:
     )
 
 
-def test_robots_that_have_no_key(folder: Path) -> None:
+def test_robots_without_key_are_named_in_error(folder: Path) -> None:
     with pytest.raises(KeysError) as caught:
         load_keys(folder, 'team', 'r1', [*ROBOTS, 'r5', 'r6'])
     assert 'public.yaml:5: has no key of r5, r6; the robots of the swarm have changed' in str(
@@ -155,7 +154,7 @@ def test_robots_that_have_no_key(folder: Path) -> None:
     assert load_keys(folder, 'team', 'r1', ROBOTS[:3]) == DEALT['r1']
 
 
-def test_files_of_two_dealings(tmp_path: Path, folder: Path) -> None:
+def test_key_files_from_different_generations_are_rejected(tmp_path: Path, folder: Path) -> None:
     other = deal('team', ROBOTS, 1, Random(2).randbytes)
     write_keys(tmp_path / 'other', other)
     (tmp_path / 'other' / 'r1.key').replace(folder / 'r1.key')
@@ -185,7 +184,9 @@ def test_files_of_two_dealings(tmp_path: Path, folder: Path) -> None:
         ('robots:\n', 'robots: 5\nrobot:\n', 'public.yaml:6: robot is not known'),
     ],
 )
-def test_a_public_file_that_was_changed(folder: Path, old: str, new: str, said: str | None) -> None:
+def test_modified_public_file_is_rejected(
+    folder: Path, old: str, new: str, said: str | None
+) -> None:
     path = folder / PUBLIC_FILE
     text = path.read_text()
     assert old in text
@@ -196,7 +197,7 @@ def test_a_public_file_that_was_changed(folder: Path, old: str, new: str, said: 
     assert 'copy' in found or 'deal' in found
 
 
-def test_public_keys_that_are_none(folder: Path) -> None:
+def test_invalid_public_keys_are_rejected(folder: Path) -> None:
     path = folder / PUBLIC_FILE
     whole = path.read_text()
     keys = DEALT['r1'].public.robots
@@ -217,16 +218,20 @@ def test_public_keys_that_are_none(folder: Path) -> None:
 @pytest.mark.parametrize(
     ('field', 'text', 'said'),
     [
-        ('signing_key', 'ab' * 32, "r1.key: the signing key is not that of robot 'r1'"),
-        ('coin_share', 'ab' * 31 + '01', "r1.key: the share of the coin is not that of robot 'r1'"),
-        ('coin_share', '00' * 32, "r1.key: the share of the coin is not that of robot 'r1'"),
+        ('signing_key', 'ab' * 32, "r1.key: the signing key does not belong to robot 'r1'"),
+        (
+            'coin_share',
+            'ab' * 31 + '01',
+            "r1.key: the threshold coin share does not belong to robot 'r1'",
+        ),
+        ('coin_share', '00' * 32, "r1.key: the threshold coin share does not belong to robot 'r1'"),
         ('coin_share', 'ff' * 32, 'r1.key:8: coin_share is too large'),
         ('coin_share', 'ff' * 31, 'r1.key:8: coin_share has 62 characters'),
         ('signing_key', '', 'r1.key:7: signing_key has 0 characters'),
         ('public', 'ab' * 32, 'r1.key:6: was not generated together with'),
     ],
 )
-def test_a_secret_file_that_was_changed(folder: Path, field: str, text: str, said: str) -> None:
+def test_modified_secret_file_is_rejected(folder: Path, field: str, text: str, said: str) -> None:
     path = folder / 'r1.key'
     lines = path.read_text().splitlines()
     lines = [f"{field}: '{text}'" if line.startswith(f'{field}:') else line for line in lines]
@@ -246,7 +251,7 @@ def test_a_secret_file_that_was_changed(folder: Path, field: str, text: str, sai
     ],
     ids='utf16 windows tabs odd-characters curly-quotes'.split(),
 )
-def test_files_that_went_through_an_editor_are_the_same_keys(
+def test_key_files_reformatted_by_editor_still_load(
     folder: Path, name: str, save: Callable[[str], bytes]
 ) -> None:
     (folder / name).write_bytes(save((folder / name).read_text()))
@@ -254,7 +259,7 @@ def test_files_that_went_through_an_editor_are_the_same_keys(
 
 
 @pytest.mark.parametrize('name', [PUBLIC_FILE, 'r1.key'])
-def test_a_file_that_is_cut_off_anywhere_is_never_taken(folder: Path, name: str) -> None:
+def test_truncated_key_file_is_rejected(folder: Path, name: str) -> None:
     path = folder / name
     whole = path.read_bytes()
     for end in [*range(0, len(whole) - 1, 7), len(whole) - 2]:
@@ -274,14 +279,14 @@ def test_a_file_that_is_cut_off_anywhere_is_never_taken(folder: Path, name: str)
         b'--- 1\n--- 2\n', b'!!python/object:os.system {}', b'\tversion: 1',
     ],
 )  # fmt: skip
-def test_garbage_is_an_error_of_its_file(folder: Path, name: str, garbage: bytes) -> None:
+def test_garbage_key_file_error_names_the_file(folder: Path, name: str, garbage: bytes) -> None:
     (folder / name).write_bytes(garbage)
     assert failure(folder).startswith(name)
 
 
 @given(st.integers(0, 3000), st.integers(1, 255))
 @settings(max_examples=150)
-def test_a_byte_that_was_damaged_never_changes_a_key(
+def test_corrupt_byte_never_yields_different_key(
     tmp_path_factory: pytest.TempPathFactory, at: int, flip: int
 ) -> None:
     folder = tmp_path_factory.mktemp('keys')
@@ -301,7 +306,7 @@ def test_a_byte_that_was_damaged_never_changes_a_key(
 # -- writing ---------------------------------------------------------------------------------------
 
 
-def test_keys_that_are_there_are_not_replaced_silently(folder: Path) -> None:
+def test_existing_keys_are_not_overwritten_silently(folder: Path) -> None:
     before = {path: path.read_bytes() for path in folder.iterdir()}
     other = deal('team', ROBOTS, 1, Random(2).randbytes)
     with pytest.raises(KeysError, match=r'holds keys already \(public.yaml, r1.key, r2.key'):
@@ -312,7 +317,7 @@ def test_keys_that_are_there_are_not_replaced_silently(folder: Path) -> None:
     assert load(folder) == other['r1']
 
 
-def test_one_old_file_is_enough_to_stop(folder: Path) -> None:
+def test_single_existing_key_file_blocks_writing(folder: Path) -> None:
     for path in folder.iterdir():
         if path.name != 'r3.key':
             path.unlink()
@@ -320,14 +325,14 @@ def test_one_old_file_is_enough_to_stop(folder: Path) -> None:
         write_keys(folder, DEALT)
 
 
-def test_a_file_left_open_to_others_is_closed_when_it_is_replaced(folder: Path) -> None:
+def test_replaced_key_file_gets_private_permissions(folder: Path) -> None:
     (folder / 'r1.key').chmod(0o666)
     (folder / 'r2.key.part').write_text('left by a crash')
     write_keys(folder, DEALT, replace=True)
     assert load(folder) == DEALT['r1'] and not list(folder.glob('*.part'))
 
 
-def test_a_place_that_cannot_be_written_is_said(tmp_path: Path) -> None:
+def test_unwritable_keys_directory_is_reported(tmp_path: Path) -> None:
     (tmp_path / 'file').write_text('')
     with pytest.raises(KeysError, match='cannot be written: '):
         write_keys(tmp_path / 'file', DEALT)
@@ -336,14 +341,14 @@ def test_a_place_that_cannot_be_written_is_said(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize('name', ['', '.', '..', 'a/b', '/etc/passwd', '.hidden', 'a\0b'])
-def test_a_robot_s_name_never_leads_out_of_the_folder(tmp_path: Path, name: str) -> None:
-    with pytest.raises(ValueError, match='cannot be that of a file'):
+def test_path_traversal_in_robot_name_is_rejected(tmp_path: Path, name: str) -> None:
+    with pytest.raises(ValueError, match='is not a valid file name'):
         key_file(name)
-    with pytest.raises(ValueError, match='cannot be that of a file'):
+    with pytest.raises(ValueError, match='is not a valid file name'):
         write_keys(tmp_path / 'keys', deal('team', [name], 0))
     assert not (tmp_path / 'keys').exists()
 
 
-def test_nothing_to_write_is_misuse(tmp_path: Path) -> None:
+def test_writing_no_keys_raises_value_error(tmp_path: Path) -> None:
     with pytest.raises(ValueError, match='no keys to write'):
         write_keys(tmp_path, {})

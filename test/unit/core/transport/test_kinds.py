@@ -39,14 +39,14 @@ CODEC: Codec[Day] = Codec({1: Day})
 DAY = Day(Talk('abc', True), (Walk(3), Rest(), Talk('', False)))
 
 
-def test_they_come_back_equal_and_stand_as_documented() -> None:
+def test_union_fields_round_trip_in_documented_encoding() -> None:
     data = CODEC.encode(DAY)
     assert CODEC.decode(data) == DAY
     assert msgspec.msgpack.decode(data) == [1, [[7, 'abc', True], [[1, 3], [9], [7, '', False]]]]
 
 
-def test_what_is_none_of_the_kinds_is_refused_on_both_sides() -> None:
-    with pytest.raises(EncodeError, match='none of its kinds'):
+def test_unknown_union_kind_fails_encode_and_decode() -> None:
+    with pytest.raises(EncodeError, match='not one of its kinds'):
         CODEC.encode(Day(Rest(), ()))  # type: ignore[arg-type]
     with pytest.raises(EncodeError):
         CODEC.encode(Day(Talk('long', True), ()))
@@ -68,6 +68,6 @@ class Twice:
 @pytest.mark.parametrize(
     ('cls', 'reason'), [(Lacks, 'are not the dataclasses'), (Twice, 'appears twice')]
 )
-def test_a_table_that_is_not_its_type_is_refused(cls: type, reason: str) -> None:
+def test_kind_table_that_mismatches_union_type_is_rejected(cls: type, reason: str) -> None:
     with pytest.raises(TypeError, match=reason):
         Codec({1: cls})

@@ -18,7 +18,7 @@ def send(sender, receiver, now_ns, lost=0, applied=(0, 0)):
     return report
 
 
-def test_both_ends_learn_the_loss_of_each_direction_and_the_round_trip_time():
+def test_both_ends_measure_loss_per_direction_and_round_trip_time():
     a, b = LinkMeter(), LinkMeter()
     for period in range(1, 20):
         send(a, b, period * REPORT_PERIOD_NS, lost=3)
@@ -29,14 +29,14 @@ def test_both_ends_learn_the_loss_of_each_direction_and_the_round_trip_time():
     assert a.lossy and b.lossy
 
 
-def test_a_first_report_measures_only_the_lag():
+def test_first_link_report_measures_only_lag():
     a, b = LinkMeter(), LinkMeter()
     send(a, b, MS, applied=(5, 12))
     assert (b.loss_in, b.loss_out, b.round_trip_ns, b.lossy) == (None, None, None, False)
     assert b.lag == 7
 
 
-def test_a_report_that_was_overtaken_is_ignored():
+def test_reordered_older_report_is_ignored():
     a, b = LinkMeter(), LinkMeter()
     older = send(a, b, MS, applied=(5, 12))
     newer = send(a, b, REPORT_PERIOD_NS, applied=(12, 12))

@@ -50,7 +50,7 @@ def macs_of(robot: str) -> Macs:
 
 @pytest.mark.parametrize('traffic_class', TrafficClass)
 @pytest.mark.parametrize('to', ['', 'r1', '@16', '>r1'])
-def test_only_direct_frames_that_are_never_proof_have_a_mac(traffic_class, to) -> None:
+def test_only_direct_frames_not_used_as_proof_get_mac(traffic_class, to) -> None:
     frame = framer(KEYS['r2']).frame(traffic_class, to, BATCH)
     has_mac = to == '>r1' and traffic_class is not TrafficClass.AGREEMENT
     assert len(frame.signature) == (MAC_BYTES if has_mac else SIGNATURE_BYTES)
@@ -76,7 +76,7 @@ def test_a_mac_covers_every_field_and_the_batch() -> None:
     assert not macs.valid(replace(header, sequence=2**64), batch, mac)
 
 
-def test_the_key_of_one_direction_or_pair_is_useless_for_another() -> None:
+def test_mac_key_is_specific_to_pair_and_direction() -> None:
     claimed = FrameHeader(1, LOG, 1, 'r2', '>r1', 5, 6, 1)
     assert guard('r1').receive(claimed, BATCH, macs_of('r3').create(claimed, BATCH)).verdict is (
         FrameVerdict.FORGED
@@ -95,7 +95,7 @@ def test_a_correct_mac_is_refused_where_a_signature_is_required(traffic_class, t
 
 
 @pytest.mark.parametrize('to', ['', '>r1'])
-def test_a_revoked_key_stops_at_the_next_frame_and_its_successor_starts_anew(to: str) -> None:
+def test_revoked_key_is_rejected_immediately_and_new_key_is_accepted(to: str) -> None:
     keyring, old = KEYS['r1'].keyring(), framer(KEYS['r2'])
     it = guard('r1', keyring)
     assert it.receive(*old.frame(LOG, to, BATCH)).verdict is FrameVerdict.ACCEPTED

@@ -57,7 +57,7 @@ def test_messages_of_one_class_share_a_frame() -> None:
     assert (box.counters.sent, box.counters.sent_bytes) == (1, len(batch))
 
 
-def test_the_classes_leave_in_their_order_and_sequences_count_on() -> None:
+def test_frames_are_sent_in_class_order_with_increasing_sequence() -> None:
     box = outbox()
     for traffic_class in (3, 1, 4, 0, 2, 0):
         box.offer(Data(traffic_class), traffic_class=TrafficClass(traffic_class))
@@ -68,7 +68,7 @@ def test_the_classes_leave_in_their_order_and_sequences_count_on() -> None:
     assert box.flush()[0].header.sequence == 6
 
 
-def test_what_is_for_one_robot_says_so_in_the_header() -> None:
+def test_single_receiver_is_named_in_frame_header() -> None:
     box = outbox()
     box.offer(Data(1), ['r2'])
     box.offer(Data(2), ['r2'])
@@ -82,7 +82,7 @@ def test_what_is_for_one_robot_says_so_in_the_header() -> None:
         assert [list(item.to) for item in CODEC.inspect_batch(frame.batch)] == receivers
 
 
-def test_a_message_that_no_frame_can_carry_is_refused_and_counted() -> None:
+def test_oversized_message_is_refused_and_counted() -> None:
     box = outbox()
     assert box.offer(Data(1, bytes(BYTES_MAX))) is EnqueueResult.OVERSIZE
     assert not EnqueueResult.OVERSIZE.taken and EnqueueResult.QUEUED.taken
@@ -92,7 +92,7 @@ def test_a_message_that_no_frame_can_carry_is_refused_and_counted() -> None:
     assert BYTES_MAX - 3 <= len(frame.batch) <= BYTES_MAX and fits > BYTES_MAX - 12
 
 
-def test_two_batches_of_the_agreement_fit_into_one_frame() -> None:
+def test_two_agreement_batches_fit_in_one_frame() -> None:
     box = outbox()
     limit = batch_bytes_max(TrafficClass.AGREEMENT, BYTES_MAX)
     assert 2 * limit < BYTES_MAX
@@ -108,12 +108,12 @@ def test_two_batches_of_the_agreement_fit_into_one_frame() -> None:
     assert {batch_bytes_max(c, 999) for c in TrafficClass} == {333, 999}
 
 
-def test_our_own_wrong_message_is_an_error() -> None:
+def test_offering_invalid_message_raises_encode_error() -> None:
     with pytest.raises(EncodeError):
         outbox().offer(Data(-1))
 
 
-def test_a_newer_message_takes_the_place_of_the_older() -> None:
+def test_newer_message_replaces_queued_one() -> None:
     box = outbox()
     box.offer(Data(1), key='sign', traffic_class=TrafficClass.BELIEF)
     box.offer(Data(2), traffic_class=TrafficClass.BELIEF)
@@ -127,7 +127,7 @@ def test_a_newer_message_takes_the_place_of_the_older() -> None:
     assert box.classes[TrafficClass.BELIEF].coalesced == 1
 
 
-def test_a_full_class_refuses_and_leaves_room_to_the_others() -> None:
+def test_full_class_queue_refuses_without_affecting_other_classes() -> None:
     box = outbox(class_messages_max=3)
     results = [box.offer(Data(n)) for n in range(4)]
     assert results == [EnqueueResult.QUEUED] * 3 + [EnqueueResult.FULL]
@@ -142,7 +142,7 @@ def test_a_full_class_refuses_and_leaves_room_to_the_others() -> None:
     assert CODEC.decode_batch(box.flush()[0].batch) == (Data(3, bytes(90)),)
 
 
-def test_the_first_leaves_at_once_and_those_that_follow_go_together() -> None:
+def test_first_message_is_sent_immediately_and_later_ones_are_batched() -> None:
     box = outbox(linger_ns={TrafficClass.BELIEF: 100, TrafficClass.BULK: 0})
     box.offer(Data(1), traffic_class=TrafficClass.BELIEF)
     assert len(box.flush(1_000)) == 1 and box.due_ns is None
@@ -241,7 +241,7 @@ def field_names(path: Path) -> list[str]:
     return re.findall(r'^\w+(?:\[\])? ([a-z_]+)\b', path.read_text(), re.M)
 
 
-def test_the_values_mirror_the_messages(repository: Path) -> None:
+def test_counter_dataclasses_match_ros_message_fields(repository: Path) -> None:
     """The dataclasses have the same fields as the ROS interfaces, in the same order."""
     counters = field_names(repository / 'msg' / 'FrameCounters.msg')
     assert [field.name for field in fields(FrameCounters)] == counters
@@ -255,7 +255,7 @@ def test_the_values_mirror_the_messages(repository: Path) -> None:
     assert re.findall(r'VERSION=(\d+)', text) == [str(VERSION)]
 
 
-def test_a_copy_of_the_counters_stands_still() -> None:
+def test_counters_copy_is_independent_of_original() -> None:
     counters = FrameCounters(sent=3)
     copy = counters.copy()
     counters.sent += 1

@@ -90,7 +90,7 @@ def test_only_lost_pieces_are_resent(seed):
     assert path.sent_bytes < 1.7 * 80_000
 
 
-def test_datagrams_grow_on_a_path_that_loses_nothing():
+def test_datagram_size_grows_on_lossless_path():
     path = Path(jitter_ms=0)
     for _ in range(5):
         path.put(48_000)
@@ -172,7 +172,7 @@ def probes_in(lane, seconds, heard_s, round_trip_ms=1, allowance=None, start_s=0
     return count
 
 
-def test_extra_probes_follow_the_peer_the_round_trip_and_the_allowance():
+def test_extra_probes_depend_on_peer_activity_rtt_and_allowance():
     def probes(**settings):
         return probes_in(OutgoingLane(0, PIECE, 1, 10_000), 3, **settings)
 

@@ -64,7 +64,7 @@ def counts(counters: FrameCounters) -> dict[str, int]:
     return {name: count for name, count in found.items() if count and name not in skip}
 
 
-def test_what_the_outbox_signs_the_guard_accepts_and_hands_on_as_a_witness() -> None:
+def test_guard_accepts_signed_frame_and_keeps_it_as_proof() -> None:
     box: Outbox[Any] = Outbox(
         robot='r2', swarm=SWARM, incarnation=5, nonce=6, codec=CODEC, frame_bytes_max=BYTES_MAX,
         counters=FrameCounters(), signer=SIGNERS['r2'],
@@ -95,7 +95,7 @@ BITS = {'version': 8, 'traffic_class': 8}
 
 @given(st.data())
 @settings(max_examples=300)
-def test_a_flipped_bit_anywhere_is_never_believed(data: st.DataObject) -> None:
+def test_any_flipped_bit_invalidates_signature(data: st.DataObject) -> None:
     sent = frame('some text', to='r1', sequence=7)
     header, batch, signature = sent
     part = data.draw(st.sampled_from([*numbers, 'sender', 'to', 'batch', 'signature']))
@@ -133,7 +133,7 @@ def test_a_frame_with_no_signature_or_a_wrong_one_is_forged(signature: bytes) ->
     assert counts(g.counters) == {'forged': 1}
 
 
-def test_nobody_signs_for_another() -> None:
+def test_frame_signed_with_key_of_another_robot_is_forged() -> None:
     g = guard()
     assert g.receive(*frame(by='r3')).verdict is FrameVerdict.FORGED
     # r4 has no known key.
@@ -170,7 +170,7 @@ forged_numbers = st.integers(0, 2**64 - 1) | st.just(2**64 - 1)
         max_size=20,
     )
 )
-def test_whatever_is_forged_moves_no_window_and_no_incarnation(frames: list[Frame]) -> None:
+def test_forged_frame_changes_no_replay_window_or_incarnation(frames: list[Frame]) -> None:
     g = guard()
     honest = {robot: frame(sender=robot, sequence=500) for robot in ('r2', 'r3')}
     for sent in honest.values():
@@ -190,7 +190,7 @@ def test_whatever_is_forged_moves_no_window_and_no_incarnation(frames: list[Fram
     assert g.incarnation('r4') is None
 
 
-def test_under_our_name_only_who_has_our_key_is_heard() -> None:
+def test_frame_with_own_name_counts_as_impostor_only_with_own_key() -> None:
     g = guard()
     later = {'sender': 'r1', 'nonce': 5, 'incarnation': 2**64 - 1, 'sequence': 2**64 - 1}
     assert g.receive(*frame(by='r2', **later)).verdict is FrameVerdict.FORGED
@@ -202,7 +202,7 @@ def test_under_our_name_only_who_has_our_key_is_heard() -> None:
     assert counts(g.counters) == {'forged': 2, 'oversize': 1, 'impostor': 1}
 
 
-def test_of_a_frame_for_another_only_a_signed_probe_is_believed() -> None:
+def test_frame_for_another_robot_is_trusted_only_as_signed_probe() -> None:
     g = guard()
     assert not g.receive(*frame(to='r3')).vouched
     probe = g.receive(*frame(to='r2'))
@@ -212,7 +212,7 @@ def test_of_a_frame_for_another_only_a_signed_probe_is_believed() -> None:
     assert counts(g.counters) == {'not_for_us': 2, 'forged': 2}
 
 
-def test_what_a_robot_signs_and_does_not_decode_is_malformed_and_leaves_no_trace() -> None:
+def test_signed_undecodable_frame_is_malformed_and_changes_no_state() -> None:
     g = guard()
     header = replace(frame().header, incarnation=2**64 - 1)
     receipt = g.receive(header, b'\xff', SIGNERS['r2'].sign(header, b'\xff'))
@@ -220,7 +220,7 @@ def test_what_a_robot_signs_and_does_not_decode_is_malformed_and_leaves_no_trace
     assert g.receive(*frame()).contact is Contact.FIRST
 
 
-def test_without_keys_signatures_are_not_looked_at() -> None:
+def test_signatures_are_not_checked_without_keys() -> None:
     g: Guard[Any] = Guard(
         robot='r1', nonce=OWN_NONCE, swarm=SWARM, robots=ROBOTS, codec=CODEC,
         frame_bytes_max=BYTES_MAX, counters=FrameCounters(),
@@ -241,7 +241,7 @@ class Proof:
 PROOFS: Codec[Any] = Codec({1: Proof})
 
 
-def test_a_proof_travels_in_one_frame_and_holds_where_it_arrives() -> None:
+def test_proof_fits_one_frame_and_verifies_at_receiver() -> None:
     name = 'r' * 64
     signer = Signer(bytes(32))
     shown = []
@@ -311,7 +311,7 @@ def test_different_frames_never_sign_the_same_bytes(
     assert (signed_bytes(*one) == signed_bytes(*other)) == (one == other)
 
 
-def test_a_name_does_not_flow_into_its_neighbours() -> None:
+def test_signed_bytes_delimit_names_unambiguously() -> None:
     header = frame().header
     names = [('a', 'bc'), ('ab', 'c'), ('abc', ''), ('', 'abc')]
     made = {signed_bytes(replace(header, sender=a, to=b), b'') for a, b in names}
@@ -321,7 +321,7 @@ def test_a_name_does_not_flow_into_its_neighbours() -> None:
 @pytest.mark.parametrize(
     'changes', [{'version': 256}, {'swarm': -1}, {'sequence': 2**64}, {'sender': '\ud800'}]
 )
-def test_a_header_that_fits_no_frame_is_not_signed(changes: dict[str, Any]) -> None:
+def test_out_of_range_header_is_not_signed(changes: dict[str, Any]) -> None:
     header = replace(frame().header, **changes)
     with pytest.raises(ValueError):
         signed_bytes(header, b'')
@@ -333,7 +333,7 @@ def test_keys_of_a_wrong_length_are_refused() -> None:
         Signer(bytes(31))
 
 
-def test_a_batch_in_pieces_is_a_witness_but_cannot_be_replayed_as_a_frame() -> None:
+def test_reassembled_batch_is_proof_but_cannot_be_replayed_as_frame() -> None:
     framer = Framer('r2', SWARM, 1000, 222, SIGNERS['r2'], FrameCounters())
     whole = framer.whole(TrafficClass.LOG, CODEC.encode_batch([Note('large')]))
     carrier = framer.frame(TrafficClass.LOG, '>r1', b'\x90').header

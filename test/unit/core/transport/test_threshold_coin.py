@@ -30,14 +30,14 @@ NAME = coin_name('sign', 1, 0, 2)
 SHARES = {robot: coin.share(NAME) for robot, coin in COINS.items()}
 
 
-def test_it_is_the_coin_that_the_agreement_asks_for() -> None:
+def test_coin_threshold_is_faults_plus_one() -> None:
     coin: CommonCoin = COINS['r1']
     assert coin.threshold == FAULTS + 1
 
 
 @given(st.integers(0, 2**32), st.integers(1, 7), st.data())
 @settings(max_examples=20)
-def test_any_shares_enough_give_the_same_side_at_every_robot(
+def test_any_threshold_of_shares_gives_same_coin_at_every_robot(
     seed: int, robots: int, data: st.DataObject
 ) -> None:
     faults_max = data.draw(st.integers(0, min(2, robots - 1)))
@@ -52,14 +52,14 @@ def test_any_shares_enough_give_the_same_side_at_every_robot(
     assert len(sides) == 1 and sides <= {0, 1}
 
 
-def test_every_robot_takes_the_share_of_every_other_and_it_is_always_the_same() -> None:
+def test_coin_shares_are_deterministic_and_valid_at_every_robot() -> None:
     for coin in COINS.values():
         assert all(coin.valid(NAME, robot, share) for robot, share in SHARES.items())
     assert {robot: coin.share(NAME) for robot, coin in COINS.items()} == SHARES
     assert {len(share) for share in SHARES.values()} == {SHARE_BYTES}
 
 
-def test_both_sides_come_about_as_often() -> None:
+def test_coin_is_roughly_unbiased() -> None:
     robots = coins(1, 0)
     sides = []
     for epoch in range(200):
@@ -69,12 +69,12 @@ def test_both_sides_come_about_as_often() -> None:
     assert 65 <= sum(sides) <= 135
 
 
-def test_coins_of_other_names_are_others() -> None:
+def test_share_is_invalid_for_other_coin_name() -> None:
     for name in (b'', NAME + b'\0', coin_name('sign', 1, 0, 5), coin_name('sign', 1, 1, 2)):
         assert not any(COINS['r1'].valid(name, robot, share) for robot, share in SHARES.items())
 
 
-def test_fewer_shares_give_no_side() -> None:
+def test_too_few_shares_cannot_determine_coin() -> None:
     few = dict(list(SHARES.items())[:FAULTS])
     for shares in ({}, few):
         with pytest.raises(ValueError, match='it takes 3'):
@@ -82,7 +82,7 @@ def test_fewer_shares_give_no_side() -> None:
 
 
 @pytest.mark.parametrize('known', list(combinations(range(1, 8), FAULTS)))
-def test_what_f_robots_hold_fits_both_sides(known: tuple[int, ...]) -> None:
+def test_f_shares_are_consistent_with_both_outcomes(known: tuple[int, ...]) -> None:
     """
     The shares of any f robots are consistent with both outcomes of the coin.
 
@@ -127,7 +127,7 @@ def test_a_share_with_one_bit_flipped_is_refused(robot: str, bit: int) -> None:
 
 
 @given(st.binary(max_size=200) | st.binary(min_size=SHARE_BYTES, max_size=SHARE_BYTES))
-def test_garbage_is_refused_and_never_raises(garbage: bytes) -> None:
+def test_garbage_share_is_rejected_without_exception(garbage: bytes) -> None:
     assert not COINS['r1'].valid(NAME, 'r2', garbage)
     assert not COINS['r1'].valid(garbage, 'r2', SHARES['r2'])
     assert not COINS['r1'].valid(NAME, 'nobody', garbage)
@@ -144,13 +144,13 @@ SMALL = [
 
 
 @pytest.mark.parametrize('point', SMALL)
-def test_points_of_small_order_are_no_shares(point: str) -> None:
+def test_small_order_points_are_rejected_as_shares(point: str) -> None:
     share = bytes.fromhex(point) + SHARES['r2'][curve.POINT_BYTES :]
     assert not COINS['r1'].valid(NAME, 'r2', share)
     assert not curve.is_point(bytes.fromhex(point))
 
 
-def test_a_share_moved_by_a_point_of_small_order_is_refused() -> None:
+def test_share_offset_by_small_order_point_is_rejected() -> None:
     moved = bindings.crypto_core_ed25519_add(
         SHARES['r2'][: curve.POINT_BYTES], bytes.fromhex(SMALL[1])
     )
@@ -164,7 +164,7 @@ def test_a_share_of_another_robot_or_of_another_dealing_is_refused() -> None:
 
 
 @pytest.mark.parametrize('part', [1, 2])
-def test_a_number_of_the_proof_in_another_form_is_refused(part: int) -> None:
+def test_non_canonical_proof_scalar_is_rejected(part: int) -> None:
     """A share has one encoding, so two different shares from one robot prove that it lies."""
     share = SHARES['r2']
     pieces = [share[at : at + 32] for at in (0, 32, 64)]
@@ -173,7 +173,7 @@ def test_a_number_of_the_proof_in_another_form_is_refused(part: int) -> None:
     assert not COINS['r1'].valid(NAME, 'r2', b''.join(pieces))
 
 
-def test_a_liar_cannot_choose_its_share() -> None:
+def test_scaled_share_with_adapted_proof_is_rejected() -> None:
     """A scaled share is rejected, however the honest proof is adapted."""
     share = SHARES['r2']
     point = curve.times(share[: curve.POINT_BYTES], 2)
@@ -183,7 +183,7 @@ def test_a_liar_cannot_choose_its_share() -> None:
         assert not COINS['r1'].valid(NAME, 'r2', forged)
 
 
-def test_what_is_no_share_is_told_from_what_is_too_few() -> None:
+def test_invalid_share_and_unknown_robot_raise_value_error() -> None:
     three = {robot: SHARES[robot] for robot in ROBOTS[:3]}
     with pytest.raises(ValueError):
         COINS['r1'].value(NAME, {**three, 'r1': b'\xff' * SHARE_BYTES})
@@ -194,7 +194,7 @@ def test_what_is_no_share_is_told_from_what_is_too_few() -> None:
 # -- dealing ---------------------------------------------------------------------------------------
 
 
-def test_shares_fit_their_commitments_and_the_secret_needs_f_and_one() -> None:
+def test_shares_match_commitments_and_secret_needs_f_plus_one() -> None:
     dealt = deal('team', ROBOTS, FAULTS, Random(5).randbytes)
     public = dealt['r1'].public
     for keys in dealt.values():
@@ -213,7 +213,7 @@ def test_shares_fit_their_commitments_and_the_secret_needs_f_and_one() -> None:
         assert curve.base_times(secret) not in secret_points
 
 
-def test_a_dealing_is_new_each_time_and_the_same_from_the_same_chance() -> None:
+def test_key_generation_is_random_unless_seeded() -> None:
     assert deal('team', ROBOTS, 1)['r1'] != deal('team', ROBOTS, 1)['r1']
     one, other = (deal('team', names, 1, Random(3).randbytes) for names in (ROBOTS, ROBOTS[::-1]))
     assert one == other
@@ -225,28 +225,28 @@ def test_a_dealing_is_new_each_time_and_the_same_from_the_same_chance() -> None:
         (ROBOTS, 7, 'must be in 0..6'),
         (ROBOTS, -1, 'must be in 0..6'),
         ((), 0, 'faults_max is 0; with 0 robots'),
-        (('a', 'b', 'a'), 0, 'named twice'),
+        (('a', 'b', 'a'), 0, 'duplicate robot name'),
     ],
 )
-def test_a_dealing_that_makes_no_sense_is_refused(
+def test_invalid_key_generation_arguments_are_rejected(
     robots: tuple[str, ...], faults_max: int, text: str
 ) -> None:
     with pytest.raises(ValueError, match=text):
         deal('team', robots, faults_max)
 
 
-def test_secrets_do_not_show_in_a_print() -> None:
+def test_repr_hides_secret_keys() -> None:
     keys = deal('team', ROBOTS, 1, Random(3).randbytes)['r1']
     assert keys.signing_key.hex() not in repr(keys) and repr(keys.signing_key) not in repr(keys)
     assert str(keys.coin_share) not in repr(keys)
 
 
-def test_keys_that_do_not_go_together_are_refused() -> None:
+def test_inconsistent_keys_are_rejected() -> None:
     dealt = deal('team', ROBOTS, 1, Random(3).randbytes)
     r1, r2 = dealt['r1'], dealt['r2']
-    with pytest.raises(ValueError, match="signing key is not that of robot 'r1'"):
+    with pytest.raises(ValueError, match="signing key does not belong to robot 'r1'"):
         Keys('r1', r1.public, r2.signing_key, r1.coin_share)
-    with pytest.raises(ValueError, match="share of the coin is not that of robot 'r1'"):
+    with pytest.raises(ValueError, match="coin share does not belong to robot 'r1'"):
         Keys('r1', r1.public, r1.signing_key, r2.coin_share)
     with pytest.raises(ValueError, match="no public key of robot 'r9'"):
         Keys('r9', r1.public, r1.signing_key, r1.coin_share)
@@ -259,7 +259,7 @@ def test_keys_that_do_not_go_together_are_refused() -> None:
         PublicKeys('team', robots, 1, (points[0], bytes(32)))
     with pytest.raises(ValueError, match='needs 3'):
         PublicKeys('team', robots, 2, points)
-    with pytest.raises(ValueError, match='no robot'):
+    with pytest.raises(ValueError, match='not a robot'):
         PublicKeys('team', {}, 0, points[:1])
 
 
@@ -268,7 +268,7 @@ def test_keys_that_do_not_go_together_are_refused() -> None:
 
 @given(st.integers(1, curve.ORDER - 1), st.integers(1, curve.ORDER - 1))
 @settings(max_examples=30)
-def test_points_reckon_as_numbers_do(one: int, other: int) -> None:
+def test_curve_arithmetic_matches_scalar_arithmetic(one: int, other: int) -> None:
     a, b = curve.base_times(one), curve.base_times(other)
     total, product = (one + other) % curve.ORDER, one * other % curve.ORDER
     if total:
@@ -277,7 +277,7 @@ def test_points_reckon_as_numbers_do(one: int, other: int) -> None:
     assert curve.times(a, other) == curve.base_times(product) == curve.times(b, one)
 
 
-def test_what_is_no_point_or_nothing_is_said() -> None:
+def test_invalid_point_or_zero_scalar_raises_curve_error() -> None:
     point = curve.base_times(5)
     with pytest.raises(curve.NotAPoint):
         curve.base_times(0)
@@ -292,7 +292,7 @@ def test_what_is_no_point_or_nothing_is_said() -> None:
             act(point, nowhere)
 
 
-def test_names_are_spread_over_points_of_the_group() -> None:
+def test_hash_to_point_gives_distinct_valid_points() -> None:
     points = {curve.hash_to_point(b'tag', bytes([n])) for n in range(100)}
     assert len(points) == 100 and all(map(curve.is_point, points))
     assert curve.hash_to_point(b'ta', b'gx') != curve.hash_to_point(b'tag', b'x')

@@ -24,7 +24,7 @@ steps = st.one_of(
 
 
 @given(st.lists(st.tuples(steps, st.booleans()), max_size=200))
-def test_the_bitmap_equals_a_set(history: list[tuple[int, bool]]) -> None:
+def test_replay_window_matches_set_model(history: list[tuple[int, bool]]) -> None:
     window, twin = ReplayWindow(), SetTwin()
     for step, mark in history:
         sequence = window.top + step
@@ -35,7 +35,7 @@ def test_the_bitmap_equals_a_set(history: list[tuple[int, bool]]) -> None:
             assert not window.fresh(sequence)
 
 
-def test_the_edges_of_the_window() -> None:
+def test_replay_window_boundaries() -> None:
     window = ReplayWindow()
     assert not window.fresh(0) and not window.fresh(-1) and window.fresh(1)
     window.mark(WINDOW + 10)

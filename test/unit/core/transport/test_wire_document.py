@@ -31,7 +31,7 @@ from swarm_consensus.features.missions.protocol.events import COMMANDS, FACTS
 from swarm_consensus.features.missions.protocol.operations import OPERATIONS
 
 
-def test_the_table_of_kinds_is_that_of_the_code(repository: Path) -> None:
+def test_documented_message_kinds_match_code(repository: Path) -> None:
     text = (repository / 'docs' / 'wire.md').read_text()
     documented = re.findall(r'^\| (\d+) \| `(\w+)` \| (.*) \|$', text, re.M)
     actual = [
@@ -41,7 +41,7 @@ def test_the_table_of_kinds_is_that_of_the_code(repository: Path) -> None:
     assert documented == actual
 
 
-def test_the_list_of_commands_is_that_of_the_code(repository: Path) -> None:
+def test_documented_commands_match_code(repository: Path) -> None:
     text = (repository / 'docs' / 'wire.md').read_text()
     items = re.findall(r'^- (\d+) `(\w+)`: ((?:[^\n]|\n  )*)$', text, re.M)
     documented = [
@@ -54,7 +54,7 @@ def test_the_list_of_commands_is_that_of_the_code(repository: Path) -> None:
     assert documented == actual
 
 
-def test_the_operations_and_events_of_missions_are_those_of_the_code(repository: Path) -> None:
+def test_documented_mission_operations_and_events_match_code(repository: Path) -> None:
     text = (repository / 'docs' / 'wire.md').read_text()
     for title, table in (
         ('Operations on missions', OPERATIONS),
@@ -69,7 +69,7 @@ def test_the_operations_and_events_of_missions_are_those_of_the_code(repository:
         assert [(k, n, ' '.join(f.split())) for k, n, f in documented] == actual
 
 
-def test_the_bounds_are_those_of_the_code(repository: Path) -> None:
+def test_documented_bounds_match_code(repository: Path) -> None:
     text = (repository / 'docs' / 'wire.md').read_text()
     limits = MESSAGES.limits
     assert limits.integer_max == 2**63 - 1
@@ -91,14 +91,14 @@ def hex_blocks(repository: Path, section: str) -> list[bytes]:
     return [bytes.fromhex(''.join(block.split())) for block in blocks]
 
 
-def test_the_example_is_what_the_codec_writes(repository: Path) -> None:
+def test_documented_encoding_example_matches_codec(repository: Path) -> None:
     blocks = hex_blocks(repository, 'Kinds')
     message = AppendEntries(5, 'r1', 7, 4, (Entry(8, 5, EntryKind.COMMAND, b'hi'),), 6)
     encoded = [MESSAGES.encode(message), MESSAGES.encode(message, ['r2'])]
     assert blocks == encoded
 
 
-def test_the_example_of_a_compressed_batch_is_read_as_what_it_says(repository: Path) -> None:
+def test_documented_compressed_batch_example_decodes(repository: Path) -> None:
     compressed, plain, raw = hex_blocks(repository, 'Compressed batches')
     entries = tuple(Entry(index, 5, EntryKind.COMMAND, b'hi') for index in range(8, 16))
     assert plain == MESSAGES.encode_batch([AppendEntries(5, 'r1', 7, 4, entries, 6)])
@@ -108,7 +108,7 @@ def test_the_example_of_a_compressed_batch_is_read_as_what_it_says(repository: P
     assert compressed[0] == MARK and f'a window of at most {WINDOW_BYTES_MAX:,} bytes' in text
 
 
-def test_the_examples_of_signatures_are_what_a_robot_signs(repository: Path) -> None:
+def test_documented_signature_examples_match_code(repository: Path) -> None:
     signer = Signer(bytes(range(32)))
     numbers = (1_700_000_000_000, 0x0123456789ABCDEF, 1)
     plain = FrameHeader(VERSION, 1, swarm_hash('team'), 'r1', '', *numbers)
@@ -126,7 +126,7 @@ def test_the_examples_of_signatures_are_what_a_robot_signs(repository: Path) -> 
     assert hex_blocks(repository, 'Signatures') == expected
 
 
-def test_the_example_of_the_coin_is_what_is_dealt_and_thrown(repository: Path) -> None:
+def test_documented_coin_example_matches_code(repository: Path) -> None:
     numbers = count()
     dealt = deal(
         'team',
@@ -150,7 +150,7 @@ def test_the_example_of_the_coin_is_what_is_dealt_and_thrown(repository: Path) -
     assert f'The side is {side}.' in (repository / 'docs' / 'wire.md').read_text()
 
 
-def test_the_example_of_a_mac_follows_from_the_text_and_is_what_a_robot_sends(repository) -> None:
+def test_documented_mac_example_matches_code(repository) -> None:
     seeds = bytes(range(32)), bytes(range(32, 64))
     pairs = [bindings.crypto_sign_seed_keypair(seed) for seed in seeds]
     own, other = (bindings.crypto_sign_ed25519_pk_to_curve25519(public) for public, _ in pairs)
@@ -168,7 +168,7 @@ def test_the_example_of_a_mac_follows_from_the_text_and_is_what_a_robot_sends(re
     assert Macs(seeds[0], {'r2': pairs[1][0]}.get).create(header, b'\x90') == mac
 
 
-def test_the_example_of_a_change_of_keys_has_its_digest(repository: Path) -> None:
+def test_documented_key_change_example_matches_digest(repository: Path) -> None:
     change = KeyringChange(1, b'', 'r2', b'', '', Signer(bytes(32)).public_key, 'alice')
     change = changes.signed('team', change, bytes(range(32)))
     assert hex_blocks(repository, 'Changes of keys') == [changes.digest('team', change)]

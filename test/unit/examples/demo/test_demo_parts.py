@@ -51,7 +51,7 @@ def outcome(folder: Path) -> DemoOutcome:
     return DemoOutcome(signs(), model, killed=(1, 'robot_2'), returned=(2, 'robot_2'), failover=0.6)
 
 
-def test_score_counts_what_was_seen_and_a_missing_decision_is_not_right() -> None:
+def test_score_counts_seen_signs_and_treats_a_missing_decision_as_wrong() -> None:
     """A robot is scored on the signs it saw, and the swarm on all signs shown."""
     score = signs()
     assert score.robot('robot_1') == (2, 3)
@@ -82,7 +82,7 @@ def test_wilson_interval_against_known_values() -> None:
 
 
 @pytest.mark.parametrize('robot', range(len(ROBOT_VIEWS)))
-def test_views_are_reproducible_and_poor(robot: int) -> None:
+def test_demo_images_are_deterministic_per_seed(robot: int) -> None:
     """The same seed gives the same image, and different seeds give different images."""
     sign = np.linspace(0, 1, 64).reshape(8, 8)
     one, two, other = (
@@ -94,7 +94,7 @@ def test_views_are_reproducible_and_poor(robot: int) -> None:
     assert (one != other).any()
 
 
-def test_trained_model_reads_signs_it_has_not_seen(tmp_path: Path) -> None:
+def test_trained_model_classifies_unseen_signs(tmp_path: Path) -> None:
     """The trained ONNX model scores well above chance, and the generated swarm.yaml fits it."""
     import onnxruntime
 
@@ -117,7 +117,7 @@ def test_trained_model_reads_signs_it_has_not_seen(tmp_path: Path) -> None:
     assert swarm.subjects['sign']['labels'] == list(LABELS)
 
 
-def test_display_and_report_say_who_was_right(tmp_path: Path) -> None:
+def test_display_and_report_show_the_same_score(tmp_path: Path) -> None:
     """The status line, live display, final table and plot all reflect the same score."""
     result = outcome(tmp_path)
     moment = Moment(result.score, ('robot_1',), 'robot_1', None)
@@ -136,7 +136,7 @@ def test_display_and_report_say_who_was_right(tmp_path: Path) -> None:
     assert (tmp_path / 'demo.png').read_bytes().startswith(b'\x89PNG')
 
 
-def test_a_sign_whose_picture_was_lost_is_shown_again_until_it_is_known() -> None:
+def test_sign_is_shown_again_until_recognized_or_timed_out() -> None:
     """A sign is repeated only until it is recognized or the timeout expires."""
     shown: list[int] = []
     waits: list[float] = []

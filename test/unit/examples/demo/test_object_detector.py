@@ -21,7 +21,7 @@ FOLDER = Path(__file__).resolve().parents[4] / 'models'
 CARD = (FOLDER / 'object_detector.md').read_text()
 
 
-def test_the_card_and_the_metadata_are_of_this_model() -> None:
+def test_model_card_and_metadata_match_the_detector_file() -> None:
     """The card has the model's hash, and the metadata identifies it as an Ultralytics export."""
     content = (FOLDER / MODEL).read_bytes()
     assert hashlib.sha256(content).hexdigest() in CARD
@@ -32,7 +32,7 @@ def test_the_card_and_the_metadata_are_of_this_model() -> None:
 
 
 @needs_mujoco
-def test_boxes_of_views_hold_what_is_seen() -> None:
+def test_rendered_views_are_reproducible_and_have_valid_boxes() -> None:
     """Rendered views are reproducible, and their boxes are valid and inside the image."""
     views = render(98_000_000, 10)
     sides = views.boxes[..., 2:] - views.boxes[..., :2]
@@ -44,7 +44,7 @@ def test_boxes_of_views_hold_what_is_seen() -> None:
 
 
 @needs_mujoco
-def test_it_finds_as_much_in_new_views_as_the_card_says() -> None:
+def test_detector_recall_on_new_views_matches_the_model_card() -> None:
     """Recall matches the card on 60 views of arenas outside the training and test sets."""
     scored = score(FOLDER / MODEL, render(99_000_000, 60), RANGES_M)
     told = re.search(r'\| this model \| ([\d.]+) % \| ([\d.]+) % \|', CARD)

@@ -50,7 +50,7 @@ ROOMS = Arena(rooms(), (), {})
 # -- navigation ------------------------------------------------------------------------------------
 
 
-def test_the_way_goes_around_walls_and_ends_at_the_place() -> None:
+def test_planned_path_avoids_walls_and_reaches_the_goal() -> None:
     """The path leads from one side of a wall to the other without touching any wall."""
     ways = Map(ROOMS)
     place, goal = (3.6, 1.0), (5.3, 1.0)
@@ -65,7 +65,7 @@ def test_the_way_goes_around_walls_and_ends_at_the_place() -> None:
     raise AssertionError(f'not there, but at {place}')
 
 
-def test_all_of_the_area_is_within_sight_of_a_viewpoint() -> None:
+def test_viewpoints_cover_the_whole_area() -> None:
     ways = Map(ROOMS)
     views = ways.viewpoints(2.6)
     assert all(ROOMS.wall_distance(np.asarray([view]))[0] > 0.3 for view in views)
@@ -89,7 +89,7 @@ def scan_of(*obstacles: tuple[float, float]) -> np.ndarray:
     return scan
 
 
-def test_a_robot_goes_straight_where_it_is_free_and_around_what_is_not() -> None:
+def test_steering_goes_straight_when_clear_and_avoids_obstacles() -> None:
     here = (5.0, 4.0, 0.0)
     speed, turn = steer(here, (7.0, 4.0), scan_of())
     assert speed > 0.3 and turn == 0.0
@@ -105,7 +105,7 @@ def test_a_robot_goes_straight_where_it_is_free_and_around_what_is_not() -> None
 
 
 @needs_mujoco
-def test_things_that_move_get_about_and_keep_off_walls_and_each_other() -> None:
+def test_moving_objects_avoid_walls_and_each_other() -> None:
     arena = draw(2, ('r',), 5, moving=2)
     with Physics(arena) as physics:
         movers = Movers(physics, Map(arena), Random(1))
@@ -166,7 +166,7 @@ def page_of_another(*ids: tuple[int, ...]) -> ObjectPageNotification:
     return ObjectPageNotification('other', 1, 1, encode_page(page))
 
 
-def test_each_object_of_the_map_gets_one_task_whatever_it_was_called() -> None:
+def test_each_mapped_object_gets_one_task_regardless_of_its_label() -> None:
     alone = Alone()
     alone.robot.hear(page_of_another((1,), (2, 7), (3,)), 1.0)
     assert [each.id for each in alone.robot.uninspected()] == [1, 2, 3]
@@ -184,7 +184,7 @@ def test_each_object_of_the_map_gets_one_task_whatever_it_was_called() -> None:
     )
 
 
-def test_a_robot_that_is_to_stop_says_that_it_has() -> None:
+def test_search_robot_reports_a_stopped_task() -> None:
     alone = Alone()
     record = alone.book(f'{INSPECT}other_1', 3.0, 11, TaskStatus.STARTED)
     alone.robot.hear(TaskGo(record), 1.0)
@@ -201,7 +201,7 @@ def run(**options) -> SearchOutcome:
 
 
 @needs_mujoco
-def test_two_robots_find_and_decide_and_two_runs_are_equal() -> None:
+def test_search_finds_objects_and_is_deterministic() -> None:
     options = {'robots': 2, 'objects': 3, 'seed': 3, 'loss': 0.1, 'limit_s': 25.0}
     first, second = run(**options), run(**options)
     assert first.things == second.things and first.trails == second.trails
@@ -214,7 +214,7 @@ def test_two_robots_find_and_decide_and_two_runs_are_equal() -> None:
 
 
 @needs_mujoco
-def test_robots_keep_off_walls_and_each_other() -> None:
+def test_search_robots_avoid_walls_and_each_other() -> None:
     outcome = run(robots=4, objects=4, seed=5, limit_s=20.0)
     for trail in outcome.trails.values():
         assert ROOMS.wall_distance(np.asarray(trail)).min() > 0.1
@@ -224,18 +224,18 @@ def test_robots_keep_off_walls_and_each_other() -> None:
 
 
 @needs_mujoco
-def test_sim_prints_its_report_and_draws_its_picture(
+def test_search_sim_prints_a_report_and_writes_an_image(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     arguments = ['--robots', '1', '--objects', '1', '--seconds', '4', '--headless']
     # Four seconds are not enough, and the report says so.
     assert main(['sim', *arguments, '--output', str(tmp_path)]) == 1
     said = capsys.readouterr().out
-    assert 'robot_1 leads' in said and 'the time was over' in said
+    assert 'robot_1 leads' in said and 'did not finish within the time limit' in said
     assert (tmp_path / 'search.png').stat().st_size > 10_000
 
 
-def test_the_report_sets_the_swarm_beside_a_centre_and_single_robots() -> None:
+def test_report_compares_the_swarm_with_central_fusion_and_single_robots() -> None:
     def found(name: str, truth: str, choice: str) -> FoundObject:
         return FoundObject(name, 1.0, 1.0, truth, choice, 0.9, ('a',))
 
@@ -266,9 +266,9 @@ def test_the_report_sets_the_swarm_beside_a_centre_and_single_robots() -> None:
     rows = [list(column.cells) for column in report.table(outcome).columns[1:]]
     assert rows == [['3', '4', '3', '2.5'], ['1', '3', '2', '1.0']]
     said = '\n'.join(report.lines(outcome))
-    assert 'nothing stands where the swarm has object_3' in said
+    assert 'false objects on the map: object_3' in said
     assert '1 of 2 robots have the same map' in said
-    assert 'FAULT: robots told different answers on object/object_2' in said
+    assert 'FAULT: robots reported different answers on object/object_2' in said
     assert report.conditions(outcome) == '10% of the frames lost, cut in two from 20 to 60 s'
 
 
@@ -277,12 +277,12 @@ def test_the_report_sets_the_swarm_beside_a_centre_and_single_robots() -> None:
     [
         (['--robots', '0'], '1 to 20 robots'),
         (['--objects', '99'], '1 to 12 objects'),
-        (['--objects', '2', '--moving', '3'], 'of 2 objects, 3 cannot move'),
+        (['--objects', '2', '--moving', '3'], 'moving is 3, but there are 2 objects'),
         (['--loss', '-1'], 'loss is -1'),
     ],
 )
 @needs_mujoco
-def test_sim_refuses_what_cannot_be(
+def test_search_sim_rejects_invalid_arguments(
     arguments: list[str], message: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(['sim', *arguments]) == 2

@@ -63,7 +63,7 @@ def check(file: Path, capsys, *options: str) -> tuple[int, str]:
         (KEYS + f'members: {{a: {{key: "{"0" * 64}"}}}}', 'is not an Ed25519 public key'),
     ],
 )
-def test_a_mistake_gets_one_message(text, message, tmp_path):
+def test_invalid_member_or_role_setting_gives_one_error(text, message, tmp_path):
     with pytest.raises(SwarmFileError) as caught:
         parse_swarm(f'{HEAD}{text}\n', tmp_path / 'swarm.yaml')
     (line,) = str(caught.value).splitlines()
@@ -113,7 +113,7 @@ def test_a_right_for_a_reserved_name_warns_without_the_right_of_its_feature(righ
     assert doubtful_settings(swarm) == warnings
 
 
-def test_a_swarm_needs_no_dealer(file, capsys):
+def test_swarm_with_own_keys_passes_check_without_a_dealer(file, capsys):
     file.write_text(file.read_text().replace('mode: {}', 'mode: {level: agreed}'))
     for name in 'abc':
         make_own(file, capsys, name)
@@ -125,12 +125,12 @@ def test_a_swarm_needs_no_dealer(file, capsys):
     assert main(['keys', str(file)]) == 2
 
 
-def test_own_and_dealt_keys_share_a_directory(file, capsys):
+def test_own_and_dealt_keys_can_share_keys_directory(file, capsys):
     make_own(file, capsys, 'olga', '--role', 'operator')
     make_own(file, capsys, 'a')
     own = (file.parent / 'keys/a.key').read_text()
     assert main(['keys', str(file)]) == 0 and main(['keys', str(file), '--force']) == 0
-    assert 'earlier dealing' not in capsys.readouterr().out
+    assert 'earlier key set' not in capsys.readouterr().out
     assert (file.parent / 'keys/a.key').read_text() == own
     code, text = check(file, capsys)
     assert code == 0 and 'stations: olga (operator)' in text
@@ -143,7 +143,7 @@ def test_own_and_dealt_keys_share_a_directory(file, capsys):
 
 
 @pytest.mark.parametrize('name', ['a', 'olga'])
-def test_a_key_file_that_does_not_match_is_named(file, capsys, name):
+def test_check_reports_mismatched_key_file(file, capsys, name):
     make_own(file, capsys, name, '--role', 'robot' if name == 'a' else 'operator')
     assert main(['keys', str(file)]) == 0
     assert main(['keys', str(file), '--own', name]) == 2
@@ -151,7 +151,7 @@ def test_a_key_file_that_does_not_match_is_named(file, capsys, name):
     assert f'{name}.key: does not match the key of {name} in `members`' in check(file, capsys)[1]
 
 
-def test_a_station_is_chosen_by_name_if_there_are_several(file, capsys):
+def test_station_must_be_named_if_several_station_keys_exist(file, capsys):
     assert main(['keys', str(file)]) == 0
     with pytest.raises(KeysError, match='has no key of a station'):
         station_keys(load_swarm(file))
@@ -170,13 +170,13 @@ def test_a_station_is_chosen_by_name_if_there_are_several(file, capsys):
         ('--own a --role operator', '"a" is a robot'),
         ('--own x --role king', 'there is no role "king"'),
         ('--role robot', '--role needs'),
-        ('--revoke a --guests x', '--guests is only for dealing'),
+        ('--revoke a --guests x', '--guests is only for generating'),
         ('--robot a', '--robot and --as need'),
         ('--admit x abc --role robot', 'the key of x must be the 64 hex digits'),
         ('--revoke a', 'has no key of a station'),
     ],
 )
-def test_a_wrong_command_writes_nothing(file, capsys, options, message):
+def test_invalid_keys_command_writes_no_files(file, capsys, options, message):
     assert main(['keys', str(file), *options.split()]) == 2
     assert message in capsys.readouterr().err and not (file.parent / 'keys').exists()
 

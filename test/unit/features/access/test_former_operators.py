@@ -114,14 +114,14 @@ def test_an_operator_replaces_her_key_twice_and_then_revokes_it(fleet):
 
 
 @pytest.mark.parametrize('listed', [(), (holder(OPERATOR, 'observer'),), (NEW_OLGA,)])
-def test_an_operator_continues_the_changes_of_a_signer_that_his_file_lacks(fleet, listed):
+def test_operator_extends_key_history_signed_by_an_unlisted_operator(fleet, listed):
     fleet.admit('r1', 'bob', 'operator')
     fleet.admit('r1', 'scout')
     assert fleet.command(fleet.listing('bob', BOB, *listed), REVOKE_OTTO) == 0
     assert fleet.counts() == [3, 3, 3]
 
 
-def test_a_new_robot_catches_up_when_the_command_is_repeated_with_the_new_key(fleet):
+def test_new_robot_catches_up_when_key_command_is_repeated_with_new_key(fleet):
     fleet.command(fleet.keys[OPERATOR], REVOKE_OTTO)
     fleet.command(fleet.keys[OPERATOR], REPLACE_OLGA)
     fleet.restart('r1', NEW_OLGA, holder(OBSERVER, 'observer'), new_disk=True)
@@ -131,7 +131,7 @@ def test_a_new_robot_catches_up_when_the_command_is_repeated_with_the_new_key(fl
     assert fleet.keyring('r1').is_revoked(OBSERVER)
 
 
-def test_a_robot_that_cannot_verify_a_change_proposes_no_rival_of_it(fleet):
+def test_robot_with_unverified_key_changes_refuses_conflicting_change(fleet):
     fleet.command(fleet.keys[OPERATOR], REPLACE_OLGA)
     fleet.restart('r1', NEW_OLGA, new_disk=True)
     rival = signed(SWARM, key_change(None, 'scout', role='robot'), secret_of(OPERATOR, 1))
@@ -142,7 +142,7 @@ def test_a_robot_that_cannot_verify_a_change_proposes_no_rival_of_it(fleet):
     assert fleet.counts() == [0, 1, 1]
 
 
-def test_a_history_that_only_one_robot_reports_is_not_signed(fleet, monkeypatch):
+def test_keys_command_refuses_history_confirmed_by_only_one_robot(fleet, monkeypatch):
     """The history looks like a replacement of the operator's key, and admits another operator."""
     first = key_change(None, 'x', role='operator', author='x')
     second = key_change(first, OPERATOR, role='operator', revoke=holder('x').key, author='x')
@@ -164,13 +164,13 @@ def test_without_a_majority_of_witnesses_the_operator_can_trust_a_digest(fleet):
 
 
 @pytest.mark.parametrize('order', [ADMIT_BOB, REPLACE_OLGA, REVOKE_OTTO])
-def test_a_repeated_command_changes_nothing(fleet, order, capsys):
+def test_repeated_key_command_is_idempotent(fleet, order, capsys):
     assert [fleet.command(fleet.keys[OPERATOR], order) for _ in range(2)] == [0, 0]
     assert 'change 1 is committed already' in capsys.readouterr().out
     assert fleet.counts() == [1, 1, 1]
 
 
-def test_a_change_of_role_is_no_repetition(fleet):
+def test_role_change_is_not_treated_as_a_duplicate_command(fleet):
     for role in ('operator', 'observer', 'operator'):
         assert fleet.command(fleet.keys[OPERATOR], with_fields(ADMIT_BOB, role=role)) == 0
         assert fleet.keyring('r2').role('bob') == role

@@ -52,7 +52,7 @@ def with_key(change, key):
         (with_key(ADMIT_BOB, bytes(32)), 'not an Ed25519 public key'),
     ],
 )
-def test_a_refusal_names_its_cause(change, reason):
+def test_key_change_refusal_states_its_reason(change, reason):
     assert reason in history().refusal(change, ROBOTS)
 
 
@@ -62,7 +62,7 @@ def test_the_last_operator_may_replace_their_own_key():
     assert history(change).keyring.key(OPERATOR) == holder(OPERATOR, number=1).key
 
 
-def test_every_field_is_signed():
+def test_key_change_signature_covers_every_field():
     other = key_change(ADMIT_BOB, 'r1', role='robot', key=1, revoke=holder('r1').key, author='bob')
     for field in fields(ADMIT_BOB):
         assert history(replace(ADMIT_BOB, **{field.name: getattr(other, field.name)})).count == 0
@@ -80,7 +80,7 @@ def test_a_revoked_key_stays_invalid_even_if_a_change_admits_it():
     assert history(ADMIT_BOB, BOB_REVOKES_OLGA, again).keyring.is_revoked(OPERATOR)
 
 
-def test_a_file_that_lists_only_the_new_operator_accepts_the_changes_of_the_old_one():
+def test_history_of_old_operator_is_accepted_if_only_new_operator_is_listed():
     found = KeyHistory(SWARM, Keyring([holder('bob', 'operator')]))
     found.extend([key_change(None, 'x', role='robot', author='x'), ADMIT_BOB])
     assert found.count == 0
@@ -89,7 +89,7 @@ def test_a_file_that_lists_only_the_new_operator_accepts_the_changes_of_the_old_
 
 
 @pytest.mark.parametrize('seed', range(20))
-def test_any_order_and_repetition_of_a_history_gives_a_prefix_of_it(seed):
+def test_reordered_and_duplicate_key_changes_yield_a_history_prefix(seed):
     random, changes = Random(seed), [ADMIT_BOB, BOB_REVOKES_OLGA]
     for number in range(4):
         changes.append(key_change(changes[-1], f'x{number}', role='robot', author='bob'))
@@ -99,7 +99,7 @@ def test_any_order_and_repetition_of_a_history_gives_a_prefix_of_it(seed):
     assert found.changes == changes
 
 
-def test_an_unknown_sender_cannot_introduce_a_change_that_does_not_admit_it():
+def test_unknown_sender_cannot_gossip_key_change_that_does_not_admit_it():
     found = history()
     gossip, news = KeyGossip('r1', found), KeyNews(1, b'', ('r1',), (ADMIT_BOB,))
     gossip.receive_unproven(news, 0, lambda keyring: keyring.is_robot('stranger'))
@@ -107,7 +107,7 @@ def test_an_unknown_sender_cannot_introduce_a_change_that_does_not_admit_it():
     assert found.count == 0
 
 
-def test_a_key_that_the_file_lists_cannot_vouch_for_its_own_revocation():
+def test_self_revoked_key_cannot_sign_further_changes():
     revoked = key_change(None, 'bob', revoke=holder('bob').key)
     found = KeyHistory(SWARM, Keyring([holder('bob', 'operator')]))
     found.extend([revoked, key_change(revoked, 'x', role='robot', author='bob')])

@@ -45,7 +45,7 @@ def follower(swarm: AccessSwarm, *besides: str) -> str:
 
 
 @pytest.mark.parametrize('seed', range(6))
-def test_a_voter_or_the_leader_is_ignored_within_2_s_also_by_guests(seed):
+def test_voters_and_guests_ignore_revoked_robot_within_2_s(seed):
     swarm = AccessSwarm(4, seed, LOSSY, dealt=seed % 3 == 0)
     swarm.admit('r1', 'scout')
     swarm.add_guest('scout')
@@ -61,7 +61,7 @@ def test_a_voter_or_the_leader_is_ignored_within_2_s_also_by_guests(seed):
     assert swarm.status(others[1]).status.frames.forged > 0
 
 
-def test_a_revoked_robot_says_so():
+def test_revoked_robot_reports_revocation_in_status():
     swarm = AccessSwarm()
     revoked = follower(swarm)
     swarm.revoke(swarm.leader, revoked)
@@ -71,7 +71,7 @@ def test_a_revoked_robot_says_so():
     )
 
 
-def test_the_followers_of_a_leader_that_revokes_itself_and_dies_all_learn_it():
+def test_followers_learn_self_revocation_of_crashed_leader():
     swarm = AccessSwarm(5)
     leader, deaf = swarm.leader, follower(swarm)
     swarm.world.network.cut_one_way(leader, deaf)
@@ -82,7 +82,7 @@ def test_the_followers_of_a_leader_that_revokes_itself_and_dies_all_learn_it():
     assert all(ignores(swarm, robot, leader) for robot in swarm.robots if robot != leader)
 
 
-def test_a_revoked_voter_is_no_part_of_a_quorum():
+def test_revoked_voter_does_not_count_towards_quorum():
     swarm = AccessSwarm()
     leader, revoked = swarm.leader, follower(swarm)
     swarm.revoke(leader, revoked)
@@ -90,7 +90,7 @@ def test_a_revoked_voter_is_no_part_of_a_quorum():
     assert not commits(swarm, leader)
 
 
-def test_held_and_relayed_evidence_of_a_revoked_key_does_not_count():
+def test_stored_and_relayed_evidence_of_revoked_key_is_ignored():
     """r4 hears r3 only through r1, whose swarm.yaml lacks the operator, so it keeps relaying."""
     waits = {'deadline_ns': 4 * SECOND, 'evidence_age_max_ns': 9 * SECOND, 'quorum': 2}
     swarm = AccessSwarm(4, policies=[policy(4, level=Level.FUSED, **waits)])
@@ -111,7 +111,7 @@ def test_held_and_relayed_evidence_of_a_revoked_key_does_not_count():
     assert counted == {'animal/before'}
 
 
-def test_a_revocation_holds_from_the_first_moment_of_a_boot():
+def test_revocation_applies_immediately_after_restart():
     swarm = AccessSwarm(dealt=True)
     swarm.revoke('r1', 'r3')
     swarm.run(0.5)
@@ -125,7 +125,7 @@ def test_a_revocation_holds_from_the_first_moment_of_a_boot():
 
 
 @pytest.mark.parametrize('deleted', [False, True])
-def test_a_robot_with_a_new_disk_learns_it_although_the_log_is_compacted(deleted):
+def test_robot_with_new_disk_learns_revocation_after_log_compaction(deleted):
     swarm = AccessSwarm(4, snapshot_entries=10, trailing_entries=0)
     leader = swarm.leader
     away, revoked = follower(swarm), follower(swarm, follower(swarm))
@@ -143,7 +143,7 @@ def test_a_robot_with_a_new_disk_learns_it_although_the_log_is_compacted(deleted
     assert ignores(swarm, away, revoked) and ignores(swarm, leader, revoked)
 
 
-def test_a_snapshot_alone_carries_the_changes(monkeypatch):
+def test_snapshot_includes_key_changes(monkeypatch):
     monkeypatch.setattr(
         'swarm_consensus.features.access.history.gossip.KeyGossip.news', lambda *_: []
     )
@@ -160,7 +160,7 @@ def test_a_snapshot_alone_carries_the_changes(monkeypatch):
 
 
 @pytest.mark.parametrize(('seed', 'missed'), [(1, 0), (2, 20)])
-def test_a_robot_that_was_away_accepts_a_leader_that_was_admitted_meanwhile(seed, missed):
+def test_returning_robot_accepts_leader_admitted_during_its_absence(seed, missed):
     """The new leader is the only robot in reach, so nobody else can tell."""
     swarm = AccessSwarm(3, seed)
     away = follower(swarm)
@@ -184,7 +184,7 @@ def test_a_robot_that_was_away_accepts_a_leader_that_was_admitted_meanwhile(seed
     assert commits(swarm, away) and swarm.status(away).status.leader == 'scout'
 
 
-def test_a_guest_counts_only_once_its_key_is_admitted():
+def test_guest_is_ignored_until_its_key_is_admitted():
     swarm = AccessSwarm()
     swarm.add_guest('scout')
     swarm.run(3.0)
@@ -195,7 +195,7 @@ def test_a_guest_counts_only_once_its_key_is_admitted():
     assert [each.count for each in swarm.report('r1').robots] == [1] * 4
 
 
-def test_a_robot_comes_back_with_a_replaced_key():
+def test_robot_rejoins_with_replaced_key():
     swarm = AccessSwarm(dealt=True)
     leader, robot = swarm.leader, follower(swarm)
     old = swarm.keyring(leader).key(robot)
@@ -208,7 +208,7 @@ def test_a_robot_comes_back_with_a_replaced_key():
     assert commits(swarm, robot) and swarm.status(robot).status.key_problems == ()
 
 
-def test_a_robot_can_neither_admit_nor_block_a_change_by_writing_to_the_log():
+def test_robot_cannot_forge_or_block_key_changes_through_the_log():
     swarm = AccessSwarm()
     own = key_change(None, 'scout', role='robot', author='r1')
     assert 'lacks the right `manage_keys`' in swarm.answer('r1', swarm.submit('r1', own)).reason
@@ -219,7 +219,7 @@ def test_a_robot_can_neither_admit_nor_block_a_change_by_writing_to_the_log():
     assert swarm.answer('r2', swarm.submit('r2', real)).status is Status.DECIDED
 
 
-def test_of_two_concurrent_changes_one_holds_everywhere_and_neither_can_be_replayed():
+def test_one_of_two_concurrent_key_changes_wins_and_replay_is_refused():
     swarm = AccessSwarm()
     changes = {r: key_change(None, f'for_{r}', role='observer') for r in ('r1', 'r2')}
     keys = {robot: swarm.submit(robot, change) for robot, change in changes.items()}
@@ -234,7 +234,7 @@ def test_of_two_concurrent_changes_one_holds_everywhere_and_neither_can_be_repla
     assert all(set(swarm.keyring(r).holders) == {*swarm.robots, OPERATOR, OBSERVER} for r in keys)
 
 
-def test_a_change_without_a_quorum_does_not_hold():
+def test_key_change_without_quorum_is_not_applied():
     swarm = AccessSwarm()
     for robot in ('r2', 'r3'):
         swarm.world.crash(robot)
@@ -243,7 +243,7 @@ def test_a_change_without_a_quorum_does_not_hold():
     assert swarm.report('r1').count == 0
 
 
-def test_a_robot_with_another_swarm_file_keeps_the_same_state_and_reports_the_change():
+def test_robot_with_different_swarm_file_reports_unverified_key_change():
     swarm = AccessSwarm()
     swarm.world.crash('r3')
     swarm.world._hosts['r3'].keys = replace(
@@ -259,7 +259,7 @@ def test_a_robot_with_another_swarm_file_keeps_the_same_state_and_reports_the_ch
     assert error.startswith('key change 1 does not hold here: the key of "olga" is not')
 
 
-def test_a_full_disk_delays_only_the_storing():
+def test_revocation_applies_on_full_disk_and_is_persisted_later():
     swarm = AccessSwarm(4)
     leader, full = swarm.leader, follower(swarm)
     swarm.world.disk(full).full = True
@@ -272,7 +272,7 @@ def test_a_full_disk_delays_only_the_storing():
     assert swarm.report(full).problems == ()
 
 
-def test_a_swarm_in_which_all_agree_sends_no_news(monkeypatch):
+def test_no_key_updates_are_sent_once_robots_are_in_sync(monkeypatch):
     swarm = AccessSwarm(12, crowd=True)
     swarm.admit('r1', 'scout')
     swarm.run(2.0)
@@ -286,7 +286,7 @@ def test_a_swarm_in_which_all_agree_sends_no_news(monkeypatch):
     assert not received
 
 
-def test_a_repeated_change_is_unknown_while_the_first_request_may_take_effect():
+def test_retried_key_change_is_unknown_while_first_request_is_pending():
     swarm = AccessSwarm()
     leader, change = swarm.leader, key_change(None, 'scout', role='robot')
     others = [robot for robot in swarm.robots if robot != leader]

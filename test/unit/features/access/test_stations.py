@@ -17,7 +17,7 @@ class Fleet(AccessSwarm, StationSwarm):
     """A swarm with an operator that accepts calls."""
 
 
-def test_a_station_follows_earlier_and_later_changes():
+def test_station_receives_past_and_new_key_changes():
     swarm = Fleet(4)
     for number in range(10):
         swarm.admit('r1', f'person_{number}', 'observer')
@@ -37,7 +37,7 @@ def test_a_station_follows_earlier_and_later_changes():
     assert not swarm.refusals('r1').get('NOT_A_CALL')
 
 
-def test_a_revoked_station_loses_all_robots():
+def test_revoked_station_is_rejected_by_all_robots():
     swarm = Fleet()
     swarm.add_station(OBSERVER, swarm.keys[OBSERVER])
     swarm.run(1.0)
@@ -49,7 +49,7 @@ def test_a_revoked_station_loses_all_robots():
     assert all('revoked' in reason for reason in swarm.contacts(OBSERVER).values())
 
 
-def test_a_station_that_cannot_verify_a_change_says_so_once():
+def test_station_reports_unverifiable_key_change_once():
     swarm = Fleet()
     swarm.admit('r1', 'scout')
     members = (*map(holder, swarm.robots), holder(OBSERVER, 'observer'))
@@ -59,7 +59,7 @@ def test_a_station_that_cannot_verify_a_change_says_so_once():
     assert notice.text.startswith('key change 1 does not hold here: the key of "olga"')
 
 
-def test_a_station_that_revokes_its_key_hears_each_robot_confirm_it_after_a_loss():
+def test_self_revoking_station_gets_all_confirmations_despite_frame_loss():
     swarm = Fleet()
     swarm.admit('r1', 'bob', 'operator')
     swarm.add_station(OPERATOR, swarm.keys[OPERATOR])
@@ -75,7 +75,7 @@ def test_a_station_that_revokes_its_key_hears_each_robot_confirm_it_after_a_loss
     assert sorted(heard) == list(swarm.robots)
 
 
-def test_a_station_with_the_new_key_learns_the_changes_of_the_old_one():
+def test_station_with_new_key_accepts_changes_signed_by_old_key():
     swarm = Fleet()
     swarm.revoke('r1', OBSERVER)
     swarm.commit('r1', OPERATOR, role='operator', key=1, revoke=holder(OPERATOR).key)

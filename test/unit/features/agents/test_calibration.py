@@ -47,7 +47,7 @@ def confusion_matrix(shares, truth, held_out) -> np.ndarray:
 
 
 @pytest.mark.parametrize('name', MODELS)
-def test_on_new_answers_it_does_better_than_none_and_than_a_confusion_matrix(name: str) -> None:
+def test_calibration_beats_uncalibrated_model_and_confusion_matrix(name: str) -> None:
     model, rng = MODELS[name], np.random.default_rng(3)
     new = rng.integers(len(model), size=1000)
     held_out = answers(model, new, rng)
@@ -62,18 +62,18 @@ def test_on_new_answers_it_does_better_than_none_and_than_a_confusion_matrix(nam
     assert ours < matrix
 
 
-def test_without_examples_evidence_stays_humble() -> None:
+def test_calibration_without_examples_gives_low_confidence() -> None:
     sure = np.exp(UNCALIBRATED.log_likelihood(np.eye(2)))
     assert sure == pytest.approx(np.array([[0.75, 0.25], [0.25, 0.75]]))
 
 
-def test_few_examples_do_not_make_it_sure() -> None:
+def test_calibration_with_few_examples_limits_confidence() -> None:
     """A few correct examples give a confidence below 1, as in the rule of succession."""
     calibration = fit(np.eye(2)[[0, 0, 0, 1, 1, 1]], [0, 0, 0, 1, 1, 1])
     assert np.exp(calibration.log_likelihood(np.eye(2))).max() == pytest.approx(7 / 8, abs=0.01)
 
 
-def test_how_often_a_label_is_among_the_examples_does_not_matter() -> None:
+def test_calibration_is_independent_of_label_frequency() -> None:
     def likelihood(counts: tuple[int, int]) -> np.ndarray:
         truth = np.repeat([0, 1], counts)
         # For each label, one answer in ten is wrong.
@@ -83,7 +83,7 @@ def test_how_often_a_label_is_among_the_examples_does_not_matter() -> None:
     assert likelihood((900, 100)) == pytest.approx(likelihood((500, 500)), abs=0.01)
 
 
-def test_a_model_that_is_mostly_wrong_has_no_positive_scale() -> None:
+def test_mostly_wrong_model_gets_non_positive_calibration_scale() -> None:
     truth = [0, 1] * 10
     assert fit(np.eye(2)[truth][:, ::-1], truth).scale < 0.0
     assert fit(np.full((20, 2), 0.5), truth).log_likelihood(np.eye(2)) == pytest.approx(
@@ -91,7 +91,7 @@ def test_a_model_that_is_mostly_wrong_has_no_positive_scale() -> None:
     )
 
 
-def test_a_label_without_examples_is_never_ruled_out() -> None:
+def test_label_without_examples_keeps_nonzero_likelihood() -> None:
     calibration = fit(np.eye(3)[[0, 1] * 20], [0, 1] * 20)
     assert isinstance(calibration, JudgeCalibration)
     likelihood = np.exp(calibration.log_likelihood(np.eye(3)))

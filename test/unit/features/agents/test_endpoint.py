@@ -75,7 +75,7 @@ def hang(connection: socket.socket) -> None:
     connection.recv(1)
 
 
-def test_the_answer_comes_back_and_the_key_goes_along() -> None:
+def test_endpoint_sends_api_key_and_returns_response_body() -> None:
     requests: list[bytes] = []
     with server(response('200 OK', b'{"choices": []}'), requests) as url:
         assert url.endswith('/v1/chat/completions')
@@ -85,7 +85,7 @@ def test_the_answer_comes_back_and_the_key_goes_along() -> None:
     assert f'\r\nAuthorization: Bearer {KEY}\r\n'.encode() in request
 
 
-def test_the_key_goes_nowhere_else() -> None:
+def test_endpoint_does_not_follow_redirects() -> None:
     requests: list[bytes] = []
     with server(response('307 There', b'', 'Location: /there'), requests) as url:
         with pytest.raises(EndpointError, match='refuses: 307'):
@@ -94,7 +94,7 @@ def test_the_key_goes_nowhere_else() -> None:
 
 
 @pytest.mark.parametrize('talk', [hang, drip])
-def test_a_slow_endpoint_is_given_up_in_time(talk) -> None:
+def test_slow_endpoint_times_out(talk) -> None:
     with server(talk) as url:
         begun = time.monotonic()
         with pytest.raises(EndpointError, match=r'does not answer within 0\.5 s'):
@@ -140,12 +140,12 @@ def test_a_request_ends_when_the_node_stops() -> None:
         ),
         (response('400 No', b'{"error": "no logprobs"}'), "refuses: 400 'no logprobs'", True),
         (response('502 No', b'<html>\x00\xff' + b'x' * 9999), 'refuses: 502', False),
-        (lambda connection: connection.sendall(b'SSH-2.0\r\n'), 'does not speak HTTP', False),
-        (lambda connection: None, 'does not speak HTTP', False),
+        (lambda connection: connection.sendall(b'SSH-2.0\r\n'), 'invalid HTTP response', False),
+        (lambda connection: None, 'invalid HTTP response', False),
         (response('200 OK', b'x' * 4_000_001), 'more than 4000000 bytes', False),
     ],
 )
-def test_another_answer_is_an_error_without_the_key(talk, why: str, refused: bool) -> None:
+def test_error_response_raises_without_leaking_api_key(talk, why: str, refused: bool) -> None:
     with server(talk) as url, pytest.raises(EndpointError, match=why) as error:
         ChatEndpoint(url, KEY, 10.0).post(b'{}')
     assert bool(error.value.refused) is refused
@@ -159,7 +159,7 @@ def in_turn(*talks: Callable[[socket.socket], None]) -> Callable[[socket.socket]
 
 
 @pytest.mark.parametrize('status', ['429 Too Many Requests', '503 Unavailable'])
-def test_a_request_is_retried_after_the_pause(status: str) -> None:
+def test_request_is_retried_after_retry_after_delay(status: str) -> None:
     talk = in_turn(response(status, b'', 'Retry-After: 0.2'), response('200 OK', b'fine'))
     with server(talk) as url:
         begun = time.monotonic()
@@ -177,7 +177,7 @@ def test_a_request_is_retried_after_the_pause(status: str) -> None:
         ['Retry-After: Sat, 01 Jan 2000 00:50:00 GMT', 'Date: Sat, 01 Jan 2000 00:00:00 GMT'],
     ],
 )
-def test_nothing_is_sent_during_a_long_pause(headers: list[str]) -> None:
+def test_no_request_is_sent_during_long_retry_after_delay(headers: list[str]) -> None:
     requests: list[bytes] = []
     with server(response('429 No', b'slow down', *headers), requests) as url:
         endpoint = ChatEndpoint(url, KEY, 60.0)
@@ -192,7 +192,7 @@ def test_nothing_is_sent_during_a_long_pause(headers: list[str]) -> None:
     [('0', 3), ('Sat, 01 Jan 2000 00:00:00 GMT', 3), ('soon', 1), ('nan', 1), ('-1', 1), ('', 1),
      ('Sat, 01 Jan 99999999999 00:00:00 GMT', 1)],
 )  # fmt: skip
-def test_retries_are_limited_and_need_a_valid_header(header: str, sent: int) -> None:
+def test_retries_are_limited_and_require_valid_retry_after_header(header: str, sent: int) -> None:
     requests: list[bytes] = []
     with server(response('429 No', b'', f'Retry-After: {header}'), requests) as url:
         with pytest.raises(EndpointError, match='refuses: 429'):
@@ -200,7 +200,7 @@ def test_retries_are_limited_and_need_a_valid_header(header: str, sent: int) -> 
     assert len(requests) == sent
 
 
-def test_a_pause_ends_when_the_node_stops() -> None:
+def test_retry_delay_is_interrupted_when_node_stops() -> None:
     def talk(connection: socket.socket) -> None:
         response('429 No', b'', 'Retry-After: 3000')(connection)
         hang(connection)
@@ -249,7 +249,7 @@ TEMPERATURE = {'temperature': (400, "Unsupported parameter: 'temperature'")}
     [TOKENS, LOGPROBS, {'logprobs': (422, 'invalid')}, LOGPROBS | TOKENS,
      TEMPERATURE | TOKENS | LOGPROBS],
 )  # fmt: skip
-def test_a_refused_parameter_is_sent_until_the_first_answer_only(refusals) -> None:
+def test_refused_parameter_is_remembered_and_not_sent_again(refusals) -> None:
     requests: list[dict] = []
     with judge_of(refusals, requests, max_tokens=4000) as judge:
         assert list(judge.judge(Case())) == [1, 0]
@@ -261,7 +261,7 @@ def test_a_refused_parameter_is_sent_until_the_first_answer_only(refusals) -> No
 
 
 @pytest.mark.parametrize(('status', 'sent'), [(400, 2), (403, 1)])
-def test_an_error_with_another_cause_changes_no_later_request(status: int, sent: int) -> None:
+def test_unrelated_error_does_not_mark_parameters_unsupported(status: int, sent: int) -> None:
     requests: list[dict] = []
     with judge_of({'messages': (status, 'unknown model')}, requests) as judge:
         with pytest.raises(EndpointError, match='unknown model'):
@@ -269,7 +269,7 @@ def test_an_error_with_another_cause_changes_no_later_request(status: int, sent:
     assert (len(requests), judge.unsupported) == (sent, ())
 
 
-def test_nobody_there() -> None:
+def test_unreachable_endpoint_raises_endpoint_error() -> None:
     with server(hang) as url:
         pass
     with pytest.raises(EndpointError, match='cannot be reached: Connection refused'):
@@ -285,7 +285,7 @@ def test_nobody_there() -> None:
         ('http://[::1]:1/v1', 'http://[::1]:1/v1/chat/completions'),
     ],
 )
-def test_the_url_may_be_written_as_people_do(endpoint: str, url: str) -> None:
+def test_chat_url_accepts_common_url_forms(endpoint: str, url: str) -> None:
     assert chat_url(endpoint) == url
 
 
@@ -294,13 +294,13 @@ def test_the_url_may_be_written_as_people_do(endpoint: str, url: str) -> None:
     ['', '127.0.0.1:8080', 'localhost', 'ftp://x/v1', 'http://', 'http://x:y/', 'http://x:0/',
      f'http://user:{KEY}@x/v1', f'http://x/v1 {KEY}', 'http://[::1/v1'],
 )  # fmt: skip
-def test_no_url_is_refused_and_not_shown(endpoint: str) -> None:
+def test_invalid_url_is_rejected_without_leaking_api_key(endpoint: str) -> None:
     with pytest.raises(ValueError, match='^must') as error:
         chat_url(endpoint)
     assert KEY not in str(error.value)
 
 
-def test_the_key_comes_from_the_environment_or_a_file(tmp_path) -> None:
+def test_api_key_is_read_from_environment_or_file(tmp_path) -> None:
     file = tmp_path / 'key'
     file.write_text(f'{KEY}\n')
     assert read_key('', str(file), {}) == KEY
@@ -309,7 +309,7 @@ def test_the_key_comes_from_the_environment_or_a_file(tmp_path) -> None:
     for variable, path, environment, why in (
         ('MODEL_KEY', str(file), {}, 'both set'),
         ('MODEL_KEY', '', {}, 'is empty'),
-        ('MODEL_KEY', '', {'MODEL_KEY': f'{KEY}\nX: y'}, 'more than an API key'),
+        ('MODEL_KEY', '', {'MODEL_KEY': f'{KEY}\nX: y'}, 'only the API key'),
         ('', str(tmp_path), {}, 'cannot be read'),
     ):
         with pytest.raises(ValueError, match=why) as error:
@@ -317,12 +317,12 @@ def test_the_key_comes_from_the_environment_or_a_file(tmp_path) -> None:
         assert KEY not in str(error.value)
 
 
-def test_a_key_in_place_of_the_name_of_its_variable_is_refused() -> None:
+def test_api_key_given_as_variable_name_is_rejected() -> None:
     assert 'key itself' in variable_problem(KEY)
     assert not variable_problem('MODEL_KEY') and not variable_problem('')
 
 
 @pytest.mark.parametrize('text', ['{', '[]', '3', '{"messages": []}', '{"n": 3}'])
-def test_fields_that_the_node_cannot_take(text: str) -> None:
+def test_invalid_extra_request_fields_are_rejected(text: str) -> None:
     with pytest.raises(ValueError, match='must'):
         request_fields(text)

@@ -10,7 +10,7 @@ from swarm_consensus.features.agents.judge.examples import read_examples
 LABELS = ['yes', 'no', '7']
 
 
-def test_examples_have_notes_or_a_picture_and_an_answer(tmp_path) -> None:
+def test_examples_file_parses_notes_image_and_answer(tmp_path) -> None:
     (tmp_path / 'door.png').write_bytes(b'x')
     file = tmp_path / 'examples.yaml'
     file.write_text(
@@ -24,7 +24,7 @@ def test_examples_have_notes_or_a_picture_and_an_answer(tmp_path) -> None:
     assert (second.answer, third.answer) == ('no', '7')
 
 
-def test_all_that_is_wrong_is_said_with_its_line(tmp_path) -> None:
+def test_examples_file_errors_are_reported_with_line_numbers(tmp_path) -> None:
     file = tmp_path / 'examples.yaml'
     file.write_text(
         '- {notes: x, answer: yess}\n- {picture: gone.png, answer: no}\n- {answer: no}\n'
@@ -36,7 +36,7 @@ def test_all_that_is_wrong_is_said_with_its_line(tmp_path) -> None:
     for line, what in (
         (1, 'there is no label "yess"; did you mean "yes"?'),
         (2, 'there is no file'),
-        (3, 'has neither notes nor a picture'),
+        (3, 'needs `notes` or `picture`'),
         (4, 'note: unknown key; did you mean "notes"?'),
         (4, 'picture: must be text'),
         (5, 'notes: must be text'),
@@ -47,7 +47,7 @@ def test_all_that_is_wrong_is_said_with_its_line(tmp_path) -> None:
 
 
 @pytest.mark.parametrize('text', ['', '{}', 'a: b', '[]', '['])
-def test_another_file_is_refused(tmp_path, text: str) -> None:
+def test_invalid_examples_file_is_rejected(tmp_path, text: str) -> None:
     file = tmp_path / 'examples.yaml'
     file.write_text(text)
     with pytest.raises(SwarmFileError):

@@ -25,7 +25,7 @@ from swarm_consensus.features.agents.assistant.grants import Grants
         (('stop_robots',), 'stop_robots', '', True),
     ],
 )
-def test_a_grant_is_for_a_tool_and_what_it_names(
+def test_grant_allows_only_its_tool_and_named_target(
     granted: tuple[str, ...], tool: str, name: str, allowed: bool
 ) -> None:
     refusal = Grants(granted).refusal(tool, name)
@@ -34,7 +34,7 @@ def test_a_grant_is_for_a_tool_and_what_it_names(
         assert 'nothing has changed' in refusal and tool in refusal
 
 
-def test_what_a_person_has_to_confirm_is_granted_and_waits_also_if_it_is_granted_twice() -> None:
+def test_confirm_rule_grants_tool_and_overrides_plain_grant() -> None:
     grants = Grants(['propose', 'remember'], ['propose:target', 'stop_robots'])
     assert not grants.refusal('stop_robots') and grants.needs_yes('stop_robots')
     assert grants.needs_yes('propose', 'target/7')
@@ -45,14 +45,14 @@ def test_what_a_person_has_to_confirm_is_granted_and_waits_also_if_it_is_granted
 @pytest.mark.parametrize(
     'name', ['top_speed', 'TOP SPEED ', 'top_speed\u200b/1', '/top-speed', '\uff54op_speed']
 )
-def test_another_spelling_does_not_get_past_confirm(rule: str, name: str) -> None:
+def test_spelling_variants_of_a_name_still_require_confirmation(rule: str, name: str) -> None:
     grants = Grants(['propose'], [f'propose:{rule}'])
     assert grants.needs_yes('propose', name)
     assert not grants.needs_yes('propose', 'top_speeds')
 
 
 @pytest.mark.parametrize('rule', ['propose:mode,speed', 'propose:speed/*/max', 'propose:*'])
-def test_a_misspelt_rule_asks_for_approval_but_grants_no_more(rule: str) -> None:
+def test_misspelt_confirm_rule_requires_approval_and_grants_nothing(rule: str) -> None:
     assert Grants(['propose'], [rule]).needs_yes('propose', 'speed/left/max')
     assert Grants([rule], [rule]).refusal('propose', 'speed/left/max')
     swarm = parse_swarm(f'swarm: a\nrobots: 2\nagents: {{confirm: ["{rule}"]}}\n', '/x/swarm.yaml')
@@ -60,7 +60,7 @@ def test_a_misspelt_rule_asks_for_approval_but_grants_no_more(rule: str) -> None
     assert mistake.startswith(f'agents.confirm: "{rule}"')
 
 
-def test_the_right_of_a_reserved_name_can_be_granted_but_not_confirmed() -> None:
+def test_reserved_name_right_is_valid_in_grants_but_not_in_confirm() -> None:
     assert grants('grants: [remember, write_history, "change_models:signs"]')
     with pytest.raises(SwarmFileError, match='no tool "write_history"'):
         grants('confirm: [write_history]')
@@ -71,7 +71,7 @@ def test_only_the_exact_spelling_is_granted() -> None:
     assert Grants(['propose:mode'], ['propose:speed']).refusal('propose', 'Speed')
 
 
-def test_a_name_cannot_add_words_to_a_refusal() -> None:
+def test_grant_refusal_escapes_the_name() -> None:
     assert '["propose:a\\"\\n\\u202e"]' in Grants().refusal('propose', 'a"\n\u202e')
 
 
@@ -79,7 +79,7 @@ def grants(text: str) -> Mapping[str, object]:
     return parse_swarm(f'swarm: a\nrobots: 2\nagents: {{{text}}}\n', '/x/swarm.yaml').agents
 
 
-def test_grants_come_from_the_file_and_slips_are_refused() -> None:
+def test_grants_are_loaded_from_swarm_file_and_typos_are_rejected() -> None:
     found = grants('grants: ["propose:mode", stop_robots], confirm: [add_task]')
     assert found == {'grants': ['propose:mode', 'stop_robots'], 'confirm': ['add_task']}
     with pytest.raises(SwarmFileError, match='confirm: there is no tool "add_tsk" to grant; did'):

@@ -60,7 +60,7 @@ def central_vote(evidence, error_rates, truth) -> float:
     return float(np.mean(np.einsum('r,crl->cl', weights, votes).argmax(1) == truth))
 
 
-def test_five_models_are_as_good_as_a_central_vote_that_knows_their_error_rates() -> None:
+def test_five_fused_models_match_optimal_central_vote() -> None:
     error_rates = (0.05, 0.15, 0.2, 0.3, 0.4)
     truth = np.random.default_rng(29).integers(len(LABELS), size=CASES)
     evidence = beliefs(error_rates, truth)
@@ -71,7 +71,7 @@ def test_five_models_are_as_good_as_a_central_vote_that_knows_their_error_rates(
     assert ours > best - 0.01
 
 
-def test_one_liar_costs_less_than_a_point_with_the_robust_rule() -> None:
+def test_robust_rule_loses_under_one_percent_accuracy_to_one_liar() -> None:
     truth = np.random.default_rng(30).integers(len(LABELS), size=CASES)
     honest = beliefs((0.05, 0.08, 0.1, 0.12, 0.15), truth)
     # The liar knows the truth and is always certain of the next label.
@@ -86,6 +86,6 @@ def test_one_liar_costs_less_than_a_point_with_the_robust_rule() -> None:
 
 
 @pytest.mark.parametrize('rate', [0.0, 1.0])
-def test_a_model_counts_as_its_examples_say(rate: float) -> None:
+def test_judge_is_calibrated_from_its_examples(rate: float) -> None:
     model = ScriptedModel(rate, 1)
     assert model.judge.right == (EXAMPLES if rate == 0.0 else 0)

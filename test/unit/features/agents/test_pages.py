@@ -61,7 +61,7 @@ def shown(data: bytes, encoding: str, kind: str = '') -> Any:
     return json.loads(json.dumps(found, allow_nan=False))
 
 
-def test_an_event_has_nested_fields_arrays_and_exact_numbers() -> None:
+def test_event_shows_nested_fields_arrays_and_exact_numbers() -> None:
     scan = LaserScan(ranges=[1.5, math.inf])
     scan.header.frame_id = 'laser'
     found = shown(serialize_message(scan), 'cdr', 'sensor_msgs/msg/LaserScan')['event']
@@ -71,6 +71,6 @@ def test_an_event_has_nested_fields_arrays_and_exact_numbers() -> None:
     assert (found['latitude'], found['position_covariance']) == (48.1234567, [0.0] * 9)
 
 
-def test_an_event_says_what_it_cannot_show() -> None:
+def test_event_marks_undecodable_and_truncated_content() -> None:
     assert 'not_decoded' in shown(b'\0\1\0\0', 'cdr', 'unknown_msgs/msg/Thing')
     assert 'levels left out' in str(shown(b'[' * 300 + b']' * 300, 'json'))

@@ -37,7 +37,7 @@ def shown(picture: Pixels) -> np.ndarray:
 @pytest.mark.parametrize(
     ('encoding', 'order'), [('rgb8', [0, 1, 2]), ('bgr8', [2, 1, 0]), ('bgra8', [2, 1, 0, 0])]
 )
-def test_colours_and_places_are_kept(encoding: str, order: list[int]) -> None:
+def test_image_encoding_preserves_colors_and_layout(encoding: str, order: list[int]) -> None:
     picture = np.zeros((40, 64, 3), np.uint8)
     picture[:, :32], picture[:, 32:] = RED, BLUE
     # Rows may be padded beyond the image width.
@@ -47,7 +47,7 @@ def test_colours_and_places_are_kept(encoding: str, order: list[int]) -> None:
     assert np.abs(seen[20, 8] - RED).max() < 12 and np.abs(seen[20, 56] - BLUE).max() < 12
 
 
-def test_a_large_picture_keeps_its_shape_and_distances_can_be_seen() -> None:
+def test_downscaling_keeps_aspect_ratio_and_depth_contrast() -> None:
     far = np.tile(np.linspace(0.5, 4.0, 3000, dtype=np.float32), (1500, 1))
     far[0, 0], far[1, 1] = np.nan, np.inf
     seen = shown(pixels(far, '32FC1', 3000))
@@ -55,7 +55,7 @@ def test_a_large_picture_keeps_its_shape_and_distances_can_be_seen() -> None:
     assert seen[200, 10] < 20 and seen[200, -10] > 235
 
 
-def test_the_camera_of_the_robot_comes_first_and_compressed_if_it_can() -> None:
+def test_camera_ranking_prefers_own_and_compressed_topics() -> None:
     image, compressed = 'sensor_msgs/msg/Image', 'sensor_msgs/msg/CompressedImage'
     topics = [
         ('/scout/camera/depth/image_raw', image),

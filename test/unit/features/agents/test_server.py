@@ -71,12 +71,12 @@ def call(
         ),
         # Without validation, this call would be treated as a recall without search text.
         ('recall', {'query': 'oil'}, ['no "query"', 'recall(text?: string, near?: string, ']),
-        ('stop_robots', {'robot': 'a'}, ['no "robot"', 'Call it so: stop_robots()']),
+        ('stop_robots', {'robot': 'a'}, ['no "robot"', 'Usage: stop_robots()']),
         ('proposed', {}, ['NO SUCH TOOL', 'did you mean "propose"?']),
         ('publish', {}, ['NO SUCH TOOL', 'there are swarm_status, ']),
     ],
 )
-def test_a_wrong_call_is_told_what_is_right(
+def test_invalid_tool_call_returns_usage_hint(
     tool: str, given: dict[str, Any], words: list[str]
 ) -> None:
     fine, text = call(tool, given)
@@ -92,13 +92,15 @@ def test_a_wrong_call_is_told_what_is_right(
         ('add_task', {'task': 'a', 'at': 'object_1', 'needs': ['arm\0']}),
     ],
 )
-def test_a_nul_is_refused_before_rules_and_people_see_it(tool: str, given: dict[str, Any]) -> None:
+def test_nul_in_arguments_is_rejected_before_grants_and_approval(
+    tool: str, given: dict[str, Any]
+) -> None:
     fine, text = call(tool, given, Grants(['propose'], ['propose:speed', 'add_task']))
     assert not fine and 'WRONG ARGUMENTS' in text and 'NUL' in text
 
 
 @pytest.mark.parametrize('kind', ['', ' ', 'Note'])
-def test_the_rule_for_notes_covers_a_blank_kind(kind: str) -> None:
+def test_confirm_rule_for_notes_applies_to_blank_kind(kind: str) -> None:
     grants = Grants(['remember'], ['remember:note'])
     # Too long to be shown to a person, so the call ends without a swarm.
     fine, text = call('remember', {'text': 'a' * 3000, 'kind': kind}, grants)
@@ -128,7 +130,7 @@ def status(leader: str) -> Any:
     )
 
 
-def test_a_robots_name_cannot_pass_for_what_the_server_says() -> None:
+def test_robot_name_is_escaped_and_cannot_spoof_server_output() -> None:
     named = told(call('swarm_status', {}, status=status(EVIL)))
     nobody = told(call('swarm_status', {}, status=status('')))
     assert (named['has_leader'], nobody['has_leader'], nobody['leader']) == (True, False, '')
@@ -137,7 +139,7 @@ def test_a_robots_name_cannot_pass_for_what_the_server_says() -> None:
     assert '\\x1b[2J' in named['leader'] and '\\u202e\\u200b\\U000e0063' in named['leader']
 
 
-def test_a_label_and_a_memory_stay_in_their_place() -> None:
+def test_labels_and_memories_cannot_break_out_of_their_json_fields() -> None:
     zero = (0.0, 0.0, 0.0)
     box = MapObject(
         *('object_1', (EVIL,), (0.9,), Level.FUSED, Status.DECIDED, ('a',)),
@@ -153,7 +155,7 @@ def test_a_label_and_a_memory_stay_in_their_place() -> None:
     assert visible(memory['text']) and memory['text'].startswith('box"}]}')
 
 
-def test_a_reason_stands_in_quotes_behind_the_words_of_the_server() -> None:
+def test_refusal_reason_is_quoted_after_server_message() -> None:
     fine, text = call('recall', {}, recall=MemoryList(Status.REFUSED, EVIL))
     assert not fine and text.isprintable()
     own, _, reason = text.partition('; the reason is ')
@@ -163,14 +165,14 @@ def test_a_reason_stands_in_quotes_behind_the_words_of_the_server() -> None:
     assert json.loads(reason) == EVIL
 
 
-def test_errors_and_answers_without_pages_have_a_bounded_size() -> None:
+def test_errors_and_unpaginated_responses_have_bounded_size() -> None:
     fine, text = call('recall', {}, recall=MemoryList(Status.REFUSED, 'a' * 200_000))
     assert not fine and len(text) <= ANSWER_BYTES_MAX and 'REFUSED' in text
     answer = call('swarm_status', {}, status=status('a' * 200_000))
     assert len(answer[1]) <= ANSWER_BYTES_MAX and told(answer)['left_out']
 
 
-def test_memories_and_missions_come_in_pages() -> None:
+def test_memories_and_missions_are_paginated() -> None:
     names = [f'{number:03}' * 300 for number in range(100)]
     notes = tuple(RecalledMemory('a', 'note', name, 1.0, None, '', ('a',), 1.0) for name in names)
     reports = tuple(

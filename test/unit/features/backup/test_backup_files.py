@@ -27,7 +27,7 @@ def names_in(directory):
 
 
 @seeds(12)
-def test_a_stream_that_grows_and_is_compacted_meanwhile_keeps_every_key(tmp_path, seed):
+def test_backup_keeps_every_key_during_concurrent_append_and_compaction(tmp_path, seed):
     random, folder = Random(seed), tmp_path / str(seed)
     (folder / 'streams/orders').mkdir(parents=True)
     settings = StreamSettings(bytes_max=1 << 17, compacted=True)
@@ -61,7 +61,7 @@ def test_a_stream_that_grows_and_is_compacted_meanwhile_keeps_every_key(tmp_path
     assert all(found[key] >= offset for key, offset in acknowledged.items())
 
 
-def test_only_listed_files_are_captured_also_without_hard_links(tmp_path, monkeypatch):
+def test_backup_captures_only_listed_files_with_or_without_hard_links(tmp_path, monkeypatch):
     segment = f'{7:020}.mcap'
     wanted = ['models/chunks/0a', 'models/net/0b.npz', 'objects.json']
     wanted += [f'streams/@r2/orders/{segment}', f'streams/orders/{segment}']
@@ -79,7 +79,7 @@ def test_only_listed_files_are_captured_also_without_hard_links(tmp_path, monkey
     assert all((tmp_path / 'copy' / name).read_text() == name for name in wanted)
 
 
-def test_memories_are_captured_as_committed_and_never_fill_the_disk(tmp_path, monkeypatch):
+def test_memory_backup_has_committed_data_only_and_checks_free_space(tmp_path, monkeypatch):
     with closing(sqlite3.connect(tmp_path / 'memories.db', isolation_level=None)) as writer:
         writer.executescript(
             "PRAGMA journal_mode = WAL; CREATE TABLE t (x); INSERT INTO t VALUES ('kept');"
@@ -94,7 +94,7 @@ def test_memories_are_captured_as_committed_and_never_fill_the_disk(tmp_path, mo
 
 
 @seeds(8)
-def test_pieces_of_any_size_join_to_the_files(tmp_path, seed):
+def test_backup_files_round_trip_with_any_chunk_size(tmp_path, seed):
     random, directory = Random(seed), tmp_path / str(seed)
     directory.mkdir()
     sizes = (0, 1, 511, 512, 513, 5000)

@@ -9,7 +9,7 @@ from swarm_consensus.core.state.snapshots import restore_state
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 
-def test_a_robot_that_is_behind_catches_up_first():
+def test_lagging_robot_catches_up_before_backup():
     swarm = Swarm()
     leader = swarm.elect()
     behind = min(set(swarm.robots) - {leader})
@@ -25,7 +25,7 @@ def test_a_robot_that_is_behind_catches_up_first():
     assert 'dock' not in repr(response), 'a recording stores the repr of each output'
 
 
-def test_without_a_quorum_a_robot_gives_only_its_records():
+def test_backup_without_quorum_omits_replicated_state():
     swarm = Swarm()
     leader = swarm.elect()
     for robot in set(swarm.robots) - {leader}:

@@ -56,7 +56,7 @@ def serving(port: int, robot: str = 'robot_1') -> Iterator[list[Exception]]:
         ('robots: 2\nnetwork: {discovery: subnet}\nconsensus: {metrics_port: 9600}', [9600, 9600]),
     ],
 )
-def test_each_robot_gets_its_port(tmp_path, text, ports):
+def test_each_robot_gets_its_metrics_port(tmp_path, text, ports):
     specs = compose(load_swarm(written(tmp_path, text)))
     assert [spec.parameters.get('metrics_port') for spec in specs] == ports
 
@@ -69,7 +69,7 @@ def test_each_robot_gets_its_port(tmp_path, text, ports):
         ('metrics: {first_port: 9600, address: here}', "is 'here', must be an IP address"),
     ],
 )
-def test_check_refuses_settings_that_cannot_work(tmp_path, text, error):
+def test_check_rejects_invalid_metrics_settings(tmp_path, text, error):
     code, _, errors = swarm('check', written(tmp_path, f'robots: 2\n{text}'))
     assert code == 2
     assert error in errors
@@ -86,13 +86,13 @@ def test_check_names_a_port_in_use_unless_the_robot_itself_serves_it(tmp_path):
     assert f'cannot listen on 127.0.0.1:{port}: another program uses this port' in errors
 
 
-def test_check_names_the_missing_package(tmp_path, monkeypatch):
+def test_check_reports_missing_prometheus_client(tmp_path, monkeypatch):
     monkeypatch.setitem(sys.modules, 'prometheus_client', None)
     file = written(tmp_path, f'robots: 1\nmetrics: {{first_port: {free_ports()}}}')
     assert 'pip install prometheus-client' in swarm('check', file)[2]
 
 
-def test_the_server_survives_bad_requests_and_pages_that_fail():
+def test_server_survives_bad_requests_and_handler_errors():
     port = free_ports()
     with serving(port) as errors:
         for request in (b'', b'\xff\x00 nonsense\r\n\r\n', b'GET /' + 70_000 * b'a') * THREADS:

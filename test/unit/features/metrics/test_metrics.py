@@ -50,7 +50,7 @@ def robot(status) -> Watched:
     return watched
 
 
-def test_the_metrics_show_the_status(robot, status):
+def test_metrics_reflect_robot_status(robot, status):
     expected = {
         **dict.fromkeys(('active', 'live', 'healthy', 'has_quorum', 'is_leader', 'is_voter'), 1),
         **dict.fromkeys(('peers', 'peers_alive', 'quorum_size'), 2),
@@ -66,7 +66,7 @@ def test_the_metrics_show_the_status(robot, status):
     assert not [name for name in found if name.startswith('findings') or '_created' in name]
 
 
-def test_a_status_expires(robot, status):
+def test_stale_status_clears_metrics_and_liveness(robot, status):
     robot.now_s += 1.0 + LATE_S + 1.0
     robot.vitals.executor_runs()
     found = robot.scrape()
@@ -77,7 +77,7 @@ def test_a_status_expires(robot, status):
     assert not robot.vitals.unhealthy()
 
 
-def test_an_executor_that_hangs_is_noticed_though_the_loop_runs(robot, status):
+def test_stuck_executor_is_detected_while_loop_runs(robot, status):
     robot.now_s += LATE_S + 1.0
     robot.report(status)
     assert robot.vitals.stuck().startswith('the executor is stuck')
@@ -94,7 +94,7 @@ def test_an_inactive_or_starting_node_is_live_but_not_healthy(robot):
     assert robot.vitals.stuck()
 
 
-def test_only_errors_make_a_robot_unhealthy_and_none_makes_it_dead(robot, status):
+def test_only_error_findings_affect_health_and_none_affect_liveness(robot, status):
     robot.report(replace(status, task_problems=('one', 'two')))
     assert robot.scrape()['findings{task-problem,warning}'] == 2
     assert not robot.vitals.unhealthy()
@@ -103,7 +103,7 @@ def test_only_errors_make_a_robot_unhealthy_and_none_makes_it_dead(robot, status
     assert not robot.vitals.stuck()
 
 
-def test_a_guest_needs_no_quorum_and_is_no_label(robot, status):
+def test_guest_is_healthy_without_quorum_and_has_no_peer_label(robot, status):
     robot.report(replace(status, guest=True, has_quorum=False))
     assert 'has_quorum' not in robot.scrape()
     assert not robot.vitals.unhealthy()
@@ -111,7 +111,7 @@ def test_a_guest_needs_no_quorum_and_is_no_label(robot, status):
     assert 'peer=' not in robot.metrics.render()
 
 
-def test_a_link_that_is_not_measured_has_no_value(robot, status):
+def test_unmeasured_link_has_no_metric(robot, status):
     peer = status.peers[0].robot
     links = (PeerLink(peer, 0.25, None, None, None),)
     robot.report(replace(status, radio=replace(status.radio, links=links)))
@@ -128,7 +128,7 @@ def test_only_answers_with_a_known_latency_enter_the_histogram(robot):
     assert found['decision_latency_seconds_count{fused}'] == 1
 
 
-def test_a_transfer_is_no_loss_of_the_quorum_but_a_crash_is():
+def test_quorum_loss_counter_counts_crash_but_not_leadership_transfer():
     swarm, robot = Swarm(3), Watched()
     first = swarm.elect()
     second, third = (each for each in swarm.robots if each != first)

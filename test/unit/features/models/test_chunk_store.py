@@ -8,7 +8,7 @@ import pytest
 
 from swarm_consensus.features.models import chunks as module
 from swarm_consensus.features.models.chunks import FolderChunks, MemoryChunks
-from swarm_consensus.features.models.protocol.blobs import cut, join
+from swarm_consensus.inference.parameters.blobs import cut, join
 
 DATA = bytes(range(256)) * 1000
 BLOB, CHUNKS = cut(DATA)
@@ -27,13 +27,13 @@ def fill(store) -> None:
         assert store.held(name)
 
 
-def test_what_is_kept_is_read(store):
+def test_stored_chunks_are_readable(store):
     fill(store)
     assert join(BLOB, store.read) == DATA
     assert store.read(bytes(32)) is None and not store.held(bytes(32))
 
 
-def test_what_is_not_used_is_let_go_of(store, monkeypatch):
+def test_unused_chunks_are_garbage_collected(store, monkeypatch):
     monkeypatch.setattr(module, 'YOUNG_S', 0.0)
     fill(store)
     used = set(list(CHUNKS)[:2])
@@ -42,7 +42,7 @@ def test_what_is_not_used_is_let_go_of(store, monkeypatch):
     assert {name for name in CHUNKS if store.read(name) is not None} == used
 
 
-def test_chunks_survive_the_process(tmp_path):
+def test_chunks_persist_across_restart(tmp_path):
     fill(FolderChunks(tmp_path, ROOM))
     (tmp_path / ('ab' * 32 + '.part')).write_bytes(b'half')
     (tmp_path / 'readme').write_text('not ours')
@@ -55,7 +55,7 @@ def test_chunks_survive_the_process(tmp_path):
 
 
 @pytest.mark.parametrize('spoil', ['short', 'flipped', 'empty', 'long', 'gone'])
-def test_a_damaged_chunk_is_not_held_once_it_was_read(tmp_path, spoil):
+def test_corrupt_chunk_is_dropped_on_read(tmp_path, spoil):
     fill(FolderChunks(tmp_path, ROOM))
     name = next(iter(CHUNKS))
     path, data = tmp_path / name.hex(), CHUNKS[name]
@@ -74,7 +74,7 @@ def test_a_damaged_chunk_is_not_held_once_it_was_read(tmp_path, spoil):
     assert store.keep(name, data) and store.read(name) == data
 
 
-def test_there_is_no_room_beyond_the_bound(tmp_path):
+def test_store_refuses_chunks_beyond_size_limit(tmp_path):
     first, *rest = CHUNKS
     store = FolderChunks(tmp_path, len(CHUNKS[first]) + 10)
     assert store.keep(first, CHUNKS[first])
@@ -82,14 +82,14 @@ def test_there_is_no_room_beyond_the_bound(tmp_path):
     assert store.keep(first, CHUNKS[first])
 
 
-def test_what_came_only_now_stays(tmp_path):
+def test_garbage_collection_keeps_recently_added_chunks(tmp_path):
     store = FolderChunks(tmp_path, ROOM)
     fill(store)
     assert store.collect(()) == 0
     assert FolderChunks(tmp_path, ROOM).collect(()) == len(CHUNKS)
 
 
-def test_a_disk_that_cannot_be_written_to_is_no_room(tmp_path):
+def test_unwritable_disk_refuses_chunk(tmp_path):
     store = FolderChunks(tmp_path / 'c', ROOM)
     (tmp_path / 'c').rmdir()
     name = next(iter(CHUNKS))

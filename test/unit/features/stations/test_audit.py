@@ -9,7 +9,7 @@ from swarm_consensus.features.stations.node.gateway.diagnostics import GatewayCo
 from swarm_consensus.srv import KeyValue, Remember, Stop
 
 
-def test_a_record_is_short_and_names_the_status_and_result():
+def test_audit_record_is_compact_and_includes_status_and_result():
     records = []
     audit = Audit(lambda record, _: records.append(json.loads(record)), None, print)
     request = Remember.Request(text='x' * 9000, picture=bytes(9000), place=[float('nan')] * 9000)
@@ -20,7 +20,7 @@ def test_a_record_is_short_and_names_the_status_and_result():
     assert records[1]['outcome'] == {'status': 'refused', 'result': 'conflict'}
 
 
-def test_a_record_that_the_disk_refuses_is_logged_and_reported_until_one_is_written():
+def test_failed_audit_write_is_logged_and_reported_until_next_success():
     logged, problems = [], ['No space left on device', '']
     audit = Audit(lambda _, done: done(problems.pop(0)), None, logged.append)
     record = audit.begin(7, 'otto', 'stop', (), Stop.Request())
@@ -32,7 +32,7 @@ def test_a_record_that_the_disk_refuses_is_logged_and_reported_until_one_is_writ
     assert (audit.lost, audit.written) == (1, 1)
 
 
-def test_a_disk_that_hangs_holds_a_bounded_number_of_records():
+def test_audit_queue_is_bounded_while_disk_hangs():
     waiting, logged = [], []
     audit = Audit(lambda record, _: waiting.append(record), None, logged.append)
     for call in range(WAITING_MAX + 3):
@@ -40,14 +40,14 @@ def test_a_disk_that_hangs_holds_a_bounded_number_of_records():
     assert (len(waiting), len(logged), audit.lost) == (WAITING_MAX, 3, 3)
 
 
-def test_a_flood_of_refusals_is_counted_but_logs_one_harmless_line():
+def test_refusal_flood_is_counted_and_logs_one_sanitized_line():
     counts = GatewayCounts()
     lines = [counts.count_refusal('otto', 'propose', 'a\n\x1b[2J' * 1000) for _ in range(1000)]
     assert counts.refused == 1000 and not any(lines[1:])
     assert lines[0].isprintable() and len(lines[0]) <= 300
 
 
-def test_repetitions_share_their_records_but_cannot_hide_another_change_or_outcome():
+def test_audit_deduplicates_retries_but_not_different_changes_or_outcomes():
     records = []
     audit = Audit(lambda record, _: records.append(json.loads(record)), None, print)
     answers = [

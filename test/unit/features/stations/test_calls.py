@@ -54,7 +54,7 @@ def time_of(swarm: StationSwarm, kind: type, **fields: object) -> int:
 
 
 @pytest.mark.parametrize('keyed', [False, True])
-def test_a_call_works_without_a_quorum_and_before_any_format(keyed: bool) -> None:
+def test_call_works_without_quorum_or_negotiated_format(keyed: bool) -> None:
     swarm = StationSwarm(3, keys=KEYS if keyed else None)
     swarm.world.crash('r2')
     swarm.world.crash('r3')
@@ -140,7 +140,7 @@ def test_under_faults_a_call_runs_at_most_once_and_streams_have_no_gap(seed: int
     assert [swarm.contacts(place) for place in places] == [{'r1': '', 'r2': ''}] * 2
 
 
-def test_megabytes_cross_a_lossy_link_while_small_calls_pass_them() -> None:
+def test_large_call_over_lossy_link_does_not_block_small_calls() -> None:
     swarm = started(faults=Faults(0.03, 0.01, MILLISECOND, 2 * MILLISECOND))
     payload = Random(1).randbytes(2 << 20)
     large = swarm.call(OPERATOR, 'r1', payload)
@@ -153,7 +153,7 @@ def test_megabytes_cross_a_lossy_link_while_small_calls_pass_them() -> None:
 
 
 @pytest.mark.parametrize('budget', ['bytes_per_second', 'radio_bytes_per_second'])
-def test_images_use_only_the_rest_of_a_budget_and_delay_no_stop_or_commit(budget: str) -> None:
+def test_images_use_spare_bandwidth_and_delay_no_stop_or_commit(budget: str) -> None:
     swarm = started(3, **{budget: 60_000})
     leader = swarm.elect()
     call, local = swarm.stream(OPERATOR, leader)
@@ -175,7 +175,7 @@ def test_images_use_only_the_rest_of_a_budget_and_delay_no_stop_or_commit(budget
     assert all(item[1:] == image for item in swarm.items(call))
 
 
-def test_the_stream_that_exceeds_the_bound_ends_with_a_reason_and_the_others_go_on() -> None:
+def test_stream_over_backlog_limit_is_closed_without_affecting_others() -> None:
     swarm = started()
     (call, local), (other, other_local) = swarm.stream(OPERATOR, 'r1'), swarm.stream(OPERATOR, 'r1')
     swarm.world.put('r1', CallItem(local, b'first'))
@@ -197,7 +197,7 @@ def test_the_stream_that_exceeds_the_bound_ends_with_a_reason_and_the_others_go_
     assert swarm.refusals('r1') == {'BACKLOG': 1, 'OVERSIZE': 1}
 
 
-def test_calls_beyond_the_bounds_are_refused_and_counted_but_an_urgent_one_passes() -> None:
+def test_calls_over_limit_are_refused_but_urgent_call_is_accepted() -> None:
     swarm, bounds = started(), CALL_BOUNDS[False]
     swarm.add_station(OBSERVER)
     calls = [swarm.call(OPERATOR, 'r1', endpoint=STREAM) for _ in range(500)]
@@ -217,7 +217,7 @@ def test_calls_beyond_the_bounds_are_refused_and_counted_but_an_urgent_one_passe
     assert [e and e.status for e in map(swarm.ended, (stop, other, large))] == [OK, OK, REFUSED]
 
 
-def test_a_new_urgent_call_displaces_the_oldest_one_that_has_no_answer() -> None:
+def test_urgent_call_evicts_oldest_unanswered_call() -> None:
     swarm, calls = started(), []
     for _ in range(CALL_BOUNDS[True].calls_max):
         calls.append(swarm.call(OPERATOR, 'r1', endpoint=STREAM, urgent=True))
@@ -231,7 +231,7 @@ def test_a_new_urgent_call_displaces_the_oldest_one_that_has_no_answer() -> None
     ]
 
 
-def test_the_numbers_of_stations_and_of_their_processes_are_bounded() -> None:
+def test_station_and_process_counts_are_bounded() -> None:
     swarm = StationSwarm(1)
     places = [(OPERATOR, f'p{n}') for n in range(9)] + [(f's{n}', f's{n}') for n in range(16)]
     for name, place in places:
@@ -249,9 +249,7 @@ def test_the_numbers_of_stations_and_of_their_processes_are_bounded() -> None:
 
 
 @pytest.mark.parametrize(('how', 'seconds'), [('leave', 0.01), ('crash', 6.0)])
-def test_streams_end_with_their_station_and_then_the_robot_is_silent(
-    how: str, seconds: float
-) -> None:
+def test_station_loss_closes_its_streams_and_stops_traffic(how: str, seconds: float) -> None:
     swarm = started()
     _, local = swarm.stream(OPERATOR, 'r1')
     swarm.run(20)
@@ -265,7 +263,7 @@ def test_streams_end_with_their_station_and_then_the_robot_is_silent(
     assert len(swarm.sent('r1', OPERATOR)) == before
 
 
-def test_a_cancel_closes_the_call_at_the_robot_and_nothing_follows_at_the_station() -> None:
+def test_cancel_closes_call_on_robot_and_stops_delivery_to_station() -> None:
     swarm = started()
     call, local = swarm.stream(OPERATOR, 'r1')
     swarm.world.put('r1', CallItem(local, bytes(1 << 20)))
@@ -278,7 +276,7 @@ def test_a_cancel_closes_the_call_at_the_robot_and_nothing_follows_at_the_statio
     assert not swarm.outputs(OPERATOR, ItemArrived) and swarm.ended(call) is None
 
 
-def test_a_restart_interrupts_the_calls_and_is_reported_as_lost_and_heard() -> None:
+def test_robot_restart_interrupts_calls_and_reports_loss_and_reconnect() -> None:
     swarm = started()
     call, local = swarm.stream(OPERATOR, 'r1')
     swarm.world.crash('r1')
@@ -293,7 +291,7 @@ def test_a_restart_interrupts_the_calls_and_is_reported_as_lost_and_heard() -> N
     assert swarm.stream(OPERATOR, 'r1')[1] != local
 
 
-def test_a_path_that_loses_all_large_frames_ends_the_call_with_that_cause() -> None:
+def test_loss_of_all_large_frames_ends_call_with_mtu_hint() -> None:
     swarm = started()
     swarm.world.network.mtus['r1'] = 600
     call = swarm.call(OPERATOR, 'r1', bytes(5000))
@@ -302,7 +300,7 @@ def test_a_path_that_loses_all_large_frames_ends_the_call_with_that_cause() -> N
     assert ended is not None and ended.status is INTERRUPTED and 'MTU' in ended.reason
 
 
-def test_a_guest_is_found_and_forgotten() -> None:
+def test_station_discovers_guest_and_removes_it_after_departure() -> None:
     swarm = StationSwarm(3, open_membership=True)
     swarm.add_station(OPERATOR, robots=('r1',), guests_max=1)
     swarm.world.crash('r3')
@@ -315,7 +313,7 @@ def test_a_guest_is_found_and_forgotten() -> None:
     assert swarm.contacts(OPERATOR) == {'r1': '', 'r2': 'it does not answer', 'r3': ''}
 
 
-def test_an_idle_station_costs_a_robot_one_small_frame_a_second_each_way() -> None:
+def test_idle_station_exchanges_one_small_frame_per_second() -> None:
     swarm = started(6, crowd=True)
     swarm.frames.clear()
     swarm.run(10)

@@ -28,17 +28,17 @@ consensus:
 """
 
 
-def test_each_name_says_whether_stations_may_use_it():
+def test_every_ros_name_declares_station_access():
     assert [name.key for name in NAMES if name.stations is None] == []
 
 
-def test_nothing_that_drives_a_robot_or_links_robots_is_offered():
+def test_actuation_and_inter_robot_topics_are_not_exposed_to_stations():
     offered = {each.action or each.key for each in endpoints([], {}).values()}
     local = {'cmd_vel', 'cmd_vel_in', 'navigate_to_pose', 'report_task', 'stop_button', 'tf'}
     assert not offered & (local | {name.key for name in NAMES if name.shared})
 
 
-def test_the_numbers_of_endpoints_never_change():
+def test_endpoint_numbers_are_stable():
     numbers = {each.key: number for number, each in endpoints([], {}).items()}
     assert (numbers['stop'], numbers['decide/send_goal']) == (0xD4EF01F5, 0xD0A1026F)
 
@@ -56,7 +56,7 @@ def test_a_station_and_a_gateway_have_the_same_endpoints():
     } <= {each.name for each in mirrored.values()}
 
 
-def test_a_chosen_topic_does_not_replace_the_right_of_a_declared_one():
+def test_station_topics_cannot_override_right_of_declared_endpoint():
     chosen = endpoints(['key_events:swarm_consensus/msg/KeyEvent'], {})
     assert chosen.keys() == endpoints([], {}).keys()
 
@@ -64,6 +64,6 @@ def test_a_chosen_topic_does_not_replace_the_right_of_a_declared_one():
 @pytest.mark.parametrize(
     'entry', ['scan', 'scan:LaserScan', ':a/msg/B', '~/a:a/msg/B', 'a b:a/msg/B', 'a:a/srv/B']
 )
-def test_an_invalid_topic_is_an_error_that_names_the_setting(entry):
+def test_invalid_station_topic_error_names_the_setting(entry):
     with pytest.raises(ValueError, match=r'^station_topics: '):
         endpoints([entry], {})

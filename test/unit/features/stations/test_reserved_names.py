@@ -71,7 +71,7 @@ def further(space, name, table=ENDPOINTS):
 
 
 @pytest.mark.parametrize('reserved', WITH_RIGHT, ids=lambda each: each.form)
-def test_a_station_needs_the_right_of_the_feature(reserved):
+def test_station_needs_feature_right_for_reserved_name(reserved):
     owner = reserved.right.name
     roles = {'all_others': tuple(each for each in RIGHTS if each != owner)}
     keyring = Keyring([holder('pia', 'all_others'), holder('olga', 'operator')], roles)
@@ -87,7 +87,7 @@ def test_a_station_needs_the_right_of_the_feature(reserved):
     [(t, x) for t in CHANGES for x in WITH_RIGHT if DECLARED_RIGHTS[t].changes is x.space],
     ids=lambda each: getattr(each, 'form', each),
 )
-def test_an_assistant_needs_the_right_of_the_feature(tool, reserved):
+def test_assistant_needs_feature_right_for_reserved_name(tool, reserved):
     name, owner = example(reserved), reserved.right.name
     for grants in (Grants(CHANGES), Grants([f'{tool}:{name}']), Grants([], [tool])):
         assert f'grants: ["{owner}' in grants.refusal(tool, name)
@@ -95,7 +95,7 @@ def test_an_assistant_needs_the_right_of_the_feature(tool, reserved):
     assert Grants([owner]).refusal(tool, name)
 
 
-def test_every_endpoint_that_changes_a_name_is_tested():
+def test_reserved_name_tests_cover_every_mutating_endpoint():
     found = {
         (right.changes, each.key)
         for each in ENDPOINTS.values()
@@ -110,7 +110,7 @@ def test_every_endpoint_that_changes_a_name_is_tested():
     }
 
 
-def test_every_right_to_change_names_declares_their_space():
+def test_every_mutating_right_declares_its_name_space():
     scoped = [x for x in DECLARED_RIGHTS.values() if x.use is Use.CHANGE and x.scope]
     # No feature uses models or missions internally.
     assert {x.name for x in scoped if x.changes is None} == {
@@ -134,11 +134,11 @@ def test_every_right_to_change_names_declares_their_space():
         (NameSpace.MEMORY_KIND, 'note', []),
     ],
 )
-def test_the_name_decides_the_scope_of_the_right(space, name, expected):
+def test_reserved_name_determines_scope_of_required_right(space, name, expected):
     assert further(space, name) == expected
 
 
-def test_a_prefix_delete_needs_the_right_of_the_names_below_it():
+def test_prefix_delete_needs_rights_for_reserved_names_under_prefix():
     reserved = [ReservedName(NameSpace.SHARED_KEY, 'maps/own/...', WRITE_HISTORY)]
     table = {each.key: each for each in endpoints([], {}, reserved).values()}
     for name in ('maps/', 'maps/own/', 'maps/own/1'):
@@ -147,7 +147,7 @@ def test_a_prefix_delete_needs_the_right_of_the_names_below_it():
         assert further(NameSpace.SHARED_KEY, name, table) == []
 
 
-def test_the_built_in_streams_are_reserved_only_while_they_exist():
+def test_built_in_streams_are_reserved_only_when_enabled():
     declared = {each.form for each in RESERVED_NAMES if each.space is NameSpace.STREAM}
     assert declared == {*EVENT_STREAMS, AUDIT}
     for enabled, expected in ((True, ['write_history:']), (False, [])):
@@ -155,7 +155,7 @@ def test_the_built_in_streams_are_reserved_only_while_they_exist():
         assert further(NameSpace.STREAM, 'tasks', table) == expected
 
 
-def test_the_keys_of_a_shared_stream_need_the_right_to_append_to_it():
+def test_shared_stream_keys_require_append_right():
     keys = []
     done = SimpleNamespace(result=None, raise_for_status=lambda: done, done=True)
 
@@ -169,7 +169,7 @@ def test_the_keys_of_a_shared_stream_need_the_right_to_append_to_it():
     assert [further(NameSpace.KEY, key) for key in keys] == [['append_events:orders']] * 3
 
 
-def test_the_kinds_and_events_of_the_memories_of_a_robot_are_reserved():
+def test_built_in_memory_kinds_and_events_are_reserved():
     declared = {each.form for each in RESERVED_NAMES if each.space is NameSpace.MEMORY_KIND}
     assert declared == set(BUILT_IN_KINDS) - {'note'}
     messages = {
@@ -227,7 +227,7 @@ def test_the_manual_lists_each_reserved_name():
         scope = f':<{each.right.scope}>' if each.right and each.scope_of(example(each)) else ''
         right = f'`{each.right.name}{scope}`' if each.right else 'only the robots change it'
         rows.setdefault((each.space.value, right), []).append(f'`{each.form}`')
-    manual = (ROOT / 'docs' / 'roles.md').read_text().partition('## Reserved names')[2]
+    manual = (ROOT / 'docs' / 'keys.md').read_text().partition('## Reserved names')[2]
     listed = re.findall(r'^\| [a-z ]+ \| `.*$', manual.partition('\n## ')[0], re.MULTILINE)
     expected = [
         f'| {space} | {", ".join(sorted(x))} | {right} |' for (space, right), x in rows.items()

@@ -1,4 +1,4 @@
-"""The rights that requests need, and the table in docs/roles.md."""
+"""The rights that requests need, and the table in docs/keys.md."""
 
 from pathlib import Path
 import re
@@ -16,7 +16,7 @@ from swarm_consensus.msg import KeyOperation, Task
 from swarm_consensus.srv import ChangeMission, KeyValue
 
 ENDPOINTS = {each.key: each for each in endpoints([], {}).values()}
-MANUAL = Path(__file__).parents[4] / 'docs' / 'roles.md'
+MANUAL = Path(__file__).parents[4] / 'docs' / 'keys.md'
 KEYS, MISSION = KeyValue.Request, ChangeMission.Request
 QUESTION = 'swarm_approvals/1'
 
@@ -69,11 +69,11 @@ def put(key, value=b''):
         ('read_records', {'stream': '@robot_2/audit'}, 'read_events:@robot_2/audit'),
     ],
 )
-def test_the_fields_of_a_request_decide_its_rights(key, fields, expected):
+def test_request_fields_determine_required_rights(key, fields, expected):
     assert ' '.join(f'{right.name}:{scope}' for right, scope in needs(key, fields)) == expected
 
 
-def test_a_scoped_right_does_not_cover_a_request_for_everything():
+def test_scoped_right_does_not_cover_unscoped_request():
     keyring = Keyring([holder('pia', 'clerk')], {'clerk': ('read_keys:orders',)})
     assert refusal(keyring, 'pia', needs('range', {'prefix': 'orders/'})) == ''
     assert '`read_keys`' in refusal(keyring, 'pia', needs('range', {}))

@@ -70,7 +70,7 @@ class Pair:
 
 @pytest.mark.parametrize('after_s', [0.0, 2.0, 3.5, 600.0])
 @pytest.mark.parametrize('left', [False, True])
-def test_a_recorded_session_is_not_executed_again(after_s: float, left: bool) -> None:
+def test_replayed_session_is_not_executed_again(after_s: float, left: bool) -> None:
     pair = Pair()
     pair.caller.open(OpenCall(1, 'r1', 5))
     pair.run(0.1)
@@ -83,7 +83,7 @@ def test_a_recorded_session_is_not_executed_again(after_s: float, left: bool) ->
     assert sum(isinstance(event, CallOpened) for event in pair.callee.events) == 1
 
 
-def test_a_call_that_is_held_back_in_a_living_session_is_refused() -> None:
+def test_delayed_call_in_live_session_is_refused() -> None:
     pair = Pair()
     pair.caller.open(OpenCall(1, 'r1', 5))
     pair.run(10.5, data=False)
@@ -94,7 +94,7 @@ def test_a_call_that_is_held_back_in_a_living_session_is_refused() -> None:
 
 
 @seeds(400)
-def test_damaged_chunks_end_at_most_their_session(seed: int) -> None:
+def test_corrupt_chunks_affect_only_their_session(seed: int) -> None:
     random, pair = Random(seed), Pair()
 
     def damaged(message: object) -> object:
@@ -121,7 +121,7 @@ def test_damaged_chunks_end_at_most_their_session(seed: int) -> None:
     assert isinstance(opened, CallOpened) and opened.payload == b'fine'
 
 
-def test_recorded_frames_open_no_call_after_a_restart_of_the_robot() -> None:
+def test_replayed_frames_open_no_call_after_robot_restart() -> None:
     swarm = started()
     swarm.world.crash(OPERATOR)
     swarm.world.crash('r1')
@@ -146,7 +146,7 @@ def test_delayed_frames_keep_neither_a_robot_nor_a_lease_alive() -> None:
     assert ended is not None and ended.status is CallStatus.INTERRUPTED
 
 
-def test_a_new_station_does_not_take_recorded_frames_for_a_robot() -> None:
+def test_new_station_ignores_replayed_robot_frames() -> None:
     swarm = started()
     swarm.world.crash('r1')
     swarm.add_station(OPERATOR, KEYS[OPERATOR], place='later')
@@ -154,7 +154,7 @@ def test_a_new_station_does_not_take_recorded_frames_for_a_robot() -> None:
     assert not swarm.outputs('later', RobotHeard)
 
 
-def test_processes_with_one_key_work_at_once_and_in_quick_succession() -> None:
+def test_concurrent_and_successive_processes_can_share_one_station_key() -> None:
     swarm = started()
     for number in range(30):
         swarm.add_station(OPERATOR, KEYS[OPERATOR], place='command')
@@ -181,7 +181,7 @@ def test_processes_with_one_key_work_at_once_and_in_quick_succession() -> None:
         ),
     ],
 )
-def test_a_bad_key_is_explained_on_both_sides(
+def test_invalid_key_is_reported_on_robot_and_station(
     name: str, keys: Keys | None, counter: str, logged: str, reported: str
 ) -> None:
     swarm = StationSwarm(1, keys=KEYS)
@@ -194,14 +194,14 @@ def test_a_bad_key_is_explained_on_both_sides(
     assert len(swarm.sent('r1', name)) <= 2 + 2 * 9 < len(swarm.sent(name, 'r1'))
 
 
-def test_a_station_of_another_swarm_says_so() -> None:
+def test_station_reports_swarm_name_mismatch() -> None:
     swarm = StationSwarm(2)
     swarm.add_station(OPERATOR, swarm='circus')
     swarm.run(10)
     assert 'not named "circus"' in swarm.contacts(OPERATOR)['r1']
 
 
-def test_a_revoked_key_loses_its_calls_at_once_and_other_keys_keep_theirs() -> None:
+def test_key_revocation_closes_only_that_keys_calls_immediately() -> None:
     swarm = started()
     swarm.add_station(OBSERVER, KEYS[OBSERVER])
     (_, local), (other, _) = swarm.stream(OPERATOR, 'r1'), swarm.stream(OBSERVER, 'r1')
@@ -217,7 +217,7 @@ def test_a_revoked_key_loses_its_calls_at_once_and_other_keys_keep_theirs() -> N
 
 
 @pytest.mark.parametrize('keyed', [False, True])
-def test_messages_of_robots_from_a_station_are_dropped_and_counted(keyed: bool) -> None:
+def test_robot_protocol_messages_from_station_are_dropped_and_counted(keyed: bool) -> None:
     swarm = StationSwarm(1, keys=KEYS if keyed else None, open_membership=True)
     swarm.run(3)
     before = swarm.status('r1').status

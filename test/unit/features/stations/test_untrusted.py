@@ -20,7 +20,7 @@ SERVICES = [x for x in endpoints([], {}).values() if x.kind is InterfaceKind.SER
 
 
 @pytest.mark.parametrize('endpoint', SERVICES, ids=lambda each: each.key)
-def test_damaged_bytes_give_a_value_error_or_a_request_that_can_be_checked_and_audited(endpoint):
+def test_corrupt_request_raises_value_error_or_is_safe_to_audit(endpoint):
     kind, random = endpoint.load_type().Request, Random(endpoint.number)
     valid = serialize_message(kind())
     assert read_request(kind, valid) == kind()
@@ -51,7 +51,7 @@ def test_a_valid_request_is_unchanged(sent):
 
 
 @pytest.mark.parametrize('count', [1000, 1_000_000, 2**32 - 1])
-def test_a_false_length_never_reaches_the_generated_code(monkeypatch, count):
+def test_invalid_length_field_is_rejected_before_deserialization(monkeypatch, count):
     monkeypatch.delattr(untrusted, 'deserialize_message')
     data = b'\0\1\0\0' + struct.pack('<I', count) + bytes(min(count, 1_000_000))
     with pytest.raises(ValueError, match=r'more than|ends|missing'):
@@ -59,7 +59,7 @@ def test_a_false_length_never_reaches_the_generated_code(monkeypatch, count):
 
 
 @pytest.mark.parametrize('text', [b'a\0', b'\xff\xfe'])
-def test_a_string_that_ros_would_change_is_refused(text):
+def test_string_with_nul_or_invalid_utf8_is_rejected(text):
     data = serialize_message(Propose.Request(subject='ab')).replace(b'ab', text)
     with pytest.raises(ValueError, match=r'NUL|utf-8'):
         read_request(Propose.Request, data)

@@ -49,7 +49,7 @@ def unit(directions: np.ndarray) -> np.ndarray:
 
 
 @pytest.mark.parametrize('name', LENSES)
-def test_points_come_to_the_pixels_of_opencv_and_back(name):
+def test_projection_matches_opencv_and_inverts_to_the_ray(name):
     model, d, wanted = LENSES[name]
     camera = Camera(replace(PLAIN, distortion_model=model, d=d))
     pixels = camera.pixels(POINTS)
@@ -58,7 +58,7 @@ def test_points_come_to_the_pixels_of_opencv_and_back(name):
 
 
 @pytest.mark.parametrize('name', LENSES)
-def test_every_pixel_with_a_ray_is_met_by_it(name):
+def test_pixel_to_ray_to_pixel_round_trips(name):
     model, d, _ = LENSES[name]
     camera = Camera(replace(PLAIN, distortion_model=model, d=d))
     pixels = np.stack(np.meshgrid(np.arange(0, 640, 13.0), np.arange(0, 480, 11.0)), -1)
@@ -77,7 +77,7 @@ def test_pixels_beyond_the_calibration_have_no_ray():
     assert np.isnan(rays[1]).all()
 
 
-def test_a_fisheye_sees_behind_itself():
+def test_fisheye_projects_points_behind_the_camera():
     camera = Camera(replace(PLAIN, distortion_model='equidistant', d=(0.0,) * 4))
     aside = np.array([[1.0, 0.0, -0.2]])
     pixels = camera.pixels(aside)
@@ -85,7 +85,7 @@ def test_a_fisheye_sees_behind_itself():
     assert np.allclose(camera.rays(pixels), unit(aside))
 
 
-def test_nothing_behind_a_plain_camera_has_a_pixel():
+def test_pinhole_camera_does_not_project_points_behind_it():
     assert np.isnan(Camera(PLAIN).pixels(np.array([[0.1, 0.1, -1.0]]))).all()
 
 
@@ -96,13 +96,13 @@ def test_binning_and_region_of_interest_move_the_pixels():
     assert np.allclose(part.pixels(POINTS), (whole.pixels(POINTS) - (100, 60)) / (2, 4))
 
 
-def test_rectified_pictures_go_by_the_projection_matrix():
+def test_rectified_images_use_the_projection_matrix():
     p = (400.0, 0.0, 310.0, -40.0, 0.0, 401.0, 230.0, 0.0, 0.0, 0.0, 1.0, 0.0)
     camera = Camera(replace(PLAIN, d=(-0.3, 0.1, 0.0, 0.0, 0.0), p=p), rectified=True)
     assert np.allclose(camera.pixels(POINTS[:1]), [[310 + 400 * 0.3, 230 - 401 * 0.2]])
 
 
-def test_raw_pixels_are_turned_into_the_rectified_frame():
+def test_raw_pixels_are_rotated_into_the_rectified_frame():
     turn = 0.1
     r = (1.0, 0.0, 0.0, 0.0, np.cos(turn), -np.sin(turn), 0.0, np.sin(turn), np.cos(turn))
     camera = Camera(replace(PLAIN, r=tuple(map(float, r))))
@@ -126,18 +126,18 @@ def test_raw_pixels_are_turned_into_the_rectified_frame():
         ({'r': (1.0,) * 9}, 'r is not a rotation'),
     ],
 )
-def test_what_is_no_calibration_is_refused_with_its_reason(changes, text):
+def test_invalid_calibration_is_rejected_with_a_reason(changes, text):
     with pytest.raises(PerceptionError, match=text) as caught:
         Camera(replace(PLAIN, **changes))
     assert caught.value.counter == 'bad_camera_info'
 
 
-def test_a_rectified_picture_needs_the_projection_matrix():
+def test_rectified_image_needs_a_projection_matrix():
     with pytest.raises(PerceptionError, match='p is all zeros'):
         Camera(PLAIN, rectified=True)
 
 
 @pytest.mark.parametrize('focal', [1.0, 520.0])
-def test_a_principal_point_left_at_zero_is_no_calibration(focal: float) -> None:
+def test_zero_principal_point_is_rejected(focal: float) -> None:
     with pytest.raises(PerceptionError, match='principal point'):
         Camera(replace(PLAIN, k=(focal, 0.0, 0.0, 0.0, focal, 0.0, 0.0, 0.0, 1.0)))

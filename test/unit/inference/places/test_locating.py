@@ -80,7 +80,7 @@ def only(found: list[LocatedBoxes]) -> LocatedBoxes:
 
 
 @pytest.mark.parametrize('way', list(RangeSource))
-def test_a_thing_is_found_in_the_frame_of_its_camera(way: RangeSource) -> None:
+def test_object_is_located_in_the_camera_frame(way: RangeSource) -> None:
     locating = robot(way)
     if way in MEASUREMENTS:
         locating.measure(MEASUREMENTS[way]())
@@ -101,7 +101,7 @@ def test_a_thing_is_found_in_the_frame_of_its_camera(way: RangeSource) -> None:
     assert locating.taken == 1 and not locating.waits
 
 
-def test_a_picture_without_things_is_told_too() -> None:
+def test_image_without_detections_yields_an_empty_result() -> None:
     locating = robot(RangeSource.DEPTH)
     locating.add(boxes(), NOW)
     assert only(locating.step(NOW)).places == []
@@ -110,7 +110,7 @@ def test_a_picture_without_things_is_told_too() -> None:
 # -- matching images with range data ---------------------------------------------------------------
 
 
-def test_boxes_wait_for_the_depth_of_their_picture() -> None:
+def test_boxes_wait_for_the_matching_depth_image() -> None:
     locating = robot(RangeSource.DEPTH)
     locating.measure(depth(NOW - S // 30, closer_m=1.0))
     locating.add(boxes(BOX), NOW)
@@ -120,7 +120,7 @@ def test_boxes_wait_for_the_depth_of_their_picture() -> None:
     assert near == pytest.approx(VIEW.pose.inverse().apply(BARREL.centre)[2], abs=0.1)
 
 
-def test_without_it_the_nearest_is_taken_if_it_is_near() -> None:
+def test_nearest_depth_image_is_used_only_within_the_time_tolerance() -> None:
     locating = robot(RangeSource.DEPTH, wait_s=0.5)
     locating.measure(depth(NOW - S // 30))
     locating.add(boxes(BOX), NOW)
@@ -131,7 +131,7 @@ def test_without_it_the_nearest_is_taken_if_it_is_near() -> None:
     assert 'was taken 1.03 s before or after' in locating.problems.reasons['no_depth_picture']
 
 
-def test_depth_pictures_are_let_go_when_those_after_them_were_needed() -> None:
+def test_old_depth_images_are_evicted_once_newer_ones_are_used() -> None:
     locating, kept = robot(RangeSource.DEPTH), []
     for number in range(30):
         stamp_ns = NOW + number * S // 30
@@ -146,7 +146,7 @@ def test_depth_pictures_are_let_go_when_those_after_them_were_needed() -> None:
 
 @pytest.mark.parametrize('way', list(MEASUREMENTS))
 @pytest.mark.parametrize('late_ns', [0, S // 2])
-def test_the_data_of_an_image_is_kept_while_the_model_runs(way: RangeSource, late_ns: int) -> None:
+def test_range_data_is_buffered_during_slow_inference(way: RangeSource, late_ns: int) -> None:
     """Range data is kept for a minute of inference while the robot drives and the camera pans."""
     locating, mount = robot(way), tuple(VIEW.pose.translation.tolist())
     locating.expect('r/cam', NOW)
@@ -178,7 +178,7 @@ def error_of(locating: Locating) -> float:
 
 @pytest.mark.parametrize('ground_z', [0.0, -0.15])
 @pytest.mark.parametrize(('child', 'z'), [('r/base_footprint', -0.15), ('x/base_footprint', 0.0)])
-def test_the_floor_is_at_base_footprint_or_a_warning_says_what_is_assumed(
+def test_floor_height_uses_base_footprint_or_warns_of_the_assumption(
     child: str, z: float, ground_z: float
 ) -> None:
     locating = raised_robot(ground_z=ground_z)
@@ -190,12 +190,12 @@ def test_the_floor_is_at_base_footprint_or_a_warning_says_what_is_assumed(
         assert 'the floor is assumed at the height of r/base_link' in locating.warning
 
 
-def test_a_frame_that_the_user_names_needs_no_warning() -> None:
+def test_configured_floor_frame_gives_no_warning() -> None:
     locating = robot(RangeSource.GROUND, frame='r/base_link')
     assert error_of(locating) < 0.05 and not locating.warning
 
 
-def test_a_scan_counts_from_where_the_robot_was_when_it_was_taken() -> None:
+def test_scan_uses_the_robot_pose_at_its_own_timestamp() -> None:
     """A scan uses the pose at its own stamp; the robot turns 0.3 rad before the image."""
     locating = robot(RangeSource.SCAN)
     half = 0.15
@@ -219,7 +219,7 @@ def test_a_scan_counts_from_where_the_robot_was_when_it_was_taken() -> None:
 # -- bad input ------------------------------------------------------------------------------------
 
 
-def test_without_a_camera_info_nothing_is_located_and_that_is_said() -> None:
+def test_missing_camera_info_is_reported_and_nothing_is_located() -> None:
     locating = robot(RangeSource.GROUND, wait_s=0.5)
     locating.add(boxes(BOX, frame='r/other'), NOW)
     assert locating.step(NOW) == [] and locating.waits
@@ -228,13 +228,13 @@ def test_without_a_camera_info_nothing_is_located_and_that_is_said() -> None:
     assert 'no camera_info of r/other came, only of: r/cam' in str(locating.problems.reasons)
 
 
-def test_boxes_that_are_none_are_left_out_and_the_others_are_not() -> None:
+def test_invalid_boxes_are_skipped_and_valid_ones_located() -> None:
     locating = robot(RangeSource.GROUND)
     outside, empty = [600.0, 100.0, 700.0, 300.0], [10.0, 10.0, 10.0, 20.0]
     locating.add(boxes(outside, BOX, empty, [math.nan] * 4), NOW)
     assert len(only(locating.step(NOW)).places) == 1
     assert locating.problems.counts == {'bad_box': 3}
-    assert 'is not in the picture of 640 x 480 pixels' in locating.problems.reasons['bad_box']
+    assert 'is outside the image of 640 x 480 pixels' in locating.problems.reasons['bad_box']
 
 
 @pytest.mark.parametrize(
@@ -244,9 +244,7 @@ def test_boxes_that_are_none_are_left_out_and_the_others_are_not() -> None:
         (replace(depth(), frame='r/depth_cam'), 'seen from r/depth_cam'),
     ],
 )
-def test_depth_that_does_not_belong_to_the_picture_is_refused(
-    measured: Measured, text: str
-) -> None:
+def test_mismatched_depth_image_is_rejected(measured: Measured, text: str) -> None:
     locating = robot(RangeSource.DEPTH)
     locating.transforms.add('r/cam', 'r/depth_cam', 0, (0.05, 0.0, 0.0), STILL, static=True)
     locating.measure(measured)
@@ -256,9 +254,9 @@ def test_depth_that_does_not_belong_to_the_picture_is_refused(
     assert text in locating.problems.reasons['bad_depth']
 
 
-def test_depth_that_cannot_be_read_is_refused() -> None:
+def test_unreadable_depth_image_is_rejected() -> None:
     def read() -> DepthPicture:
-        raise PerceptionError('bad_depth', 'a depth picture in bgr8')
+        raise PerceptionError('bad_depth', 'a depth image in bgr8')
 
     locating = robot(RangeSource.DEPTH)
     locating.measure(Measured('r/cam', NOW, read))
@@ -266,7 +264,7 @@ def test_depth_that_cannot_be_read_is_refused() -> None:
     assert locating.step(NOW) == [] and locating.problems.counts == {'bad_depth': 1}
 
 
-def test_what_is_cut_off_or_has_no_height_is_no_fault_of_anybody() -> None:
+def test_object_without_a_known_height_is_not_counted_as_a_problem() -> None:
     locating = robot(RangeSource.SIZE)
     locating.add(replace(boxes(BOX, BOX), labels=['barrel', 'cat']), NOW)
     assert only(locating.step(NOW)).labels == ['barrel']
@@ -274,7 +272,7 @@ def test_what_is_cut_off_or_has_no_height_is_no_fault_of_anybody() -> None:
 
 
 @pytest.mark.parametrize('seed', range(5))
-def test_a_quaternion_turns_as_its_matrix_does(seed: int) -> None:
+def test_quaternion_and_rotation_matrix_round_trip(seed: int) -> None:
     dice = np.random.default_rng(seed)
     for _ in range(20):
         x, y, z, w = dice.normal(size=4) * dice.integers(0, 2, 4) + (0.0, 0.0, 0.0, 1e-9)

@@ -22,7 +22,7 @@ SCENES = 60
 
 @seeds(1, groups=1)
 @pytest.mark.parametrize(('way', 'kind', 'covered_min', 'deviation_max'), LIMITS)
-def test_occluded_objects_are_covered_and_others_are_not_inflated(
+def test_covariance_covers_occluded_objects_without_inflating_others(
     seed, way, kind, covered_min, deviation_max
 ):
     free, occluded = (coverage(seed, way, kind, each, SCENES) for each in (False, True))

@@ -30,7 +30,7 @@ def distances(depth: DepthPicture, *boxes: tuple[int, int, int, int]) -> Distanc
     )
 
 
-def test_a_thing_is_not_taken_for_the_one_that_hides_it() -> None:
+def test_occluded_object_does_not_get_the_depth_of_its_occluder() -> None:
     depth = picture((BARREL, 3.0), (CRATE, 1.5))
     assert depth_in(depth, np.array(BARREL, float)) == 1.5
     for boxes in ((BARREL, CRATE), (CRATE, BARREL)):
@@ -38,7 +38,7 @@ def test_a_thing_is_not_taken_for_the_one_that_hides_it() -> None:
         assert [found.of(boxes.index(each)) for each in (BARREL, CRATE)] == [3.0, 1.5]
 
 
-def test_things_side_by_side_are_both_where_they_are() -> None:
+def test_adjacent_objects_each_keep_their_own_depth() -> None:
     left, right = (200, 200, 300, 300), (290, 200, 390, 302)
     found = distances(picture((left, 2.0), (right, 2.1)), left, right)
     assert (found.of(0), found.of(1)) == (2.0, 2.1)
@@ -51,22 +51,22 @@ def test_a_cup_on_a_table_is_not_hidden_by_the_table(before_m: float) -> None:
     assert found.of(1) == pytest.approx(2.0 - before_m)
 
 
-def test_two_labels_of_one_thing_do_not_hide_it() -> None:
+def test_two_labels_of_one_object_do_not_occlude_each_other() -> None:
     one, other = (300, 200, 400, 300), (298, 202, 402, 304)
     found = distances(picture((one, 2.0)), one, other)
     assert (found.of(0), found.of(1)) == (2.0, 2.0)
 
 
-def test_what_is_hidden_altogether_has_no_place() -> None:
+def test_fully_occluded_object_has_no_position() -> None:
     behind, before = (300, 200, 400, 300), (290, 230, 410, 400)
     depth = picture((before, 1.5))
     depth.items[200:230] = 0.0
     found = distances(depth, behind, before)
-    with pytest.raises(PerceptionError, match='a nearer thing hides this one'):
+    with pytest.raises(PerceptionError, match='a nearer object occludes this one'):
         found.of(0)
 
 
-def test_a_scan_that_met_the_nearer_thing_says_nothing_of_the_other() -> None:
+def test_scan_hit_on_the_occluder_is_not_used_for_the_occluded_object() -> None:
     pixels = np.stack([np.arange(300.0, 460.0, 4.0), np.full(40, 280.0)], axis=1)
     level = np.where(pixels[:, 0] >= 340, 1.5, 3.0)
     found = Distances(
@@ -77,7 +77,7 @@ def test_a_scan_that_met_the_nearer_thing_says_nothing_of_the_other() -> None:
     assert (found.of(0), found.of(1)) == (3.0, 1.5)
 
 
-def test_edges_that_a_nearer_thing_hides_are_uncertain() -> None:
+def test_occluded_box_edges_increase_the_covariance() -> None:
     boxes = np.array([BARREL, CRATE], float)
     assert Overlaps(boxes).hidden.tolist() == [[False, False, True, True], [False] * 4]
     depth = picture((BARREL, 3.0), (CRATE, 1.5))
@@ -89,7 +89,7 @@ def test_edges_that_a_nearer_thing_hides_are_uncertain() -> None:
     assert np.trace(behind.covariance) > 1.5 * np.trace(free.covariance)
 
 
-def test_the_ground_and_the_height_need_what_is_hidden() -> None:
+def test_ground_and_size_methods_reject_an_occluded_box() -> None:
     boxes, view = np.array([BARREL, CRATE], float), camera_at(0.35, 0.0)
     by_size = from_size(view, boxes, [0.5, 0.5], Noise())
     for answers in (from_ground(view, boxes, 0.0, Noise()), by_size):

@@ -89,7 +89,7 @@ def holds(shares: dict[float, float]) -> bool:
 
 @seeds(1, groups=1)
 @pytest.mark.parametrize('way', ['depth', 'scan', 'ground', 'size'])
-def test_the_truth_lies_in_the_ellipsoid_as_often_as_it_says(seed, way):
+def test_confidence_ellipsoid_has_its_stated_coverage(seed, way):
     dice = np.random.default_rng(seed)
     squares, refused = [], 0
     # Standard deviations of x, y, z and the rotations about them.
@@ -131,7 +131,7 @@ BARREL = Thing(np.array([3.0, 0.4, 0.26]), np.array([0.19, 0.19, 0.26]), 0.0, Tr
 
 
 @pytest.mark.parametrize('way', ['depth', 'scan', 'ground', 'size'])
-def test_without_noise_the_middle_is_met(way):
+def test_noise_free_estimate_matches_object_centre_and_size(way):
     view = camera_at(0.35, 0.1)
     box = box_of(view, BARREL)
     depth = depth_of(view, BARREL, box, 5.0)
@@ -148,7 +148,7 @@ def test_without_noise_the_middle_is_met(way):
 
 
 @pytest.mark.parametrize('way', ['depth', 'scan'])
-def test_a_cone_is_no_thicker_than_where_it_is_measured(way):
+def test_cone_position_uses_its_radius_at_the_measured_height(way):
     """A cone is located correctly although its radius there is half that of a barrel."""
     view = camera_at(0.35, 0.1)
     cone = Cone(np.array([3.0, 0.4, 0.28]), np.array([0.22, 0.22, 0.28]), 0.0, True)
@@ -163,7 +163,7 @@ def test_a_cone_is_no_thicker_than_where_it_is_measured(way):
     assert np.linalg.norm(place.position[:2] - cone.centre[:2]) < 0.04
 
 
-def test_a_ball_stands_on_the_ground_under_its_middle():
+def test_ball_is_located_at_the_ground_point_below_its_centre():
     view = camera_at(0.35, 0.1)
     ball = Ball(np.array([3.0, 0.4, 0.23]), np.full(3, 0.23), 0.0, True)
     box = box_of(view, ball)
@@ -175,7 +175,7 @@ def test_a_ball_stands_on_the_ground_under_its_middle():
 
 
 @pytest.mark.parametrize('way', ['depth', 'ground'])
-def test_a_thing_right_below_a_drone_has_a_place(way):
+def test_object_directly_below_a_drone_is_located(way):
     # Pitched a little off the vertical.
     view = camera_at(4.0, np.pi / 2 - 0.05)
     crate = Thing(np.array([0.5, -0.3, 0.2]), np.array([0.2, 0.2, 0.2]), 0.3, False)
@@ -203,7 +203,7 @@ def test_depth_errors_grow_with_the_square_of_the_distance():
     assert errors[1] / errors[0] == pytest.approx(4, rel=0.15)
 
 
-def test_a_thing_that_the_picture_cuts_off_is_less_certain():
+def test_box_cut_off_by_the_image_edge_has_larger_covariance():
     depth = DepthPicture(np.full((480, 640), 3.0), 1.0)
     boxes = np.array([[5.0, 200.0, 155.0, 280.0], [0.0, 200.0, 150.0, 280.0]])
     one, other = from_depth(camera_at(0.35, 0.1), boxes, depth, NOISE)
@@ -263,7 +263,7 @@ GOOD_BOX = [300.0, 200.0, 360.0, 300.0]
         [float('nan'), 200.0, 360.0, 300.0],
     ],
 )
-def test_a_box_that_is_none_is_refused(way, box):
+def test_invalid_box_is_rejected(way, box):
     assert reason(way, box, value=0.1).startswith('bad_box: the box [')
 
 
@@ -284,15 +284,15 @@ def test_a_box_that_is_none_is_refused(way, box):
         ('size', [300.0, 200.0, 302.0, 203.0], 1.7, 'too_uncertain'),
     ],
 )
-def test_a_thing_without_a_place_says_why(way, box, value, text):
+def test_failed_localization_reports_a_reason(way, box, value, text):
     assert re.match(text, reason(way, box, value=value)), reason(way, box, value=value)
 
 
-def test_the_height_of_a_thing_does_not_show_from_above():
+def test_size_method_fails_for_a_top_down_camera():
     assert reason('size', GOOD_BOX, camera_at(4.0, np.pi / 2)).startswith('no_place: the camera')
 
 
-def test_one_bad_box_costs_the_others_nothing():
+def test_bad_box_does_not_affect_other_boxes():
     view = camera_at(0.35, 0.1)
     good = box_of(view, BARREL)
     boxes = np.stack([good, np.full(4, np.nan), good])
@@ -302,7 +302,7 @@ def test_one_bad_box_costs_the_others_nothing():
 
 
 @pytest.mark.parametrize(('width', 'height'), [(320, 240), (1280, 960), (216, 160)])
-def test_depth_of_another_resolution_gives_the_same_place(width, height):
+def test_depth_of_another_resolution_gives_the_same_position(width, height):
     view = camera_at(0.35, 0.1)
     box = box_of(view, BARREL)
     depth = depth_of(view, BARREL, box, 5.0)
@@ -321,7 +321,7 @@ def test_depth_of_another_aspect_ratio_is_refused():
         from_depth(camera_at(0.35, 0.1), np.array([GOOD_BOX]), picture, NOISE)
 
 
-def test_the_optical_frame_is_that_of_rep_103():
+def test_optical_frame_follows_rep_103():
     """The optical frame's x, y and z columns point right, down and forward."""
     assert np.allclose(OPTICAL.T, [[0, -1, 0], [0, 0, -1], [1, 0, 0]])
     assert CAMERA.rays(np.array([[319.5, 239.5]])) @ OPTICAL.T == pytest.approx(

@@ -33,13 +33,13 @@ def test_depth_is_read_in_metres(encoding, kind, unit, padding, big):
     ('changes', 'text'),
     [
         ({'encoding': 'rgb8'}, "in 'rgb8'"),
-        ({'height': 5}, '48 bytes where 60 are due'),
+        ({'height': 5}, '48 bytes where 60 are expected'),
         ({'width': 7}, 'rows of 12 bytes'),
         ({'step': 13}, 'rows of 13 bytes'),
         ({'height': 0}, '6 x 0 pixels'),
     ],
 )
-def test_a_picture_whose_numbers_do_not_fit_is_refused(changes, text):
+def test_depth_image_with_inconsistent_fields_is_rejected(changes, text):
     fields = {
         'encoding': '16UC1', 'height': 4, 'width': 6, 'step': 12, 'is_bigendian': False
     }  # fmt: skip
@@ -48,7 +48,7 @@ def test_a_picture_whose_numbers_do_not_fit_is_refused(changes, text):
     assert caught.value.counter == 'bad_depth'
 
 
-def test_the_thing_is_what_is_in_front_and_more_than_a_sliver():
+def test_nearest_surface_ignores_background_and_thin_occluders():
     background, thing, cable = [6.0] * 60, [2.0, 2.1, 2.2] * 12, [0.9] * 4
     assert nearest_surface(np.array(background + thing + cable)) == pytest.approx(2.1)
 
@@ -57,7 +57,7 @@ def test_a_slope_is_one_surface():
     assert nearest_surface(np.linspace(2.0, 4.0, 101)) == pytest.approx(3.0)
 
 
-def test_infinity_and_what_is_out_of_reach_is_no_measurement():
+def test_infinite_and_out_of_range_scan_readings_are_dropped():
     """Infinity means no return (REP-117), and many drivers send 0 instead."""
     ranges = np.array([1.0, np.inf, np.nan, 0.0, 0.05, 12.0, 2.0])
     points = points_of_scan(ranges, -np.pi / 2, np.pi / 6, 0.1, 10.0)
@@ -66,5 +66,5 @@ def test_infinity_and_what_is_out_of_reach_is_no_measurement():
 
 @pytest.mark.parametrize(('first', 'step'), [(float('nan'), 0.1), (0.0, 0.0), (0.0, float('inf'))])
 def test_a_scan_without_angles_is_refused(first, step):
-    with pytest.raises(PerceptionError, match='a scan from angle'):
+    with pytest.raises(PerceptionError, match='invalid scan angles'):
         points_of_scan(np.ones(3), first, step, 0.1, 10.0)

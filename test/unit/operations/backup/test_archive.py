@@ -94,7 +94,7 @@ def damaged(data: bytes, random: Random) -> bytes:
 
 
 @seeds(40)
-def test_any_damage_is_refused(sound, tmp_path, seed):
+def test_corrupt_archive_is_rejected(sound, tmp_path, seed):
     random = Random(seed)
     refusal(damaged(sound, random), tmp_path)
     for _ in range(100):
@@ -113,7 +113,7 @@ def test_invalid_content_under_a_valid_checksum_raises_only_the_documented_error
 
 
 @seeds(40)
-def test_no_path_leaves_the_directory_of_its_robot(sound, tmp_path, seed):
+def test_path_traversal_in_an_archive_is_rejected(sound, tmp_path, seed):
     random = Random(seed)
     steps = f'robots/r3/files/{SEGMENT}'.split('/')
     steps.insert(random.randrange(len(steps) + 1), random.choice(('..', '../..', '', '.', 'a\n')))
@@ -153,11 +153,11 @@ def test_only_known_regular_files_are_accepted(sound, tmp_path, name, kind):
     ],
     ids=range(6),
 )
-def test_the_refusal_of_another_file_names_the_cause(tmp_path, data, cause):
+def test_non_backup_file_is_rejected_with_the_cause(tmp_path, data, cause):
     assert cause in refusal(data, tmp_path)
 
 
-def test_a_negative_size_is_refused(tmp_path):
+def test_negative_member_size_is_rejected(tmp_path):
     member = tarfile.TarInfo('robots/r1/records')
     member.size = -512
     assert 'invalid content' in refusal(sealed(HEAD + member.tobuf(tarfile.GNU_FORMAT)), tmp_path)

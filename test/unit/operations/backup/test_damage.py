@@ -69,7 +69,9 @@ def overwritten(data):
         *((x, lambda data: bytes(100) + data[100:]) for x in ('memories.db', SEGMENT)),
     ],
 )
-def test_a_damaged_file_is_refused_unless_it_is_accepted(response, folder, tmp_path, path, damage):
+def test_restore_rejects_a_corrupt_file_unless_explicitly_accepted(
+    response, folder, tmp_path, path, damage
+):
     data = damage((folder / path).read_bytes())
     (folder / path).write_bytes(data)
     code, _, errors = restore(response, tmp_path, '--allow-missing')

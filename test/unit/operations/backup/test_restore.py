@@ -95,7 +95,7 @@ def archive(tmp_path_factory):
     return backed_up(running(), directory)
 
 
-def test_a_new_kind_of_record_needs_a_rule_in_merged_records():
+def test_every_record_kind_has_a_restore_merge_rule():
     assert {kind.key for manifest in manifests() for kind in manifest.records} == {
         *('stops', 'keys/', 'said/', 'input/', 'subject/', 'accused/'),
         *('shared', 'shared/', 'shared_request/', 'shared_seen/'),
@@ -150,7 +150,7 @@ def test_a_write_that_only_one_robot_has_is_restored_even_without_that_robot(tmp
     assert stop.robot == 'r3'
 
 
-def test_indexes_jump_a_watch_of_the_past_ends_and_leases_expire(tmp_path):
+def test_restore_advances_indexes_ends_old_watches_and_expires_leases(tmp_path):
     old = running()
     lease = change(old, 'r1', Grant(5000)).result.lease
     change(old, 'r1', Put('lock', b'', lease))
@@ -168,7 +168,7 @@ def test_indexes_jump_a_watch_of_the_past_ends_and_leases_expire(tmp_path):
     assert not store.get('lock')
 
 
-def test_robots_get_new_boots_and_writer_names_and_no_votes(tmp_path):
+def test_restore_assigns_new_incarnations_and_writer_ids_and_drops_votes(tmp_path):
     old = running(4, policies=policies(4))
     share(old, 'r1', Action.PUT, 'note', b'1')
     old.propose('r1', 'dock', subject='goal')
@@ -195,7 +195,7 @@ def test_robots_get_new_boots_and_writer_names_and_no_votes(tmp_path):
     )
 
 
-def test_a_settlement_between_the_state_and_the_parts_is_kept(tmp_path):
+def test_restore_keeps_a_shared_state_settlement_made_during_the_backup(tmp_path):
     old = running()
     share(old, 'r1', Action.PUT, 'note', b'1')
     first = backup_response(old, 'r1', with_state=True)
@@ -215,7 +215,7 @@ def test_a_settlement_between_the_state_and_the_parts_is_kept(tmp_path):
         assert shared(new, robot) == {'note': (b'1',), 'other': (b'2',), 'count': 3}
 
 
-def test_a_revoked_key_stays_revoked_and_needs_the_same_name_of_the_swarm(tmp_path):
+def test_restore_keeps_revocations_and_requires_the_same_swarm_name(tmp_path):
     keys = swarm_keys(ROBOTS)
     old = running(keys=keys)
     draft = KeyringChange(1, b'', 'otto', b'', '', holder('otto').key, OPERATOR)
@@ -230,7 +230,7 @@ def test_a_revoked_key_stays_revoked_and_needs_the_same_name_of_the_swarm(tmp_pa
     assert all(holder('otto').key in new.world.runtime(x).keyring.revoked for x in ROBOTS)
 
 
-def test_hosts_restore_alike_with_one_label_and_are_apart_with_another(archive, tmp_path):
+def test_restore_generation_is_determined_by_the_label(archive, tmp_path):
     found = []
     for host, (robot, label) in enumerate((('r1', 'may'), ('r2', 'may'), ('r2', 'june'))):
         assert restore(archive, tmp_path / str(host), '--robots', robot, '--label', label)[0] == 0
@@ -243,7 +243,7 @@ def test_hosts_restore_alike_with_one_label_and_are_apart_with_another(archive, 
     assert code == 2 and 'needs --label' in errors
 
 
-def test_the_members_are_those_of_the_new_file(archive, tmp_path):
+def test_restored_membership_comes_from_the_new_swarm_file(archive, tmp_path):
     robots = ['r3', 'a', 'b', 'c']
     assert restore(archive, tmp_path, robots=robots, consensus={'voters_max': 1})[0] == 0
     membership = stored(tmp_path, 'a').snapshot.mark.membership
@@ -251,7 +251,7 @@ def test_the_members_are_those_of_the_new_file(archive, tmp_path):
     assert (tmp_path / 'new/zoo/r3/objects.json').read_text() == '{"version": 1}'
 
 
-def test_one_directory_that_is_not_empty_stops_the_whole_restore(archive, tmp_path):
+def test_non_empty_directory_aborts_the_whole_restore(archive, tmp_path):
     (tmp_path / 'new/zoo/r1').mkdir(parents=True)
     (tmp_path / 'new/zoo/r3').mkdir()
     (tmp_path / 'new/zoo/r3/lock').touch()
@@ -263,7 +263,7 @@ def test_one_directory_that_is_not_empty_stops_the_whole_restore(archive, tmp_pa
     assert restore(archive, tmp_path)[0] == 0
 
 
-def test_a_full_disk_leaves_no_directory(archive, tmp_path, monkeypatch):
+def test_restore_on_a_full_disk_leaves_no_directory(archive, tmp_path, monkeypatch):
     def extract(self, robot, folder):
         if robot == 'r3':
             raise OSError(errno.ENOSPC, 'No space left on device')

@@ -52,7 +52,7 @@ def test_cached_world_needs_no_download(planned_world, tmp_path, suffix, name):
     assert planned_world(world=URL + suffix) == name
 
 
-def test_bridge_of_ros_gz_passes_validation(planned_world):
+def test_ros_gz_bridge_passes_validation(planned_world):
     assert planned_world(ros_gz=True)
 
 
@@ -61,7 +61,7 @@ def test_url_of_a_model_is_refused(planned_world):
         planned_world(world=URL.replace('worlds', 'models'))
 
 
-def test_files_may_be_in_the_home_directory(planned_world, tmp_path, repository):
+def test_world_model_and_bridge_paths_expand_tilde(planned_world, tmp_path, repository):
     (tmp_path / 'hall.sdf').write_text(WORLD.format('hall'))
     shutil.copy(repository / 'models/swarm_robot/model.sdf', tmp_path)
     shutil.copy(repository / 'launch/gazebo_bridge.yaml', tmp_path)

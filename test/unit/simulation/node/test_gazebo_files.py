@@ -33,7 +33,7 @@ def topics_of(sdf):
     return {each for each in texts(sdf, 'topic', 'odom_topic', 'tf_topic') if 'truth' not in each}
 
 
-def test_each_robot_has_topics_and_frames_of_its_own() -> None:
+def test_each_robot_gets_its_own_topics_and_frames() -> None:
     one, two = (model_for(*robot, MODEL, version=8) for robot in ROBOTS)
     assert 'gz_frame_id' not in model_for('a', '/a', one, version=9)
     assert topics_of(two) == {
@@ -51,12 +51,12 @@ def test_each_robot_has_topics_and_frames_of_its_own() -> None:
 
 
 @pytest.mark.parametrize('model', ['<sdf/>', '<robot/>'])
-def test_what_is_no_model_is_refused(model: str) -> None:
+def test_invalid_sdf_model_is_rejected(model: str) -> None:
     with pytest.raises(ValueError, match='must be SDF with exactly one <model>'):
         model_for('a', '/a', model)
 
 
-def test_the_bridge_carries_all_that_the_model_has_for_every_robot() -> None:
+def test_bridge_covers_all_model_topics_for_every_robot() -> None:
     entries = expand(TEMPLATE, [namespace for _, namespace in ROBOTS], {})
     assert len(entries) == 1 + 2 * 8
     topics = {entry['gz_topic_name']: entry for entry in entries}
@@ -84,12 +84,12 @@ def test_the_bridge_carries_all_that_the_model_has_for_every_robot() -> None:
         (TEMPLATE.replace('ROS_TO_GZ', 'BOTH'), "direction is 'BOTH', must be one of GZ_TO_ROS"),
     ],
 )
-def test_what_is_no_bridge_is_refused(template: str, why: str) -> None:
+def test_invalid_bridge_template_is_rejected(template: str, why: str) -> None:
     with pytest.raises(ValueError, match=re.escape(why)):
         expand(template, ['/a'], {})
 
 
-def test_all_keys_of_ros_gz_pass_with_their_types() -> None:
+def test_bridge_template_keeps_all_ros_gz_keys_and_their_types() -> None:
     rest = {'ros_type_name': 'r', 'gz_type_name': 'g', 'lazy': True, 'qos_profile': 'SENSOR_DATA'}
     given = [{'topic_name': '{namespace}/imu', **rest}, {'service_name': '/control'}]
     names = {'ros_topic_name': '/a/imu', 'gz_topic_name': '/a/imu', 'direction': 'BIDIRECTIONAL'}
@@ -107,7 +107,7 @@ def joints(sdf: str) -> dict[tuple[str, str], list[float]]:
     return found
 
 
-def test_the_sensors_of_the_model_are_known_to_tf() -> None:
+def test_model_sensors_have_tf_frames() -> None:
     """TF has each sensor's message frame, and z points forward in image frames (REP 103)."""
     quarter = math.pi / 2
     assert joints(model_for('a', '/a', MODEL)) == {
@@ -127,7 +127,7 @@ def test_the_sensors_of_the_model_are_known_to_tf() -> None:
         '<pose relative_to="mast">0 0 0.3 0 0 1.5707963</pose>',
     ],
 )
-def test_sensors_on_other_links_have_their_place_too(pose: str) -> None:
+def test_sensors_on_other_links_get_correct_transforms(pose: str) -> None:
     """Sensors on other links get correct transforms in a user's model with its own frames."""
     sdf = f"""<sdf version="1.9"><model name="m">
       <link name="body"><pose>1 2 0.5 0 0 0</pose></link>
@@ -145,7 +145,7 @@ def test_sensors_on_other_links_have_their_place_too(pose: str) -> None:
     )
 
 
-def test_the_wheels_stand_where_their_odometry_has_them() -> None:
+def test_wheel_collision_geometry_matches_odometry_parameters() -> None:
     """Wheels collide as spheres; a wide wheel rests on its inner edge and turns 11 % too far."""
     model = ElementTree.fromstring(MODEL).find('model')
     assert model is not None
@@ -157,7 +157,7 @@ def test_the_wheels_stand_where_their_odometry_has_them() -> None:
         assert float(str(wheel.findtext('pose')).split()[1]) == sign * float(str(separation)) / 2
 
 
-def test_lidars_see_other_robots_and_not_their_own() -> None:
+def test_lidar_detects_other_robots_but_not_its_own_housing() -> None:
     """Lidars see the housings of other robots; their rays would pass over a flat body."""
     link = ElementTree.fromstring(MODEL).find("model/link[@name='base_link']")
     assert link is not None
@@ -178,7 +178,7 @@ def calls(tree: ast.AST, function: str) -> list[ast.Call]:
     ]
 
 
-def test_every_launched_process_is_in_the_network_of_the_swarm() -> None:
+def test_every_launched_process_gets_the_swarm_environment() -> None:
     """Every process gets the swarm's environment; checked in the source, as `launch` needs ROS."""
     tree = ast.parse((ROOT / 'swarm_consensus' / 'cli' / '_support' / 'launch.py').read_text())
     started = calls(tree, 'Node') + calls(tree, 'ExecuteProcess')

@@ -36,7 +36,7 @@ def plan(tmp_path):
     )
 
 
-def test_the_section_simulation_gives_the_world_of_sim_node(plan, tmp_path):
+def test_gazebo_world_matches_the_sim_node_world_for_the_same_settings(plan, tmp_path):
     text = 'simulation: {seed: 5, objects: 3, real_time_factor: 2, image_width: 96, scan_rate: 0}'
     plan(text)
     arena = arena_from(simulated(swarm_of(text))[0].parameters)
@@ -60,7 +60,7 @@ def test_gazebo_accepts_the_files_without_a_warning(plan, tmp_path, world):
     assert gazebo.gz('sdf', '-k', tmp_path / WORLD_FILE).strip() == 'Valid.'
 
 
-def test_keys_without_effect_are_named(plan):
+def test_settings_without_effect_in_gazebo_are_reported(plan):
     text = 'simulation: {objects: 3, camera_rate: 2, radio_range: 5}'
 
     def named(**options):
@@ -71,17 +71,17 @@ def test_keys_without_effect_are_named(plan):
     assert named(model=MODEL) == ['simulation.camera_rate']
 
 
-def test_a_world_of_the_user_limits_the_radio_only_on_request(plan):
+def test_custom_world_limits_radio_range_only_if_configured(plan):
     assert plan(world=WORLD).nodes[0].parameters['radio_range'] == 1000.0
     assert plan('simulation: {radio_range: 5}', world=WORLD).nodes[0].parameters['radio_range'] == 5
 
 
-def test_the_navigator_can_be_left_to_nav2(plan):
+def test_built_in_navigator_can_be_disabled_for_nav2(plan):
     assert plan('worker: nav2').nodes[0].parameters['navigator'] == 'cmd_vel'
     assert plan("worker: nav2\nsimulation: {navigator: ''}").nodes[0].parameters['navigator'] == ''
 
 
-def test_the_bridge_follows_renamed_topics_and_is_confined(plan, tmp_path, monkeypatch):
+def test_bridge_follows_renamed_topics_and_stays_on_loopback(plan, tmp_path, monkeypatch):
     monkeypatch.delenv('GZ_IP', raising=False)
     monkeypatch.delenv('GZ_PARTITION', raising=False)
     made = plan('network: {domain_id: 7}\ntopics: {odom: {name: wheels}}', ros_gz=True)
@@ -111,7 +111,7 @@ def test_worlds_that_come_with_gazebo_are_found_by_name(plan):
         plan(world='nowhere.sdf')
 
 
-def test_a_copy_of_a_world_keeps_its_relative_files_and_prefixes(tmp_path):
+def test_world_copy_keeps_relative_uris_and_xml_prefixes(tmp_path):
     (tmp_path / 'shelf.dae').touch()
     text = '<!-- a -- b --><?xml version="1.0"?><sdf><uri gz:type="a">shelf.dae</uri></sdf>'
     (tmp_path / 'w.sdf').write_text(text, encoding='utf-8-sig')
@@ -148,7 +148,7 @@ def test_localization_pairs_odometry_with_the_true_pose_of_the_same_time():
     assert bodies.take_pair('a') is None
 
 
-def test_a_missing_or_old_scan_is_not_taken_for_free_space():
+def test_missing_or_stale_scan_is_not_treated_as_free_space():
     bodies = GazeboBodies()
     bodies.add_truth('a', 9.0, (0.0, 0.0, 0.0))
     assert not bodies.is_current('a', 9.0)
@@ -160,7 +160,7 @@ def test_a_missing_or_old_scan_is_not_taken_for_free_space():
 @pytest.mark.parametrize(
     ('arguments', 'why'),
     [
-        ('--gui', '--gui goes with --gazebo'),
+        ('--gui', '--gui requires --gazebo'),
         ('--gazebo --ros', '--ros cannot be combined'),
         ('--gazebo --world w.sdf', '--world needs a swarm.yaml'),
         ('f.yaml --gazebo --seconds 3', '--seconds is for the search'),
@@ -173,7 +173,7 @@ def test_invalid_options_are_refused(arguments, why, capsys, monkeypatch, tmp_pa
     assert why in capsys.readouterr().err
 
 
-def test_without_a_package_manager_two_lines_say_what_to_install(tmp_path):
+def test_missing_package_manager_gives_a_short_install_hint(tmp_path):
     program = (
         'import pathlib, sys, install_gazebo as i;'
         'i.installation.LOCAL = pathlib.Path(sys.argv[1]); sys.exit(i.main())'

@@ -18,13 +18,13 @@ from swarm_consensus.simulation.node import messages
 AT = messages.stamp(12.345)
 
 
-def test_time_is_kept_to_the_nanosecond() -> None:
+def test_timestamps_keep_nanosecond_precision() -> None:
     assert (AT.sec, AT.nanosec) == (12, 345_000_000)
     late = messages.stamp(0.005 * 12_345_678)
     assert (late.sec, late.nanosec) == (61728, 390_000_000)
 
 
-def test_odometry_and_transform_say_the_same_in_frames_of_their_own() -> None:
+def test_odometry_and_tf_agree_and_use_per_robot_frames() -> None:
     wheels = WheelOdometry()
     # A quarter of a circle to the left, around a point 1 m to the left.
     for step in range(1, 11):
@@ -53,7 +53,7 @@ def test_odometry_and_transform_say_the_same_in_frames_of_their_own() -> None:
     )
 
 
-def test_a_localization_says_where_odometry_began() -> None:
+def test_map_to_odom_transform_is_the_start_pose() -> None:
     wheels = WheelOdometry()
     wheels.x_m, wheels.y_m, wheels.yaw = 2.0, 0.5, 1.0
     began = messages.localization('scout', AT, 'map', (3.0, 4.0, 1.0 + math.pi / 2), wheels.pose)
@@ -64,7 +64,7 @@ def test_a_localization_says_where_odometry_began() -> None:
     assert turned[:, 0] == pytest.approx([0.0, 1.0, 0.0])
 
 
-def test_a_scan_goes_from_behind_to_behind_and_has_no_range_where_nothing_is() -> None:
+def test_scan_covers_a_full_circle_and_has_no_range_without_a_hit() -> None:
     ranges = np.full(RAYS, LIDAR_RANGE_M)
     ranges[0], ranges[90], ranges[270] = 1.0, 2.0, 3.0
     scan = messages.scan('scout', AT, ranges, 0.1)
@@ -77,7 +77,7 @@ def test_a_scan_goes_from_behind_to_behind_and_has_no_range_where_nothing_is() -
     assert 0.0 < scan.range_min < 1.0 < scan.range_max == LIDAR_RANGE_M
 
 
-def test_a_picture_and_its_camera() -> None:
+def test_image_depth_and_camera_info_messages_are_consistent() -> None:
     picture = np.arange(4 * 6 * 3, dtype=np.uint8).reshape(4, 6, 3)
     image = messages.image('scout', AT, picture)
     assert (image.width, image.height, image.step, image.encoding) == (6, 4, 18, 'rgb8')
@@ -93,7 +93,7 @@ def test_a_picture_and_its_camera() -> None:
     assert depth.header == image.header
 
 
-def test_sensors_are_where_the_world_has_them() -> None:
+def test_sensor_frames_match_the_simulated_mounts() -> None:
     """Sensor frames match the simulation; images have x right, y down, z forward (REP 103)."""
     pytest.importorskip('mujoco')
     arena = Arena(rooms(), (), {'scout': (0.0, 0.0, 0.0)})

@@ -24,7 +24,7 @@ class WallClock:
 
 
 @pytest.mark.parametrize('factor', [0.5, 1.0, 4.0])
-def test_a_world_waits_for_the_wall_clock(factor: float) -> None:
+def test_simulation_is_paced_by_the_wall_clock(factor: float) -> None:
     wall = WallClock()
     pace = Pace(factor, wall)
     assert pace.wait_s(7.0) == 0.0
@@ -36,12 +36,12 @@ def test_a_world_waits_for_the_wall_clock(factor: float) -> None:
     assert pace.reached(8.0) == pytest.approx(0.5)
 
 
-def test_a_world_without_a_pace_never_waits() -> None:
+def test_unpaced_simulation_never_waits() -> None:
     pace = Pace(0.0, WallClock())
     assert [pace.wait_s(each) for each in (0.0, 1.0, 1e6)] == [0.0] * 3
 
 
-def test_a_little_delay_is_made_up_for_and_a_long_one_is_not() -> None:
+def test_pacing_catches_up_after_a_short_delay_but_not_a_long_one() -> None:
     wall = WallClock()
     pace = Pace(1.0, wall)
     assert pace.wait_s(0.0) == 0.0
@@ -54,7 +54,7 @@ def test_a_little_delay_is_made_up_for_and_a_long_one_is_not() -> None:
     assert pace.wait_s(2.1) == pytest.approx(1.0)
 
 
-def test_another_pace_holds_from_now_on() -> None:
+def test_real_time_factor_change_applies_from_the_current_time() -> None:
     wall = WallClock()
     pace = Pace(1.0, wall)
     pace.wait_s(0.0)
@@ -64,7 +64,7 @@ def test_another_pace_holds_from_now_on() -> None:
     assert pace.wait_s(14.0) == pytest.approx(2.0)
 
 
-def test_an_alarm_is_due_as_often_as_it_says() -> None:
+def test_alarm_fires_at_its_configured_rate() -> None:
     for rate_hz, count in ((10.0, 10), (30.0, 30), (0.0, 0), (200.0, 100)):
         alarm = Timer(rate_hz)
         # The timer is polled 100 times per second; ticks between polls are dropped.
@@ -99,7 +99,7 @@ def thread_of(
     return thread, passed
 
 
-def test_a_world_that_stood_still_goes_on_from_there_at_its_pace() -> None:
+def test_paused_simulation_resumes_at_its_configured_pace() -> None:
     physics = Standing()
     thread, passed = thread_of(physics, 1.0)
     thread.drive('a', 0.1, 0.2)
@@ -119,7 +119,7 @@ def test_a_world_that_stood_still_goes_on_from_there_at_its_pace() -> None:
     assert 0.0 < physics.time_s - stood_s <= time.monotonic() - began_s + 0.02
 
 
-def test_what_ends_a_world_is_told_and_its_graphics_are_given_back() -> None:
+def test_simulation_error_is_reported_and_graphics_are_released() -> None:
     physics = Standing()
     physics.fails = True
     told: list[Exception] = []

@@ -20,7 +20,7 @@ def values(**given: Any) -> dict[str, Any]:
     return {p.name: p.default for p in SIMULATION_PARAMETERS} | {'robots': ['a', 'b']} | given
 
 
-def test_robots_begin_where_they_are_told_to_and_objects_leave_room() -> None:
+def test_robots_start_at_configured_poses_and_objects_keep_clear() -> None:
     arena = arena_from(values(starts=[1.0, 1.0, 0.5, 8.0, 1.5, -1.0]))
     assert arena.starts == {'a': (1.0, 1.0, 0.5), 'b': (8.0, 1.5, -1.0)}
     assert len(arena.things) == 8
@@ -29,7 +29,7 @@ def test_robots_begin_where_they_are_told_to_and_objects_leave_room() -> None:
 
 
 @pytest.mark.parametrize('range_m', [2.0, 4.0, 8.0])
-def test_robots_whose_places_are_drawn_begin_as_one_swarm(range_m: float) -> None:
+def test_random_start_positions_form_a_connected_network(range_m: float) -> None:
     """For every seed, the random start positions form a connected radio network."""
     names = [f'r{number}' for number in range(8)]
     parted_elsewhere = 0
@@ -41,7 +41,7 @@ def test_robots_whose_places_are_drawn_begin_as_one_swarm(range_m: float) -> Non
         assert parted_elsewhere, 'places anywhere would have done as well'
 
 
-def test_a_radio_that_reaches_nobody_parts_all_of_them() -> None:
+def test_zero_radio_range_isolates_every_robot() -> None:
     arena = arena_from(values(robots=['a', 'b', 'c'], radio_range=0.0))
     assert parts(arena, 0.0) == 3
 
@@ -54,7 +54,7 @@ def parts(arena: Arena, range_m: float) -> int:
     return int(connected_components(np.asarray(hears))[0])
 
 
-def test_namespaces_are_the_names_unless_given() -> None:
+def test_namespaces_default_to_robot_names() -> None:
     assert namespaces_from(values()) == {'a': '/a', 'b': '/b'}
     assert namespaces_from(values(namespaces=['/t/a', '/b'])) == {'a': '/t/a', 'b': '/b'}
 
@@ -63,7 +63,7 @@ def test_namespaces_are_the_names_unless_given() -> None:
     ('given', 'why'),
     [
         ({'robots': []}, 'robots, objects, starts: the area takes 1 to 20 robots, not 0'),
-        ({'robots': ['a', 'a']}, 'robots: each name may be there once'),
+        ({'robots': ['a', 'a']}, 'robots: duplicate name'),
         ({'robots': ['a/b']}, 'robots is "a/b", but must be'),
         ({'starts': [1.0, 2.0]}, 'starts has 2 numbers; give x, y and yaw of each of 2 robots'),
         ({'starts': [1.0, 1.0, 0.0, 9.99, 4.0, 0.0]}, 'b begins at 9.99, 4, within 0.2 m of a'),
@@ -71,7 +71,9 @@ def test_namespaces_are_the_names_unless_given() -> None:
         ({'starts': [1.0, 1.0, 0.0, 1.2, 1.0, 0.0]}, 'b begins within 0.4 m of a'),
     ],
 )
-def test_a_world_that_cannot_be_is_refused_with_the_reason(given: dict[str, Any], why: str) -> None:
+def test_invalid_world_parameters_are_rejected_with_a_reason(
+    given: dict[str, Any], why: str
+) -> None:
     with pytest.raises(ValueError, match=re.escape(why)):
         arena_from(values(**given))
 
@@ -85,12 +87,12 @@ def test_a_world_that_cannot_be_is_refused_with_the_reason(given: dict[str, Any]
         (['/a', '/a'], 'two robots cannot share one'),
     ],
 )
-def test_namespaces_that_are_none_are_refused(namespaces: list[str], why: str) -> None:
+def test_invalid_namespaces_are_rejected(namespaces: list[str], why: str) -> None:
     with pytest.raises(ValueError, match=re.escape(why)):
         namespaces_from(values(namespaces=namespaces))
 
 
-def test_declarations_fit_themselves() -> None:
+def test_parameter_declarations_have_descriptions_and_valid_defaults() -> None:
     for parameter in SIMULATION_PARAMETERS:
         assert parameter.description.endswith('.') and parameter.description[0].isupper()
         if not parameter.required:

@@ -27,14 +27,14 @@ def drive(place: Pose) -> tuple[Trip, Pose]:
         return trip, physics.pose('a')
 
 
-def test_it_gets_to_another_room_and_looks_where_it_is_to() -> None:
+def test_robot_reaches_a_goal_pose_in_another_room() -> None:
     trip, (x_m, y_m, yaw) = drive((8.5, 6.5, 1.0))
     assert trip.outcome == ''
     assert math.dist((x_m, y_m), (8.5, 6.5)) < REACHED_M + 0.05
     assert abs(yaw - 1.0) < REACHED_RAD + 0.1
 
 
-def test_what_stands_on_the_place_is_reached_from_beside_it() -> None:
+def test_occupied_goal_is_reached_by_stopping_beside_it() -> None:
     trip, (x_m, y_m, _) = drive((CRATE.x_m, CRATE.y_m, 0.0))
     assert trip.outcome == ''
     assert math.dist((x_m, y_m), (CRATE.x_m, CRATE.y_m)) < BESIDE_M + 0.05
@@ -49,7 +49,7 @@ def test_what_stands_on_the_place_is_reached_from_beside_it() -> None:
         ((6.58, 6.97, 2.87), (6.6, 6.42), (3.7, 6.9)),
     ],
 )
-def test_a_gap_that_is_too_narrow_is_gone_around(
+def test_robot_detours_around_a_narrow_gap(
     start: Pose, thing: tuple[float, float], goal: tuple[float, float]
 ) -> None:
     things = (Thing('ball', *thing, 0.0, (1.0, 0.0, 0.0)),)
@@ -64,7 +64,7 @@ def test_a_gap_that_is_too_narrow_is_gone_around(
         assert physics.time_s < 25.0
 
 
-def test_what_cannot_be_reached_is_said() -> None:
+def test_unreachable_goal_is_reported() -> None:
     trip, _ = drive((10.5, 4.0, 0.0))
     assert trip.outcome == 'the place 10.50, 4.00 is outside the map'
     # Simulate a robot that is stuck.
@@ -73,4 +73,4 @@ def test_what_cannot_be_reached_is_said() -> None:
         scan = physics.scan('a')
     for second in range(round(PATIENCE_S) + 2):
         stuck.drive((1.0, 1.0, 0.0), scan, float(second))
-    assert stuck.outcome == 'the robot has got no nearer for 20 s'
+    assert stuck.outcome == 'the robot has made no progress for 20 s'

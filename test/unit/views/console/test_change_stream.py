@@ -36,7 +36,7 @@ def apply(page: dict[str, dict[str, Any]], message: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize('seed', range(5))
-def test_the_page_equals_the_server_after_each_update(
+def test_client_state_matches_the_server_after_each_update(
     seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(changes, 'PIECE_BYTES', 20)
@@ -54,7 +54,7 @@ def test_the_page_equals_the_server_after_each_update(
         old = encoded(new)
 
 
-def test_only_changed_items_are_sent_and_a_large_state_comes_in_pieces() -> None:
+def test_only_changed_items_are_sent_and_large_state_is_chunked() -> None:
     items = {str(number): {'x': math.nan, 'text': 'x' * 100} for number in range(10_000)}
     old = encoded({'tasks': items})
     assert max(map(len, change_messages(None, old, 0.0))) < 1.2 * changes.PIECE_BYTES

@@ -44,7 +44,7 @@ def map_file(directory: Path, **changes: object) -> Path:
     return directory / 'floor.yaml'
 
 
-def test_a_rotated_grid_keeps_its_place_without_its_unknown_border():
+def test_rotated_grid_keeps_its_position_when_the_unknown_border_is_cropped():
     cells = np.full((5, 6), -1, np.int8)
     cells[1:3, 2:5] = [[100, 0, 0], [0, -1, 0]]
     floor = floor_of_grid(cells, 0.5, (10.0, 20.0, math.pi / 2))
@@ -54,7 +54,7 @@ def test_a_rotated_grid_keeps_its_place_without_its_unknown_border():
     assert floor.item()['id'] != floor_of_grid(cells, 0.5, (10.0, 20.0, 0.0)).item()['id']
 
 
-def test_a_large_grid_is_reduced_and_keeps_thin_walls():
+def test_large_grid_is_downsampled_and_keeps_thin_walls():
     cells = np.zeros((3, 3 * SIDE_MAX), np.int8)
     cells[1, 301] = 100
     floor = floor_of_grid(cells, 1.0, (0.0, 0.0, 0.0))
@@ -62,7 +62,7 @@ def test_a_large_grid_is_reduced_and_keeps_thin_walls():
     assert (floor.width_m, floor.height_m) == (3 * SIDE_MAX, 3)
 
 
-def test_walls_occupy_the_cells_that_they_enter():
+def test_walls_are_rasterized_into_every_cell_they_touch():
     cells, cell_m = grid_of_walls([(-5, 0.05, 0.06, 0.075), (-3, 0, -2, 1)], (0, 0, 0.1, 0.1))
     assert cell_m == 0.025 and np.argwhere(cells).tolist() == [[2, 0], [2, 1], [2, 2]]
     floor = floor_of_walls([(1, 2, 5, 2.1), (1, 2, 1.1, 4)])
@@ -79,7 +79,7 @@ def test_walls_occupy_the_cells_that_they_enter():
         ({'mode': 'raw'}, [[FREE, UNKNOWN], [UNKNOWN, 127]]),
     ],
 )
-def test_a_map_file_is_read_as_map_server_does(tmp_path, changes, rows):
+def test_map_file_is_read_like_nav2_map_server(tmp_path, changes, rows):
     floor = read_map_file(map_file(tmp_path, **changes))
     assert opacity(floor) == rows
     assert (floor.origin, floor.height_m) == ((-1, 2, 0.25), 1)
@@ -117,7 +117,7 @@ def test_an_invalid_map_file_names_the_cause(tmp_path, changes, reason):
         read_map_file(map_file(tmp_path, **changes))
 
 
-def test_other_files_than_a_description_name_the_cause(tmp_path):
+def test_wrong_map_file_type_or_missing_image_gives_a_clear_error(tmp_path):
     path = map_file(tmp_path)
     with pytest.raises(ValueError, match='give the YAML file'):
         read_map_file(tmp_path / 'floor.pgm')

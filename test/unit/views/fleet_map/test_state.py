@@ -35,7 +35,7 @@ def view_of(names='ab', **fields) -> SwarmView:
     return replace(Picture().look(0), robots=tuple(rows), **fields)
 
 
-def test_an_old_heading_holds_only_while_the_worker_confirms_the_place():
+def test_stale_heading_is_kept_only_while_the_position_is_unchanged():
     fleet = FleetMap()
     fleet.tell_pose('a', (1.0, 2.0), 0.5, 0.0)
     fleet.tell_pose('b', (math.nan, 2.0), 0.5, 0.0)
@@ -52,7 +52,7 @@ def test_an_old_heading_holds_only_while_the_worker_confirms_the_place():
     assert pose(LATER_S, a=(1.0, 2.0, 0.0)) == (1.0, None, False)
 
 
-def test_a_route_starts_at_the_robot_and_an_old_one_needs_its_task():
+def test_route_starts_at_the_robot_and_a_stale_route_needs_a_matching_task():
     fleet = FleetMap()
     fleet.tell_route('a', [(step / 20, 0.0) for step in range(2001)], 0.0)
 
@@ -69,7 +69,7 @@ def test_a_route_starts_at_the_robot_and_an_old_one_needs_its_task():
 
 
 @pytest.mark.parametrize('seed', range(5))
-def test_the_ellipse_holds_95_percent(seed):
+def test_uncertainty_ellipse_covers_95_percent(seed):
     random = np.random.default_rng(seed)
     shape = random.normal(size=(3, 3))
     major, minor, angle = ellipse((shape @ shape.T).reshape(-1).tolist())
@@ -79,7 +79,7 @@ def test_the_ellipse_holds_95_percent(seed):
     assert inside.mean() == pytest.approx(0.95, abs=0.01)
 
 
-def test_an_object_is_not_more_certain_than_reported():
+def test_map_item_does_not_overstate_object_certainty():
     assert [ellipse(each) for each in ((), [0.0] * 9, [math.nan] * 9)] == [None] * 3
     assert object_item(CUP)['probability'] == 0.99
     assert object_item(replace(CUP, probability=0.29))['probability'] == 0.29
@@ -92,7 +92,7 @@ def test_objects_of_another_frame_are_left_out_with_a_note():
     assert not found['objects'] and "'site', not 'map'" in found['map']['']['notes'][0]
 
 
-def test_only_a_measured_link_is_good():
+def test_link_is_rated_good_only_when_measured():
     hearing = dict.fromkeys('bcdg', LinkDirection.BOTH) | {
         'e': LinkDirection.ONE_WAY,
         'f': LinkDirection.NONE,
@@ -110,7 +110,7 @@ def test_only_a_measured_link_is_good():
     assert found == [('e', 'one_way'), ('c', 'weak'), ('b', 'good'), ('d', 'heard'), ('f', 'lost')]
 
 
-def test_too_many_links_are_cut_with_a_note():
+def test_excess_links_are_truncated_with_a_note():
     names = [f'r{number:02}' for number in range(30)]
     links = tuple(LinkView(*pair, LinkDirection.BOTH) for pair in combinations(names, 2))
     view = view_of(names, links=links, places=dict.fromkeys(names, (0.0, 0.0, 0.0)))

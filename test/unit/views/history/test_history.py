@@ -99,7 +99,7 @@ def test_a_robot_is_shown_only_while_its_position_was_known(logs):
     assert 'last known at 2.1' in logs.x_at(35)
 
 
-def test_a_position_does_not_outlast_a_crash(logs):
+def test_position_is_not_shown_after_a_crash(logs):
     logs.position(10, 'appeared', 1)
     logs.position(20, 'moved', 2)
     rebooted = HistorySource('a', 0, 2)
@@ -110,7 +110,7 @@ def test_a_position_does_not_outlast_a_crash(logs):
     assert logs.x_at(95, rebooted) == 9
 
 
-def test_a_position_does_not_outlast_a_damaged_record(logs):
+def test_position_is_not_shown_after_a_corrupt_record(logs):
     for x in range(4):
         logs.position(10 * x, 'moved', x)
     logs.damaged = {2}
@@ -118,7 +118,7 @@ def test_a_position_does_not_outlast_a_damaged_record(logs):
     assert 'damaged' in logs.x_at(25)
 
 
-def test_the_records_of_a_robot_are_shifted_by_the_error_of_its_clock(logs):
+def test_record_times_are_corrected_by_the_robot_clock_offset(logs):
     clocks = RobotClocks()
     assert clocks.ahead_s('swarm', 'a') is None
     for robot, ahead_s in (('a', 599.9), ('a', 590.0), ('b', -0.3)):
@@ -129,7 +129,7 @@ def test_the_records_of_a_robot_are_shifted_by_the_error_of_its_clock(logs):
     assert logs.x_at(15, HistorySource('a', 600, 1)) == 1
 
 
-def test_a_robot_that_cannot_be_read_is_named_and_another_gives_the_objects(logs):
+def test_unreadable_robot_is_reported_and_objects_come_from_another(logs):
     logs.refusals['a'] = 'lacks the right `read_events`'
     logs.thing(10, 'appeared', 'cup', robot='b', count=1, incarnation=1)
     assert 'read_events' in logs.x_at(20)
@@ -139,7 +139,7 @@ def test_a_robot_that_cannot_be_read_is_named_and_another_gives_the_objects(logs
 
 
 @pytest.mark.parametrize('seed', range(3))
-def test_the_objects_at_any_time_are_those_of_the_map_then(logs, seed):
+def test_object_layer_matches_the_map_at_any_past_time(logs, seed):
     rng, things, maps = random.Random(seed), {}, {}
     for second in range(1, 600):
         name = f'object_{int(rng.expovariate(0.2))}'
@@ -169,7 +169,7 @@ def test_objects_of_an_older_release_are_marked_as_uncertain(logs):
     assert list(found.items) == ['cup'] and 'older release' in found.notes[0].text
 
 
-def test_a_step_reads_a_bounded_part_of_a_long_stream_and_the_next_step_is_cached(logs):
+def test_seek_reads_a_bounded_part_of_a_long_stream_and_caches_it(logs):
     logs.thing(1, 'appeared', 'still', count=1, incarnation=1)
     for second in range(2, 10_000):
         logs.thing(second, 'moved', 'busy', second, count=2, incarnation=1)
@@ -208,7 +208,7 @@ def test_pages_list_each_event_once_newest_first(logs):
     assert names(text='77') == [n for n in range(1499, -1, -1) if '77' in str(n)]
 
 
-def test_a_search_without_matches_ends_and_says_how_far_it_went(logs):
+def test_search_without_matches_stops_at_its_limit_and_reports_the_range(logs):
     for second in range(1000):
         logs.task(second, 'sweep', TaskState.OPEN)
     page = next(logs.pages(text='mop'))
@@ -225,7 +225,7 @@ def test_a_fused_answer_is_listed_when_it_changes(logs):
     ]
 
 
-def test_foreign_records_are_counted_and_not_shown(logs):
+def test_invalid_records_are_counted_and_not_shown(logs):
     logs.add('tasks', 1, secret='password')
     (page,) = logs.pages()
     assert not page.events and 'invalid records are left out: 1' in page.notes[0].text
@@ -247,7 +247,7 @@ def test_a_missing_stream_does_not_reveal_the_names_of_the_others(logs, tmp_path
     assert 'orders' not in str(error.value)
 
 
-def test_the_cache_is_bounded_and_does_not_survive_a_new_disk(logs, monkeypatch):
+def test_cache_is_bounded_and_invalidated_when_the_disk_is_replaced(logs, monkeypatch):
     monkeypatch.setattr(reader, 'START_S', -1.0)
     for time_s in (1, 2):
         logs.streams.clear()
@@ -269,6 +269,6 @@ def test_the_cache_is_bounded_and_does_not_survive_a_new_disk(logs, monkeypatch)
         (MemberEvent, records.MEMBER_EVENTS),
     ],
 )
-def test_the_names_are_those_of_the_messages(message, names):
+def test_enum_names_match_the_message_constants(message, names):
     assert [records.name_of(getattr(message, name), names) for name in names] == list(names)
     assert records.name_of(99, names) == '99'

@@ -25,22 +25,22 @@ TOKEN = 'correct horse battery'
         ('Bearer \udcff', False),
     ],
 )
-def test_only_the_token_opens(authorization: str, allowed: bool) -> None:
+def test_access_requires_the_correct_token(authorization: str, allowed: bool) -> None:
     assert Access(TOKEN).allows(authorization) is allowed
 
 
 @pytest.mark.parametrize('authorization', ['', 'Bearer ', 'Bearer x'])
-def test_without_a_token_nobody_may_ask(authorization: str) -> None:
+def test_access_without_a_token_is_read_only(authorization: str) -> None:
     assert Access().read_only
     assert not Access().allows(authorization)
 
 
-def test_a_token_that_can_be_guessed_is_refused() -> None:
+def test_short_token_is_rejected() -> None:
     with pytest.raises(AccessError, match='has 15 characters, give it 16'):
         Access('x' * 15)
 
 
-def test_a_file_is_made_once_and_read_then(tmp_path: Path) -> None:
+def test_token_file_is_created_once_and_reused(tmp_path: Path) -> None:
     path = tmp_path / 'token'
     token = token_from(path)
     assert len(token) >= 32 and token_from(path) == token
@@ -48,7 +48,7 @@ def test_a_file_is_made_once_and_read_then(tmp_path: Path) -> None:
     assert token_from(tmp_path / 'other') != token
 
 
-def test_a_file_that_others_read_is_refused(tmp_path: Path) -> None:
+def test_token_file_readable_by_others_is_rejected(tmp_path: Path) -> None:
     path = tmp_path / 'token'
     path.write_text(TOKEN)
     path.chmod(0o640)
@@ -56,7 +56,9 @@ def test_a_file_that_others_read_is_refused(tmp_path: Path) -> None:
         token_from(path)
 
 
-@pytest.mark.parametrize(('content', 'why'), [(b' \n', 'contains no token'), (b'\xff', 'no text')])
+@pytest.mark.parametrize(
+    ('content', 'why'), [(b' \n', 'contains no token'), (b'\xff', 'not a text file')]
+)
 def test_a_file_without_a_token_is_refused(tmp_path: Path, content: bytes, why: str) -> None:
     path = tmp_path / 'token'
     path.write_bytes(content)

@@ -46,7 +46,7 @@ async def itself(client: Any) -> Any:
     return client
 
 
-def test_the_search_for_one_robot_does_not_delay_another() -> None:
+def test_discovery_of_one_robot_does_not_delay_requests_to_another() -> None:
     async def scenario(pool: ClientPool) -> None:
         waiting = asyncio.create_task(pool.ask('/absent', itself))
         await asyncio.sleep(0)

@@ -110,7 +110,7 @@ def check_layout(layout: dict[str, Any], swarm: Swarm) -> None:
             assert path['timestampMethod'] == 'receiveTime' and path['label']
 
 
-def test_the_layout_in_the_repository_is_that_of_the_default_swarm(repository: Path) -> None:
+def test_committed_layout_matches_the_default_swarm(repository: Path) -> None:
     """If this fails: `swarm foxglove config/swarm.yaml -o config/foxglove.json`."""
     swarm = load_swarm(repository / 'config' / 'swarm.yaml')
     layout = json.loads((repository / 'config' / 'foxglove.json').read_text())
@@ -119,7 +119,7 @@ def test_the_layout_in_the_repository_is_that_of_the_default_swarm(repository: P
     assert layout['globalVariables']['subject'] == 'sign'
 
 
-def test_renamed_topics_and_other_namespaces_are_in_it(tmp_path: Path) -> None:
+def test_layout_uses_renamed_topics_and_namespaces(tmp_path: Path) -> None:
     text = (
         'swarm: team\nrobots: [a, {name: b, namespace: deep/b}]\n'
         'topics: {swarm_status: {name: standing}}\n'
@@ -134,7 +134,7 @@ def test_renamed_topics_and_other_namespaces_are_in_it(tmp_path: Path) -> None:
     assert slider['max'] == 2
 
 
-def test_classes_of_traffic_are_as_many_as_there_are() -> None:
+def test_layout_covers_every_traffic_class() -> None:
     assert len(TrafficClass) == CLASSES
 
 
@@ -152,13 +152,13 @@ def test_classes_of_traffic_are_as_many_as_there_are() -> None:
         'swarm_status',
     ],
 )
-def test_the_check_sees_what_leads_nowhere(path: str, repository: Path) -> None:
+def test_path_check_detects_invalid_message_paths(path: str, repository: Path) -> None:
     types = types_of(load_swarm(repository / 'config' / 'swarm.yaml'))
     with pytest.raises(AssertionError):
         check_path(path, types, {'subject': 'sign', 'label': 0})
 
 
-def test_the_verb_writes_a_file_or_says_what_is_wrong(
+def test_foxglove_verb_writes_a_layout_or_reports_errors(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file, output = tmp_path / 'swarm.yaml', tmp_path / 'layout.json'

@@ -21,7 +21,7 @@ def marker(layer: str, shape: Shape = Shape.CUBE, **more: Any) -> Marker:
     return Marker(layer, ('key',), shape, (1.0, 2.0, 3.0), (0.1, 0.2, 0.3), BLUE, **more)
 
 
-def test_each_array_takes_away_what_was_and_tells_all_apart() -> None:
+def test_marker_array_starts_with_delete_all_and_has_unique_ids() -> None:
     array = marker_array([marker('robots'), marker('robots'), marker('links')], 'arena', STAMP)
     wipe, *drawn = array.markers
     assert wipe.action == MarkerMessage.DELETEALL and wipe.ns == ''
@@ -44,7 +44,7 @@ def test_each_array_takes_away_what_was_and_tells_all_apart() -> None:
         (Shape.TEXT, MarkerMessage.TEXT_VIEW_FACING),
     ],
 )
-def test_a_marker_is_told_whole(shape: Shape, kind: int) -> None:
+def test_marker_message_carries_all_marker_fields(shape: Shape, kind: int) -> None:
     points = ((4.0, 5.0, 6.0), (7.0, 8.0, 9.0))
     array = marker_array([marker('tasks', shape, points=points, text='t')], 'arena', STAMP)
     message = array.markers[1]
@@ -60,7 +60,7 @@ def test_a_marker_is_told_whole(shape: Shape, kind: int) -> None:
     assert tuple((p.x, p.y, p.z) for p in message.points) == points
 
 
-def test_swarm_rviz_shows_what_view_node_draws(repository: Path) -> None:
+def test_rviz_config_matches_view_node_markers(repository: Path) -> None:
     """swarm.rviz matches view_node's markers; test/node/test_view.py checks the publisher."""
     rviz = yaml.safe_load((repository / 'config' / 'swarm.rviz').read_text())
     manager = rviz['Visualization Manager']

@@ -102,7 +102,7 @@ def talk(
     asyncio.run(run())
 
 
-def test_the_page_and_all_that_it_needs_is_served_and_nothing_from_elsewhere() -> None:
+def test_page_and_assets_are_served_without_external_links() -> None:
     async def question(client: TestClient, _: MadeUp) -> None:
         for path in ('/', *(f'/page/{each.name}' for each in PAGE.iterdir())):
             async with client.get(path) as response:
@@ -121,7 +121,7 @@ def test_the_page_and_all_that_it_needs_is_served_and_nothing_from_elsewhere() -
     talk(question)
 
 
-def test_the_script_of_plotly_is_served_from_its_package_and_kept_by_browsers() -> None:
+def test_plotly_script_is_served_from_its_package_and_is_cacheable() -> None:
     path = plotly_file()
     assert path is not None
 
@@ -142,7 +142,9 @@ def test_the_script_of_plotly_is_served_from_its_package_and_kept_by_browsers() 
     talk(question)
 
 
-def test_where_plotly_is_not_installed_the_page_is_told_so(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_server_reports_plots_as_unavailable_without_plotly(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(server, 'find_spec', lambda _: None)
 
     async def question(client: TestClient, _: MadeUp) -> None:
@@ -154,7 +156,7 @@ def test_where_plotly_is_not_installed_the_page_is_told_so(monkeypatch: pytest.M
     talk(question)
 
 
-def test_the_policy_lets_nothing_in_but_what_is_served_here() -> None:
+def test_content_security_policy_allows_only_same_origin() -> None:
     policy = dict(
         part.strip().split(' ', 1) for part in HEADERS['Content-Security-Policy'].split(';')
     )
@@ -162,7 +164,7 @@ def test_the_policy_lets_nothing_in_but_what_is_served_here() -> None:
     assert set(policy.values()) == {"'self'", "'none'"}
 
 
-def test_the_picture_is_the_model_as_json() -> None:
+def test_snapshot_is_served_as_json() -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
         async with client.get('/api/picture') as response:
             picture = await response.json()
@@ -173,7 +175,7 @@ def test_the_picture_is_the_model_as_json() -> None:
     talk(question)
 
 
-def test_pictures_keep_coming_to_all_that_look() -> None:
+def test_snapshots_are_streamed_to_all_viewers() -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
         one, two = await client.ws_connect('/api/live'), await client.ws_connect('/api/live')
         for viewer in (one, two, one, two):
@@ -188,7 +190,7 @@ def test_pictures_keep_coming_to_all_that_look() -> None:
     talk(question)
 
 
-def test_the_consensus_page_gets_its_own_lists_and_then_only_their_changes() -> None:
+def test_consensus_page_gets_full_lists_once_and_then_only_changes() -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
         answer = RobotDecision('r1', 'dock', 1.0, 1, 'committed', 'DECIDED', ('r1', 'r2'))
         subject = SubjectView('goal', (), (), (), (answer,), answer, True)
@@ -209,7 +211,7 @@ def test_the_consensus_page_gets_its_own_lists_and_then_only_their_changes() -> 
     talk(question)
 
 
-def test_viewers_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_viewer_count_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(feed, 'VIEWERS_MAX', 2)
 
     async def question(client: TestClient, _: MadeUp) -> None:
@@ -222,7 +224,7 @@ def test_viewers_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     talk(question)
 
 
-def test_other_sites_and_other_names_are_refused() -> None:
+def test_foreign_origin_and_host_headers_are_rejected() -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
         here = f'127.0.0.1:{client.port}'
         for headers, status in (
@@ -256,7 +258,7 @@ def test_other_sites_and_other_names_are_refused() -> None:
         (TOKEN, {'Authorization': 'Bearer wrong'}, 401),
     ],
 )
-def test_without_the_token_nothing_is_asked(
+def test_requests_without_the_token_are_not_forwarded(
     path: str, token: str, headers: dict[str, str], status: int
 ) -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
@@ -280,7 +282,7 @@ def test_the_token_does_not_allow_a_proposal_on_a_shared_model() -> None:
     talk(question)
 
 
-def test_with_the_token_the_leader_is_asked_or_whom_one_names() -> None:
+def test_authorized_request_goes_to_the_leader_or_the_named_robot() -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
         async with client.post('/api/propose', json=PROPOSAL, headers=WITH_TOKEN) as response:
             answer = await response.json()
@@ -304,8 +306,8 @@ def test_with_the_token_the_leader_is_asked_or_whom_one_names() -> None:
 @pytest.mark.parametrize(
     ('body', 'kind', 'status', 'why'),
     [
-        (b'{', 'application/json', 400, 'that is no JSON'),
-        (b'\xff', 'application/json', 400, 'that is no JSON'),
+        (b'{', 'application/json', 400, 'invalid JSON'),
+        (b'\xff', 'application/json', 400, 'invalid JSON'),
         (b'[]', 'application/json', 400, 'send a JSON object'),
         (b'{}', 'text/plain', 415, 'send application/json'),
         (b'{}', 'application/json', 400, 'must not be empty'),
@@ -320,7 +322,7 @@ def test_with_the_token_the_leader_is_asked_or_whom_one_names() -> None:
         ),
     ],
 )
-def test_what_is_no_request_is_answered_with_what_is_wrong(
+def test_invalid_request_gets_an_error_with_the_reason(
     body: bytes, kind: str, status: int, why: str
 ) -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
@@ -333,7 +335,7 @@ def test_what_is_no_request_is_answered_with_what_is_wrong(
     talk(question)
 
 
-def test_too_large_a_request_and_a_robot_that_is_gone() -> None:
+def test_oversized_request_and_unreachable_robot_give_http_errors() -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
         large = PROPOSAL | {'choice': 'x' * server.REQUEST_BYTES_MAX}
         async with client.post('/api/propose', json=large, headers=WITH_TOKEN) as response:
@@ -370,7 +372,7 @@ def test_a_stop_goes_to_the_next_robot_if_one_does_not_answer() -> None:
     talk(question)
 
 
-def test_the_stop_button_connects_early_and_needs_neither_other_clients_nor_the_view() -> None:
+def test_stop_client_connects_early_and_is_independent_of_other_clients() -> None:
     async def stop(timeout: float) -> FleetMotion:
         return FleetMotion(True, robots=AT_REST)
 
@@ -390,7 +392,7 @@ def test_the_stop_button_connects_early_and_needs_neither_other_clients_nor_the_
     talk(question)
 
 
-def test_a_release_ends_the_stops_that_it_names_and_no_later_one() -> None:
+def test_release_ends_only_the_named_stops() -> None:
     """A release ends only the stops that the page displayed."""
 
     async def question(client: TestClient, made_up: MadeUp) -> None:

@@ -54,7 +54,7 @@ def call(panel, path, body=None, token=TOKEN):
     return asyncio.run(talk())
 
 
-def test_the_collections_are_bounded_say_so_and_stay_the_same_while_nothing_changes(panel):
+def test_collections_are_bounded_report_truncation_and_are_stable(panel):
     view = panel.context.source.look()
     found = panel.collections(view)
     assert len(found['tasks']) == TASKS_SENT
@@ -105,7 +105,7 @@ def test_every_change_needs_the_token(panel, monkeypatch):
     assert [call(panel, path, {}, 'wrong')[0] for path in paths] == [401] * 4
 
 
-def test_a_history_is_read_once_and_again_after_a_new_run(panel):
+def test_mission_history_is_cached_and_reloaded_after_a_new_run(panel):
     history = [MissionEntry(n, float(n), 'SignalReceived', f's{n}') for n in range(1, 1501)]
     sent = []
 

@@ -39,7 +39,7 @@ def question(**arguments: object) -> PendingApproval:
         '夜' * 100,
     ],
 )
-def test_no_argument_can_pass_for_another_line(text: str) -> None:
+def test_approval_prompt_escapes_arguments_to_prevent_spoofed_lines(text: str) -> None:
     rows = shown(1, question(subject='mode', choice=text), 80).split('\n')
     assert rows[0] == '1: laptop:42 wants to call propose'
     assert all(row.startswith('    ') and row.isprintable() for row in rows[1:])
@@ -49,7 +49,7 @@ def test_no_argument_can_pass_for_another_line(text: str) -> None:
     assert json.loads(told.replace('\\x', '\\u00').replace('\\U000e0041', '\\udb40\\udc41')) == text
 
 
-def test_only_questions_without_an_answer_wait_the_oldest_first() -> None:
+def test_pending_approvals_are_listed_oldest_first() -> None:
     def asked(tool: str) -> bytes:
         return json.dumps({'tool': tool, 'arguments': {}, 'asker': 'a'}).encode()
 
@@ -65,6 +65,6 @@ def test_only_questions_without_an_answer_wait_the_oldest_first() -> None:
     assert [each.tool for each in questions_in(items)] == ['a', 'b']
 
 
-def test_without_a_terminal_nobody_can_say_yes() -> None:
+def test_approve_requires_a_terminal() -> None:
     code, _, error = swarm('approve', '--robot', 'robot_1')
     assert (code, error) == (2, 'swarm approve needs a terminal with a person at it\n')

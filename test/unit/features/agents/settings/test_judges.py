@@ -21,7 +21,7 @@ def judges(text: str, subject: str = SUBJECT) -> dict[str, dict[str, object]]:
     return {spec.full_name: dict(spec.parameters) for spec in found}
 
 
-def test_each_robot_has_the_judges_of_all_or_its_own() -> None:
+def test_robots_use_default_judges_unless_overridden() -> None:
     assert judges('robots: 2\n') == {}
     some = judges(
         f'judges: [{{{JUDGE}}}]\n'
@@ -47,7 +47,7 @@ def test_each_robot_has_the_judges_of_all_or_its_own() -> None:
         (JUDGE.replace('door', 'dor'), 'not under `subjects`; did you mean "door"'),
         (f'{JUDGE}, labels: [a, b]', 'follows from `subjects'),
         (f'{JUDGE}, key_file: gone', 'there is no file'),
-        (f'{JUDGE}, key_variable: {KEY}', 'the key itself must not stand here'),
+        (f'{JUDGE}, key_variable: {KEY}', 'not the key itself'),
         (f'{JUDGE}, api_key: {KEY}', 'unknown key'),
         (JUDGE.replace('//', f'//me:{KEY}@'), 'must have no user and password'),
         (f"{JUDGE}, request: '{{'", 'must be a JSON object'),
@@ -55,14 +55,14 @@ def test_each_robot_has_the_judges_of_all_or_its_own() -> None:
         (f'{JUDGE}, name: consensus_node', 'name of the consensus node'),
     ],
 )
-def test_a_judge_that_would_not_do_is_refused(judge: str, problem: str) -> None:
+def test_invalid_judge_config_is_rejected(judge: str, problem: str) -> None:
     with pytest.raises(SwarmFileError, match=problem) as error:
         judges(f'robots: 2\njudges: [{{{judge}}}]\n')
     assert KEY not in str(error.value)
     assert len(error.value.problems) == 1 or 'missing' in problem
 
 
-def test_answers_must_last_until_the_next() -> None:
+def test_judge_answers_must_not_expire_before_next_query() -> None:
     text = f'robots: 2\njudges: [{{{JUDGE}}}]\n'
     for subject, problem in (
         ('{labels: [open, closed]}', 'deadline is 1 s'),
@@ -74,7 +74,7 @@ def test_answers_must_last_until_the_next() -> None:
     assert judges(text, '{labels: [open, closed], level: fused, quorum: 1, evidence_age_max: 0}')
 
 
-def test_a_subject_has_one_model_at_each_robot() -> None:
+def test_two_judges_for_one_subject_on_a_robot_are_rejected() -> None:
     twice = f'judges: [{{{JUDGE}}}, {{{JUDGE}, name: other}}]\n'
     with pytest.raises(SwarmFileError, match='only the newest belief of a robot counts'):
         judges(f'robots: 2\n{twice}')

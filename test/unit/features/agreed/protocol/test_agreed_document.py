@@ -53,7 +53,7 @@ LIES = (
 @pytest.mark.usefixtures('example')
 @pytest.mark.parametrize('lie', LIES)
 @pytest.mark.parametrize('place', range(5))
-def test_rule_of_the_document_meets_among_the_honest(lie: bytes, place: int) -> None:
+def test_documented_rule_picks_an_honest_meeting_point(lie: bytes, place: int) -> None:
     honest = [(1.0, 1.0), (1.1, 1.0), (1.0, 1.2), (0.9, 1.0)]
     cast: list[Ballot | None] = [Ballot(value=doubles(*where)) for where in honest]
     cast.insert(place, Ballot(value=lie, choice='trap'))
@@ -63,13 +63,13 @@ def test_rule_of_the_document_meets_among_the_honest(lie: bytes, place: int) -> 
 
 
 @pytest.mark.usefixtures('example')
-def test_rule_of_the_document_decides_nothing_among_too_few() -> None:
+def test_documented_rule_is_undecided_with_too_few_ballots() -> None:
     cast: list[Ballot | None] = [Ballot(value=doubles(1.0, 1.0))] * 3
     outcome = settle(replace(GOALS, fusion=RULE, quorum=3), cast, faults=1)
     assert outcome.reason == f"the rule '{RULE}' decided nothing"
 
 
-def test_settings_of_the_document_are_right(repository: Path, tmp_path: Path) -> None:
+def test_documented_settings_are_valid(repository: Path, tmp_path: Path) -> None:
     file = tmp_path / 'swarm.yaml'
     whole, subjects = blocks(repository, 'yaml')
     names = [f'robot_{number + 1}' for number in range(4)]

@@ -13,7 +13,7 @@ SWARMS = ((4, 1, True), (5, 2, False), (7, 2, True), (1, 0, False), (2, 0, False
 
 @pytest.mark.parametrize(('count', 'faults', 'lies'), SWARMS)
 @seeds(2)
-def test_subjects_and_epochs_end_alike_and_leave_one_row_each(
+def test_concurrent_instances_agree_and_leave_one_disk_row_per_subject(
     count: int, faults: int, lies: bool, seed: int
 ) -> None:
     swarm = Swarm(seed, count, faults, lies)
@@ -27,7 +27,7 @@ def test_subjects_and_epochs_end_alike_and_leave_one_row_each(
 @pytest.mark.parametrize('common', [True, False])
 @pytest.mark.parametrize(('count', 'faults', 'lies'), SWARMS[:2])
 @seeds(6)
-def test_lost_repeated_and_late_messages_change_nothing(
+def test_agreement_tolerates_lost_duplicate_and_delayed_messages(
     count: int, faults: int, lies: bool, seed: int, common: bool
 ) -> None:
     swarm = Swarm(seed, count, faults, lies, loss=0.4, repeat=0.2, delay_ticks=8, common=common)
@@ -37,7 +37,7 @@ def test_lost_repeated_and_late_messages_change_nothing(
 
 @pytest.mark.parametrize(('count', 'faults', 'lies'), SWARMS[:3])
 @seeds(3)
-def test_it_goes_on_with_all_the_faulty_ones_down(
+def test_agreement_progresses_with_f_robots_down(
     count: int, faults: int, lies: bool, seed: int
 ) -> None:
     swarm = Swarm(seed, count, faults, lies, honest=range(faults, count), loss=0.2)
@@ -46,7 +46,7 @@ def test_it_goes_on_with_all_the_faulty_ones_down(
 
 @pytest.mark.parametrize(('count', 'faults', 'lies'), SWARMS[:2])
 @seeds(10)
-def test_power_failures_at_any_batch_make_nobody_contradict_itself(
+def test_power_failure_at_any_batch_causes_no_equivocation(
     count: int, faults: int, lies: bool, seed: int
 ) -> None:
     swarm = Swarm(seed, count, faults, lies, loss=0.1, crash=0.03)

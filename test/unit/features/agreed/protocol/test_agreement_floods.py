@@ -28,7 +28,7 @@ from swarm_consensus.features.agreed.protocol.voice import mask_of
 LIAR = 3
 
 
-def test_epochs_that_a_liar_began_ahead_of_the_others_end_too() -> None:
+def test_epochs_started_early_by_a_liar_terminate() -> None:
     swarm = Swarm(3, honest=range(3), instances_max=64)
     for number in range(100):
         ahead = Statement(f'x{number}', 1 + number % 4, False, echoes=((LIAR, bytes(32)),))
@@ -134,7 +134,7 @@ def hold_bounds(robot: Robot) -> None:
 
 
 @pytest.mark.parametrize(('common', 'seed'), [(True, 0), (True, 1), (False, 2)])
-def test_a_flood_of_all_that_can_be_said_holds_nobody(common: bool, seed: int) -> None:
+def test_message_flood_does_not_block_agreement(common: bool, seed: int) -> None:
     swarm = Swarm(
         seed, honest=range(3), loss=0.1, common=common, instances_max=48, kept_max=64,
         subjects_max=1000,
@@ -161,7 +161,7 @@ def test_a_flood_of_all_that_can_be_said_holds_nobody(common: bool, seed: int) -
         assert not [key for key in robot.disk if not key.startswith('subject/')]
 
 
-def test_who_asks_without_end_is_answered_so_much_a_tick() -> None:
+def test_responses_to_request_flood_are_rate_limited() -> None:
     swarm = Swarm(1, honest=range(3), resend_ticks=4)
     swarm.value_of = lambda robot, subject, epoch: bytes(20_000)
     swarm.run(tuple(f's{number}' for number in range(20)), 1)

@@ -28,14 +28,16 @@ def hear(swarm: Swarm, *messages: Message) -> list[Contradiction]:
 
 
 @pytest.mark.parametrize(('slot', 'first', 'second'), FOUND)
-def test_contents_that_differ_are_evidence(slot: str, first: Statement, second: Statement) -> None:
+def test_conflicting_statements_are_reported_as_contradiction(
+    slot: str, first: Statement, second: Statement
+) -> None:
     swarm = Swarm(1, honest=range(3), common=not slot.startswith('grade'))
     found = hear(swarm, first, second, second)
     assert found == [Contradiction('r03', 's', 1, (first, 'frame 0'), (second, 'frame 1'))]
     assert swarm.robots['r00'].up.dropped['CONTRADICTION'] == 2
 
 
-def test_two_inputs_are_evidence() -> None:
+def test_two_inputs_in_one_epoch_are_reported_as_contradiction() -> None:
     swarm = Swarm(1, honest=range(3), value_bytes_max=100, piece_bytes=10)
     rules = PieceRules(100, 10)
     first, second = rules.cut('s', 1, 3, b'v' * 25), rules.cut('s', 1, 3, b'w' * 25)
@@ -44,7 +46,7 @@ def test_two_inputs_are_evidence() -> None:
     assert contradiction(first[0], second[0], 3, rules) == 'two inputs'
 
 
-def test_repetitions_do_not_crowd_out_the_evidence() -> None:
+def test_duplicate_messages_do_not_evict_contradiction_evidence() -> None:
     swarm = Swarm(1, honest=range(3))
     honest = Statement('s', 1, True, votes=((StatementKind.AUX, 0, 0, mask_of([1])),))
     late = Statement('s', 1, True, votes=((StatementKind.AUX, 0, 0, mask_of([1, 2])),))
@@ -53,7 +55,7 @@ def test_repetitions_do_not_crowd_out_the_evidence() -> None:
     assert [each.first for each in found] == [(late, 'frame 500')]
 
 
-def test_without_a_witness_nothing_is_told() -> None:
+def test_contradiction_without_proof_frames_is_counted_but_not_reported() -> None:
     swarm = Swarm(1, honest=range(3))
     robot = swarm.robots['r00'].up
     for root in (b'a' * 32, b'b' * 32):
@@ -64,7 +66,7 @@ def test_without_a_witness_nothing_is_told() -> None:
     assert robot.dropped['CONTRADICTION'] == 1
 
 
-def test_a_muted_robot_counts_as_stopped() -> None:
+def test_muted_robot_is_treated_as_crashed() -> None:
     swarm = Swarm(1)
     for robot in swarm.up[:3]:
         robot.up.mute('r03')
@@ -79,7 +81,7 @@ def test_a_muted_robot_counts_as_stopped() -> None:
     assert all(vector[3] is None for vector in swarm.vectors.values())
 
 
-def test_masks_of_robots_that_are_not_there_are_passed_over() -> None:
+def test_vote_masks_with_unknown_robots_are_dropped() -> None:
     swarm = Swarm(1, honest=range(3))
     wide = Statement('s', 1, True, votes=((StatementKind.SUPPORT, 0, 0, bytes(31) + b'\1'),))
     hear(swarm, wide)
@@ -87,7 +89,7 @@ def test_masks_of_robots_that_are_not_there_are_passed_over() -> None:
     assert swarm.robots['r00'].up.under_way == 0
 
 
-def test_strangers_are_not_heard() -> None:
+def test_messages_from_unknown_senders_are_dropped() -> None:
     swarm = Swarm(1, honest=range(3))
     robot = swarm.robots['r00'].up
     for name in ('r00', 'stranger'):

@@ -8,7 +8,7 @@ import pytest
 from swarm_consensus.features.agreed.protocol.errors import AgreementInvariantError
 
 
-def test_an_input_goes_only_where_it_was_asked_for() -> None:
+def test_input_for_unopened_epoch_or_oversized_input_raises() -> None:
     swarm = Swarm(1, value_bytes_max=100, piece_bytes=50)
     robot = swarm.robots['r00']
     for epoch in (0, 2, 5, 10**9):
@@ -20,7 +20,7 @@ def test_an_input_goes_only_where_it_was_asked_for() -> None:
     assert robot.up.take_effects() is None or robot.up.free_epoch('a') == 1
 
 
-def test_nobody_has_two_inputs_in_an_epoch() -> None:
+def test_second_input_in_an_epoch_raises() -> None:
     swarm = Swarm(1)
     robot = swarm.robots['r00']
     assert swarm.begin('a', robot) == 1
@@ -28,14 +28,14 @@ def test_nobody_has_two_inputs_in_an_epoch() -> None:
         robot.up.propose('a', 1, b'')
 
 
-def test_an_epoch_that_is_settled_takes_no_input() -> None:
+def test_input_for_settled_epoch_raises() -> None:
     swarm = Swarm(1)
     swarm.run(['a'], 1)
     with pytest.raises(AgreementInvariantError, match='a/1 is not open'):
         swarm.robots['r00'].up.propose('a', 1, b'')
 
 
-def test_only_what_was_decided_is_settled() -> None:
+def test_settling_an_undecided_epoch_raises() -> None:
     swarm = Swarm(1, outcome_bytes_max=100)
     robot = swarm.robots['r00']
     with pytest.raises(AgreementInvariantError, match='a/1 is not the one that was decided'):
@@ -51,7 +51,7 @@ def test_only_what_was_decided_is_settled() -> None:
             robot.up.settle('a', epoch, b'')
 
 
-def test_an_outcome_has_a_bound() -> None:
+def test_oversized_outcome_raises() -> None:
     swarm = Swarm(1, 1, 0, lies=False, outcome_bytes_max=100)
     robot = swarm.robots['r00'].up
     robot.propose('a', 1, b'')
@@ -64,12 +64,12 @@ def test_an_outcome_has_a_bound() -> None:
 
 
 @pytest.mark.parametrize('name', ['r00', 'stranger'])
-def test_only_other_robots_of_the_swarm_are_muted(name: str) -> None:
+def test_muting_self_or_unknown_robot_raises(name: str) -> None:
     with pytest.raises(AgreementInvariantError, match=f"'{name}' is not another robot"):
         Swarm(1).robots['r00'].up.mute(name)
 
 
-def test_an_input_after_the_end_is_not_asked_for() -> None:
+def test_no_input_is_requested_for_finished_epoch() -> None:
     swarm = Swarm(2)
     swarm.run(['a'], 2)
     assert not any(robot.up.lacks_input('a', 2) for robot in swarm.up)

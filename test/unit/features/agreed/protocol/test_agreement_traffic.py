@@ -19,7 +19,7 @@ def large(swarm: Swarm) -> None:
     swarm.value_of = lambda robot, subject, epoch: robot.encode() * (VALUE_BYTES // 3)
 
 
-def test_values_leave_once_where_nothing_is_lost() -> None:
+def test_values_are_sent_once_without_packet_loss() -> None:
     swarm = Swarm(1, 7, 2, delay_ticks=1)
     large(swarm)
     swarm.run(('a',), 1)
@@ -28,7 +28,7 @@ def test_values_leave_once_where_nothing_is_lost() -> None:
 
 
 @pytest.mark.parametrize('some', [(), ('r01', 'r02')])
-def test_pieces_that_were_lost_are_pulled_from_who_has_them(some: tuple[str, ...]) -> None:
+def test_missing_pieces_are_pulled_from_peers(some: tuple[str, ...]) -> None:
     """If a proposer crashes after reaching only some robots, the rest pull its value from them."""
     swarm = Swarm(4, 5, 2, lies=False, delay_ticks=1)
     large(swarm)
@@ -50,7 +50,7 @@ def test_pieces_that_were_lost_are_pulled_from_who_has_them(some: tuple[str, ...
         assert swarm.sent['PiecesWanted'] >= missing
 
 
-def test_a_value_that_a_liar_gave_to_some_only_is_in_everywhere() -> None:
+def test_value_sent_to_a_subset_by_a_liar_reaches_all_robots() -> None:
     swarm = Swarm(4, 7, 2, delay_ticks=1)
     large(swarm)
 
@@ -67,7 +67,7 @@ def test_a_value_that_a_liar_gave_to_some_only_is_in_everywhere() -> None:
 
 
 @pytest.mark.parametrize('loss', [0.0, 0.4])
-def test_after_the_end_no_message_leaves_at_all(loss: float) -> None:
+def test_no_messages_are_sent_after_agreement_completes(loss: float) -> None:
     swarm = Swarm(6, loss=loss)
     swarm.run(('a', 'b'), 3)
     sent = swarm.sent.total()
@@ -76,7 +76,7 @@ def test_after_the_end_no_message_leaves_at_all(loss: float) -> None:
     assert swarm.sent.total() == sent
 
 
-def test_who_waits_alone_says_so_ever_more_rarely() -> None:
+def test_isolated_robot_retransmits_with_backoff() -> None:
     swarm = Swarm(1, resend_ticks=5)
     swarm.cut |= {'r01', 'r02', 'r03'}
     robot = swarm.robots['r00']
@@ -89,7 +89,7 @@ def test_who_waits_alone_says_so_ever_more_rarely() -> None:
     assert not robot.up.idle
 
 
-def test_lost_pieces_cost_little_more_than_what_was_lost() -> None:
+def test_piece_retransmission_traffic_is_proportional_to_loss() -> None:
     swarm = Swarm(2, 7, 2, loss=0.2)
     large(swarm)
     swarm.run(('a',), 1)
@@ -98,7 +98,7 @@ def test_lost_pieces_cost_little_more_than_what_was_lost() -> None:
     assert swarm.bytes_sent < (7 + 1.7 * lost) * VALUE_BYTES
 
 
-def test_a_storm_of_questions_ends_with_what_is_asked_about() -> None:
+def test_retransmission_request_traffic_is_bounded_per_tick() -> None:
     swarm = Swarm(9, 7, 2, loss=0.3, delay_ticks=1)
     ticks = swarm.run(('a',), 1, idle=False)
     # Each robot asks at most once in five ticks, and the six others reply.
@@ -107,7 +107,7 @@ def test_a_storm_of_questions_ends_with_what_is_asked_about() -> None:
     assert swarm.sent['PiecesWanted'] <= 7 * 7 * ticks
 
 
-def test_no_piece_is_asked_of_a_robot_that_is_muted() -> None:
+def test_pieces_are_not_requested_from_muted_robot() -> None:
     swarm = Swarm(4, honest=range(3), delay_ticks=1)
     large(swarm)
     for robot in swarm.up:
@@ -125,7 +125,7 @@ def test_no_piece_is_asked_of_a_robot_that_is_muted() -> None:
     assert not asked
 
 
-def test_words_that_are_late_and_not_lost_are_said_again_less_where_bytes_are_few() -> None:
+def test_byte_budget_reduces_retransmission_of_delayed_messages() -> None:
     """When replies queue for the byte budget, the resend timeout stays increased."""
 
     def repetitions(budgeted: bool) -> int:
@@ -145,7 +145,7 @@ def test_words_that_are_late_and_not_lost_are_said_again_less_where_bytes_are_fe
     assert repetitions(budgeted=True) < 0.8 * repetitions(budgeted=False)
 
 
-def test_one_answer_serves_all_that_ask_where_bytes_are_few() -> None:
+def test_byte_budget_coalesces_replies_to_resend_requests() -> None:
     def statements(budgeted: bool) -> int:
         swarm = Swarm(3, 7, 2, loss=0.2, delay_ticks=40, resend_ticks=2, budgeted=budgeted)
         swarm.run(('a', 'b'), 2)

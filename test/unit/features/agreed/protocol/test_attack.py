@@ -125,7 +125,7 @@ def goes_apart(net: BinaryNet, round_: int, a_wants: int) -> bool:
 
 
 @pytest.mark.parametrize('seed', range(3))
-def test_without_CONF_the_attack_holds_the_robots_for_hundreds_of_rounds(seed: int) -> None:
+def test_coin_attack_stalls_agreement_without_CONF(seed: int) -> None:
     coin = coin_of(Random(seed))
     net = a_net(coin, confirm=False)
     adversary = Adversary(net, coin)
@@ -137,9 +137,7 @@ def test_without_CONF_the_attack_holds_the_robots_for_hundreds_of_rounds(seed: i
 
 
 @pytest.mark.parametrize(('a_wants', 'side'), [(0, 0), (0, 1), (1, 0), (1, 1)])
-def test_without_CONF_every_round_leads_where_it_began_whatever_the_coin_shows(
-    a_wants: int, side: int
-) -> None:
+def test_attack_without_CONF_keeps_robots_split_for_any_coin(a_wants: int, side: int) -> None:
     # There are two states in which A and B support opposite values. For either coin, each of them
     # leads to one of the two again, so the agreement never ends.
     coin = lambda round_: side
@@ -153,7 +151,7 @@ ROUNDS = 7
 
 
 @pytest.mark.parametrize('a_wants', [0, 1])
-def test_with_CONF_the_same_attack_fails_for_every_coin(a_wants: int) -> None:
+def test_CONF_defeats_the_attack_for_any_coin(a_wants: int) -> None:
     for sides in product((0, 1), repeat=ROUNDS):
         # The agreement ends in the first round whose coin equals that of round 0.
         last = next((at for at in range(1, ROUNDS) if sides[at] == sides[0]), ROUNDS)
@@ -242,10 +240,10 @@ def escapes(seed: int, *, confirm: bool) -> bool:
 SEEDS = 60
 
 
-def test_with_CONF_it_is_settled_before_the_first_share_which_side_can_be_seen_alone() -> None:
+def test_CONF_binds_the_value_before_the_first_coin_share() -> None:
     for seed in range(SEEDS):
         assert not escapes(seed, confirm=True), seed
 
 
-def test_without_CONF_a_search_finds_robots_that_wait_for_the_coin_to_choose_against_it() -> None:
+def test_without_CONF_search_finds_schedule_that_exploits_the_coin() -> None:
     assert any(escapes(seed, confirm=False) for seed in range(SEEDS))

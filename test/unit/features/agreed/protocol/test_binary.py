@@ -65,7 +65,7 @@ class Robot:
 
 
 @pytest.mark.parametrize('thresholds', [FOUR, SEVEN])
-def test_a_side_is_supported_once_f_plus_1_do_and_not_before(thresholds: QuorumSizes) -> None:
+def test_SUPPORT_is_relayed_at_f_plus_1_supporters(thresholds: QuorumSizes) -> None:
     robot = Robot(thresholds)
     robot.node.propose(0)
     for sender in range(1, thresholds.faults + 1):
@@ -76,7 +76,7 @@ def test_a_side_is_supported_once_f_plus_1_do_and_not_before(thresholds: QuorumS
 
 
 @pytest.mark.parametrize('thresholds', [FOUR, SEVEN])
-def test_a_side_is_held_to_once_2f_plus_1_support_it(thresholds: QuorumSizes) -> None:
+def test_AUX_is_sent_at_2f_plus_1_supporters(thresholds: QuorumSizes) -> None:
     robot = Robot(thresholds)
     robot.node.propose(1)
     # The robot's own support counts towards the 2f + 1.
@@ -87,7 +87,7 @@ def test_a_side_is_held_to_once_2f_plus_1_support_it(thresholds: QuorumSizes) ->
     assert robot.said(StatementKind.AUX) == [1]
 
 
-def test_only_the_first_possible_side_is_held_to() -> None:
+def test_AUX_is_sent_only_for_first_accepted_value() -> None:
     robot = Robot()
     robot.node.propose(0)
     robot.hear(StatementKind.SUPPORT, 0, 0, 1, 2)
@@ -95,7 +95,7 @@ def test_only_the_first_possible_side_is_held_to() -> None:
     assert robot.said(StatementKind.AUX) == [0] and robot.said(StatementKind.SUPPORT) == [0, 1]
 
 
-def test_who_holds_to_a_side_that_is_not_possible_here_is_not_counted_until_it_is() -> None:
+def test_AUX_is_not_counted_until_its_value_is_accepted() -> None:
     robot = Robot()
     robot.node.propose(1)
     robot.hear(StatementKind.SUPPORT, 0, 1, 1, 2)
@@ -107,7 +107,7 @@ def test_who_holds_to_a_side_that_is_not_possible_here_is_not_counted_until_it_i
     assert (robot.node.round, robot.said(StatementKind.SUPPORT, 1)) == (1, [1])
 
 
-def test_one_side_seen_and_the_coin_the_same_decides() -> None:
+def test_single_value_matching_the_coin_is_decided() -> None:
     robot = Robot()
     robot.node.propose(1)
     robot.hear(StatementKind.SUPPORT, 0, 1, 1, 2)
@@ -117,7 +117,7 @@ def test_one_side_seen_and_the_coin_the_same_decides() -> None:
     assert robot.node.decision == 1 and robot.said(StatementKind.END) == [1]
 
 
-def test_one_side_seen_and_the_coin_the_other_goes_on_with_what_was_seen() -> None:
+def test_single_value_differing_from_the_coin_carries_to_next_round() -> None:
     robot = Robot()
     robot.node.propose(0)
     robot.hear(StatementKind.SUPPORT, 0, 0, 1, 2)
@@ -131,7 +131,7 @@ def both_possible(robot: Robot, round_: int) -> None:
     robot.hear(StatementKind.SUPPORT, round_, 1, 1, 2, 3)
 
 
-def test_no_share_is_given_before_n_minus_f_robots_said_what_they_saw() -> None:
+def test_coin_share_is_withheld_until_n_minus_f_CONFs() -> None:
     robot = Robot(fixed=lambda round_: None)
     robot.node.propose(0)
     both_possible(robot, 0)
@@ -145,7 +145,7 @@ def test_no_share_is_given_before_n_minus_f_robots_said_what_they_saw() -> None:
     assert robot.shares == [0]
 
 
-def test_CONF_says_what_was_seen_and_not_all_that_is_possible() -> None:
+def test_CONF_contains_seen_values_not_all_accepted_values() -> None:
     robot = Robot(fixed=lambda round_: None)
     robot.node.propose(0)
     both_possible(robot, 0)
@@ -153,7 +153,7 @@ def test_CONF_says_what_was_seen_and_not_all_that_is_possible() -> None:
     assert robot.said(StatementKind.CONF) == [1]
 
 
-def test_of_sides_that_are_not_possible_here_no_CONF_is_counted() -> None:
+def test_CONF_is_not_counted_until_its_values_are_accepted() -> None:
     robot = Robot(fixed=lambda round_: None)
     robot.node.propose(1)
     robot.hear(StatementKind.SUPPORT, 0, 1, 1, 2)
@@ -165,7 +165,7 @@ def test_of_sides_that_are_not_possible_here_no_CONF_is_counted() -> None:
     assert robot.shares == [0]
 
 
-def test_what_n_minus_f_robots_saw_alone_is_decided_though_this_one_saw_both() -> None:
+def test_n_minus_f_single_value_CONFs_decide_despite_own_mixed_CONF() -> None:
     robot = Robot(SEVEN, fixed=lambda round_: None)
     robot.node.propose(1)
     robot.hear(StatementKind.SUPPORT, 0, 1, *range(1, 7))
@@ -192,7 +192,7 @@ def test_what_n_minus_f_robots_saw_alone_is_decided_though_this_one_saw_both() -
     assert robot.said(StatementKind.CONF) == [BOTH] and robot.node.decision == 1
 
 
-def test_in_rounds_whose_coin_is_fixed_nobody_says_CONF_or_gives_a_share() -> None:
+def test_fixed_coin_rounds_skip_CONF_and_coin_shares() -> None:
     assert [fixed_coin(round_) for round_ in range(7)] == [1, 0, None, 1, 0, None, 1]
     net = BinaryNet(common(FOUR, coin_of(Random(5))), {0: 0, 1: 1, 2: 0, 3: 1})
     net.run(shuffled(Random(5)))
@@ -210,7 +210,7 @@ def up_to_the_coin() -> Robot:
     return robot
 
 
-def test_a_share_that_is_none_is_counted_once_and_never_used() -> None:
+def test_invalid_coin_share_is_counted_once_and_never_used() -> None:
     robot = up_to_the_coin()
     robot.node.receive_share(5, 0, b'none')
     # Another robot's share is refused too, and a second share from robot 5 is ignored.
@@ -225,7 +225,7 @@ def test_a_share_that_is_none_is_counted_once_and_never_used() -> None:
     assert robot.node.decision == 1 and robot.node.refused_shares == 2
 
 
-def test_shares_are_checked_when_the_coin_is_needed_and_no_more_of_them_than_it_takes() -> None:
+def test_coin_shares_are_verified_lazily() -> None:
     robot = Robot(SEVEN, fixed=lambda round_: None)
     robot.node.receive_share(6, 0, b'none')
     for sender in (5, 4, 3):
@@ -238,7 +238,7 @@ def test_shares_are_checked_when_the_coin_is_needed_and_no_more_of_them_than_it_
     assert robot.node.decision == 1 and robot.node.refused_shares == 1
 
 
-def test_the_first_share_of_a_robot_is_kept() -> None:
+def test_first_coin_share_per_sender_is_kept() -> None:
     # A liar can spoil only its own share, and a stored share cannot be replaced.
     robot = Robot(SEVEN, fixed=lambda round_: None)
     for sender in (1, 2):
@@ -264,7 +264,7 @@ def test_f_plus_1_ENDs_decide_and_f_do_not() -> None:
     assert robot.node.decision == 1 and robot.said(StatementKind.END) == [1]
 
 
-def test_END_counts_as_support_and_AUX_and_CONF_in_the_rounds_that_come() -> None:
+def test_END_counts_as_SUPPORT_AUX_and_CONF_in_later_rounds() -> None:
     robot = Robot(SEVEN, coin=lambda round_: 0, fixed=lambda round_: None)
     robot.hear(*END, 1, 2)
     robot.node.propose(1)
@@ -282,7 +282,7 @@ def test_END_counts_as_support_and_AUX_and_CONF_in_the_rounds_that_come() -> Non
         assert robot.said(StatementKind.SUPPORT, round_ + 1) == [1]
 
 
-def test_END_does_not_count_beside_what_the_same_robot_said_in_that_round() -> None:
+def test_END_is_not_counted_in_addition_to_senders_vote_in_same_round() -> None:
     robot = Robot(SEVEN)
     robot.node.propose(1)
     robot.hear(StatementKind.SUPPORT, 0, 1, 1, 2, 3, 4)
@@ -294,7 +294,7 @@ def test_END_does_not_count_beside_what_the_same_robot_said_in_that_round() -> N
     assert (robot.node.round, robot.node.decision) == (1, None)
 
 
-def test_f_ENDs_alone_have_nobody_support_their_side() -> None:
+def test_f_ENDs_do_not_trigger_SUPPORT() -> None:
     robot = Robot(SEVEN)
     robot.hear(*END, 1, 2)
     robot.node.propose(0)
@@ -315,7 +315,7 @@ def test_f_ENDs_alone_have_nobody_support_their_side() -> None:
         ((StatementKind.END, 0, 0), (StatementKind.END, 0, 1)),
     ],
 )
-def test_two_values_in_one_slot_are_told_apart_and_the_first_one_stays(
+def test_conflicting_vote_is_detected_and_first_vote_is_kept(
     first: tuple[StatementKind, int, int], second: tuple[StatementKind, int, int]
 ) -> None:
     robot = Robot()
@@ -326,7 +326,7 @@ def test_two_values_in_one_slot_are_told_apart_and_the_first_one_stays(
     assert robot.node.receive(2, *second)
 
 
-def test_both_sides_may_be_supported() -> None:
+def test_SUPPORT_for_both_values_is_not_a_contradiction() -> None:
     robot = Robot()
     assert robot.node.receive(1, StatementKind.SUPPORT, 0, 0) and robot.node.receive(
         1, StatementKind.SUPPORT, 0, 1
@@ -346,7 +346,7 @@ def test_both_sides_may_be_supported() -> None:
         (StatementKind.END, 0, 3),
     ],
 )
-def test_what_no_honest_robot_says_is_refused_and_changes_nothing(
+def test_invalid_vote_is_rejected_without_state_change(
     word: tuple[StatementKind, int, int],
 ) -> None:
     robot = Robot()
@@ -356,7 +356,7 @@ def test_what_no_honest_robot_says_is_refused_and_changes_nothing(
     assert robot.voice.everything(False) == before and robot.node.decision is None
 
 
-def test_words_far_ahead_are_not_remembered() -> None:
+def test_votes_for_far_future_rounds_are_not_stored() -> None:
     robot = Robot()
     robot.node.propose(1)
     for round_ in (ROUNDS_AHEAD, ROUNDS_AHEAD + 1, 10_000):
@@ -370,7 +370,7 @@ def test_words_far_ahead_are_not_remembered() -> None:
 # -- late robots ----------------------------------------------------------------------------------
 
 
-def test_support_is_given_in_rounds_that_are_over_here() -> None:
+def test_SUPPORT_is_relayed_for_past_rounds() -> None:
     robot = Robot(SEVEN)
     robot.node.propose(0)
     robot.hear(StatementKind.SUPPORT, 0, 0, 1, 2, 3, 4)
@@ -385,7 +385,7 @@ def test_support_is_given_in_rounds_that_are_over_here() -> None:
     assert robot.said(StatementKind.AUX) == [0]
 
 
-def test_a_robot_that_hears_everything_late_goes_through_all_rounds_at_once() -> None:
+def test_lagging_robot_catches_up_on_all_rounds() -> None:
     net = BinaryNet(common(FOUR, coin_of(Random(3))), {0: 0, 1: 1, 2: 1, 3: 0})
     net.deliver(lambda sender, to, word: to != 3 and sender != 3)
     assert net[3].round == 0
@@ -393,13 +393,13 @@ def test_a_robot_that_hears_everything_late_goes_through_all_rounds_at_once() ->
     net.hold_to_the_end()
 
 
-def test_a_robot_without_an_input_takes_part_and_decides() -> None:
+def test_robot_without_input_participates_and_decides() -> None:
     net = BinaryNet(common(FOUR, coin_of(Random(4))), {0: 1, 1: 1, 2: 1, 3: None})
     net.run(shuffled(Random(4)))
     assert net.hold_to_the_end() == 1
 
 
-def test_only_the_first_input_counts() -> None:
+def test_second_input_is_ignored() -> None:
     robot = Robot()
     robot.node.propose(0)
     robot.node.propose(1)
@@ -411,7 +411,7 @@ def test_only_the_first_input_counts() -> None:
 
 @pytest.mark.parametrize('strategy', [*STRATEGIES, 'two faces'])
 @pytest.mark.parametrize('inputs', list(product((0, 1), repeat=3)))
-def test_all_inputs_of_four_robots_end_in_agreement_against_a_liar(
+def test_four_robots_with_one_liar_agree_for_all_inputs(
     inputs: tuple[int, ...], strategy: str
 ) -> None:
     for seed in range(8):
@@ -423,7 +423,7 @@ def test_all_inputs_of_four_robots_end_in_agreement_against_a_liar(
 
 
 @pytest.mark.parametrize('inputs', list(product((0, 1), repeat=4)))
-def test_all_inputs_of_four_honest_robots_end_in_agreement(inputs: tuple[int, ...]) -> None:
+def test_four_honest_robots_agree_for_all_inputs(inputs: tuple[int, ...]) -> None:
     for seed in range(4):
         random = Random(f'{seed} {inputs}')
         play(
@@ -451,7 +451,7 @@ def test_seven_robots_with_two_liars_end_in_agreement(strategy: str) -> None:
     order=st.lists(st.integers(0, 50), max_size=120),
     seed=st.integers(0, 1000),
 )
-def test_any_order_of_four_robots_ends_in_agreement(
+def test_four_robots_agree_under_any_message_order(
     inputs: tuple[int, ...], strategy: str, order: list[int], seed: int
 ) -> None:
     random = Random(seed)
@@ -459,7 +459,7 @@ def test_any_order_of_four_robots_ends_in_agreement(
     play(make, dict(enumerate(inputs)), [3], strategy, random, chosen(order))
 
 
-def test_what_all_want_is_decided_in_the_round_whose_fixed_coin_shows_it() -> None:
+def test_unanimous_input_is_decided_in_round_with_matching_fixed_coin() -> None:
     for side, rounds in ((1, 0), (0, 1)):
         random = Random(side)
         inputs = dict.fromkeys(range(4), side)

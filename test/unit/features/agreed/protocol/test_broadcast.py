@@ -69,7 +69,7 @@ def sorted_by_root(*values: bytes) -> list[bytes]:
 A, B = b'a value', b'b value'
 
 
-def test_the_first_value_of_the_proposer_is_echoed_once_all_pieces_are_here() -> None:
+def test_proposers_first_value_is_echoed_once_all_pieces_arrive() -> None:
     rb = Robot()
     first, second = cut(A)
     rb.receive_piece(PROPOSER, second)
@@ -78,7 +78,7 @@ def test_the_first_value_of_the_proposer_is_echoed_once_all_pieces_are_here() ->
     assert rb.echo == root(A) and rb.held == A
 
 
-def test_a_second_value_of_the_proposer_is_a_lie_and_is_not_echoed() -> None:
+def test_second_value_from_proposer_is_rejected_and_not_echoed() -> None:
     rb = Robot()
     rb.get(A)
     assert not rb.receive_piece(PROPOSER, cut(B)[0])
@@ -87,7 +87,7 @@ def test_a_second_value_of_the_proposer_is_a_lie_and_is_not_echoed() -> None:
     assert rb.echo == root(A) and rb.pieces('s', 1, root(B), ()) == ()
 
 
-def test_a_hash_that_f_robots_echo_may_be_a_lie_and_what_f_plus_1_echo_is_asked_for() -> None:
+def test_value_is_requested_only_after_f_plus_1_echoes() -> None:
     rb = Robot()
     rb.hear('echo', A, 1)
     assert rb.wanted() is None
@@ -99,7 +99,7 @@ def test_a_hash_that_f_robots_echo_may_be_a_lie_and_what_f_plus_1_echo_is_asked_
     assert rb.echo == root(A) and rb.wanted() is None
 
 
-def test_of_a_value_that_is_here_in_part_the_rest_is_asked_for() -> None:
+def test_only_missing_pieces_of_partial_value_are_requested() -> None:
     rb = Robot()
     rb.receive_piece(PROPOSER, cut(b'0123456789')[1])
     rb.hear('echo', b'0123456789', 1)
@@ -110,9 +110,7 @@ def test_of_a_value_that_is_here_in_part_the_rest_is_asked_for() -> None:
     ('thresholds', 'needed'),
     [(FOUR, 3), (QuorumSizes(5, 1, True), 4), (QuorumSizes(7, 2, True), 5)],
 )
-def test_more_than_half_of_n_plus_f_echoes_make_it_ready(
-    thresholds: QuorumSizes, needed: int
-) -> None:
+def test_echo_quorum_triggers_ready(thresholds: QuorumSizes, needed: int) -> None:
     rb = Robot(thresholds=thresholds)
     rb.hear('echo', A, *range(1, needed))
     assert rb.ready is None
@@ -120,7 +118,7 @@ def test_more_than_half_of_n_plus_f_echoes_make_it_ready(
     assert rb.ready == root(A)
 
 
-def test_its_own_echo_is_one_of_those() -> None:
+def test_own_echo_counts_towards_echo_quorum() -> None:
     rb = Robot()
     rb.get(A)
     rb.hear('echo', A, 1)
@@ -130,7 +128,7 @@ def test_its_own_echo_is_one_of_those() -> None:
 
 
 @pytest.mark.parametrize('thresholds', [FOUR, QuorumSizes(7, 2, True)])
-def test_f_plus_1_ready_robots_make_it_ready_and_f_do_not(thresholds: QuorumSizes) -> None:
+def test_f_plus_1_ready_messages_trigger_ready(thresholds: QuorumSizes) -> None:
     rb = Robot(thresholds=thresholds)
     rb.hear('ready', A, *range(1, thresholds.faults + 1))
     assert rb.ready is None
@@ -138,7 +136,7 @@ def test_f_plus_1_ready_robots_make_it_ready_and_f_do_not(thresholds: QuorumSize
     assert rb.ready == root(A)
 
 
-def test_nobody_is_ready_for_two_values() -> None:
+def test_robot_sends_ready_for_only_one_value() -> None:
     rb = Robot()
     rb.hear('ready', A, 1, 2)
     rb.hear('echo', B, 1, 2, 3)
@@ -147,7 +145,7 @@ def test_nobody_is_ready_for_two_values() -> None:
 
 
 @pytest.mark.parametrize('thresholds', [FOUR, QuorumSizes(7, 2, True)])
-def test_2f_plus_1_ready_robots_deliver_it(thresholds: QuorumSizes) -> None:
+def test_value_is_delivered_at_2f_plus_1_ready_messages(thresholds: QuorumSizes) -> None:
     rb = Robot(thresholds=thresholds)
     rb.get(A)
     # The robot's own READY counts too, once f + 1 others are ready.
@@ -157,7 +155,7 @@ def test_2f_plus_1_ready_robots_deliver_it(thresholds: QuorumSizes) -> None:
     assert rb.delivered == A and rb.delivered_root == root(A)
 
 
-def test_it_is_delivered_only_when_all_pieces_are_here() -> None:
+def test_delivery_waits_for_all_pieces() -> None:
     rb = Robot()
     rb.hear('ready', A, 1, 2, 3)
     assert rb.delivered is None and rb.wanted() == (root(A), (), 0)
@@ -167,7 +165,7 @@ def test_it_is_delivered_only_when_all_pieces_are_here() -> None:
     assert rb.delivered == A and rb.wanted() is None
 
 
-def test_who_echoed_another_value_delivers_what_the_others_do_and_can_hand_it_on() -> None:
+def test_robot_that_echoed_another_value_delivers_and_serves_agreed_value() -> None:
     rb = Robot()
     rb.get(B)
     rb.hear('echo', A, 1, 2, 3)
@@ -179,7 +177,7 @@ def test_who_echoed_another_value_delivers_what_the_others_do_and_can_hand_it_on
 
 
 @pytest.mark.parametrize('what', ['echo', 'ready'])
-def test_two_values_of_one_robot_are_told_apart_and_the_first_one_counts(what: str) -> None:
+def test_conflicting_hash_from_one_sender_is_detected_and_first_is_kept(what: str) -> None:
     rb = Robot()
     receive = rb.receive_echo if what == 'echo' else rb.receive_ready
     assert receive(1, root(A)) and receive(1, root(A))
@@ -188,7 +186,7 @@ def test_two_values_of_one_robot_are_told_apart_and_the_first_one_counts(what: s
     assert rb.ready is None and rb.wanted() is None, 'f + 1 robots would say B'
 
 
-def test_what_was_said_before_a_reboot_counts_again() -> None:
+def test_own_echo_and_ready_are_restored_after_restart() -> None:
     voice = Voice('s', 1, 4)
     voice.echo(PROPOSER, root(A))
     voice.ready(PROPOSER, root(A))
@@ -203,7 +201,7 @@ def test_what_was_said_before_a_reboot_counts_again() -> None:
 
 
 @given(st.binary(max_size=64))
-def test_every_piece_of_a_value_has_the_hash_of_the_value(value: bytes) -> None:
+def test_every_piece_has_the_root_hash_of_its_value(value: bytes) -> None:
     pieces = cut(value)
     assert b''.join(piece.data for piece in pieces) == value
     assert {RULES.root(piece) for piece in pieces} == {root(value)}
@@ -237,7 +235,7 @@ PIECE = cut(b'0123456789')[2]
         PieceRules(64, 8).cut('s', 1, PROPOSER, b'x' * 20)[0],
     ],
 )
-def test_what_is_no_piece_changes_nothing_and_proves_nothing(forged: Piece) -> None:
+def test_malformed_piece_is_ignored_and_not_treated_as_contradiction(forged: Piece) -> None:
     assert RULES.root(forged) is None
     rb = Robot()
     assert rb.receive_piece(PROPOSER, forged)
@@ -246,12 +244,12 @@ def test_what_is_no_piece_changes_nothing_and_proves_nothing(forged: Piece) -> N
     assert rb.echo == root(A)
 
 
-def test_another_first_digest_makes_it_a_piece_of_another_value() -> None:
+def test_changed_first_digest_changes_root_hash() -> None:
     other = replace(PIECE, digests=(digest(b'x'), *PIECE.digests[1:]))
     assert RULES.root(other) not in (None, RULES.root(PIECE))
 
 
-def test_pieces_that_are_not_here_are_not_handed_out() -> None:
+def test_only_stored_pieces_are_served() -> None:
     rb = Robot()
     rb.receive_piece(PROPOSER, PIECE)
     of = root(b'0123456789')
@@ -260,7 +258,7 @@ def test_pieces_that_are_not_here_are_not_handed_out() -> None:
     assert rb.pieces('s', 1, root(A), ()) == ()
 
 
-def test_a_value_of_more_pieces_than_can_be_told_is_refused() -> None:
+def test_value_exceeding_maximum_piece_count_is_rejected() -> None:
     assert PieceRules(4 * PIECES_MAX, 4).count(4 * PIECES_MAX) == PIECES_MAX
     for most, piece in ((4 * PIECES_MAX + 1, 4), (10, 0)):
         with pytest.raises(ValueError) as error:
@@ -276,7 +274,7 @@ def test_a_value_of_more_pieces_than_can_be_told_is_refused() -> None:
 FIVE_CRASH = QuorumSizes(5, 2, False)
 
 
-def test_where_robots_only_crash_a_value_that_f_plus_1_hold_is_delivered() -> None:
+def test_crash_mode_delivers_value_held_by_f_plus_1_robots() -> None:
     rb = Robot(thresholds=FIVE_CRASH)
     rb.get(A)
     assert rb.echo == root(A) and rb.delivered is None
@@ -286,7 +284,7 @@ def test_where_robots_only_crash_a_value_that_f_plus_1_hold_is_delivered() -> No
     assert rb.delivered == A and rb.ready is None
 
 
-def test_where_robots_only_crash_one_echo_is_believed_and_the_value_pulled() -> None:
+def test_crash_mode_pulls_value_after_one_echo() -> None:
     rb = Robot(thresholds=FIVE_CRASH)
     rb.hear('echo', A, 1)
     assert rb.wanted() == (root(A), (), 0b10)
@@ -299,7 +297,7 @@ def test_where_robots_only_crash_one_echo_is_believed_and_the_value_pulled() -> 
 # -- attacks by liars ------------------------------------------------------------------------------
 
 
-def test_what_only_the_proposer_vouches_for_never_bars_the_way_to_what_others_hold() -> None:
+def test_proposers_partial_value_does_not_block_pulling_echoed_value() -> None:
     # The liar sends one piece of a value that no other robot gets, and echoes it. If the smaller
     # hash were requested first, we would request only that value forever.
     bait, value = sorted_by_root(b'aaaaa', b'bbbbb')
@@ -312,7 +310,7 @@ def test_what_only_the_proposer_vouches_for_never_bars_the_way_to_what_others_ho
     assert rb.wanted() == (root(value), (), 0b0110)
 
 
-def test_what_robots_are_ready_for_is_asked_for_before_what_more_robots_echo() -> None:
+def test_ready_value_is_requested_before_echoed_value() -> None:
     thresholds = QuorumSizes(10, 2, True)
     other, value = sorted_by_root(b'aaaaa', b'bbbbb')
     rb = Robot(thresholds=thresholds)
@@ -325,7 +323,7 @@ def test_what_robots_are_ready_for_is_asked_for_before_what_more_robots_echo() -
     assert rb.wanted() == (root(value), (), 0b1000000)
 
 
-def test_however_many_values_a_liar_spreads_the_one_that_is_delivered_has_room() -> None:
+def test_liars_value_flood_does_not_evict_deliverable_value() -> None:
     # With far more robots than one liar requires, three values are each echoed by f + 1 robots, the
     # proposer started a fourth, and all others deliver a fifth.
     thresholds = QuorumSizes(16, 1, True)
@@ -344,7 +342,7 @@ def test_however_many_values_a_liar_spreads_the_one_that_is_delivered_has_room()
     assert rb.delivered == value
 
 
-def test_digests_of_another_length_are_no_digests_though_their_hash_is_that_of_the_value() -> None:
+def test_piece_with_wrong_digest_length_is_invalid_despite_matching_root() -> None:
     # If stored, these digests would be forwarded with every piece, and peers would refuse them.
     value = b'0123456789'
     first = cut(value)[0]

@@ -127,7 +127,7 @@ def last_in_first_out(waiting: int) -> int:
 
 
 @pytest.mark.parametrize('name', ['first in first out', 'last in first out', 'shuffled'])
-def test_whatever_a_lying_proposer_says_to_each_all_robots_get_one_value_or_none(name: str) -> None:
+def test_lying_proposer_cannot_cause_inconsistent_delivery(name: str) -> None:
     delivered = set()
     # The honest robots are interchangeable, so their order does not matter.
     for seed, towards in enumerate(combinations_with_replacement(ONE, 3)):
@@ -154,7 +154,7 @@ def test_whatever_a_lying_proposer_says_to_each_all_robots_get_one_value_or_none
     ),
     order=st.lists(st.integers(0, 40), max_size=60),
 )
-def test_in_any_order_and_with_values_in_pieces_all_robots_get_one_value_or_none(
+def test_multi_piece_delivery_is_consistent_under_any_message_order(
     towards: list[tuple[bytes | None, bytes | None, bytes | None]],
     pieces: list[tuple[int, str, int]],
     order: list[int],
@@ -175,7 +175,7 @@ def test_in_any_order_and_with_values_in_pieces_all_robots_get_one_value_or_none
     towards=st.lists(st.sampled_from(ONE), min_size=3, max_size=3),
     order=st.lists(st.integers(0, 40), max_size=60),
 )
-def test_what_an_honest_proposer_puts_in_is_what_all_get_whatever_a_liar_says_of_it(
+def test_honest_proposers_value_is_delivered_despite_a_liar(
     towards: list[tuple[bytes | None, bytes | None, bytes | None]], order: list[int]
 ) -> None:
     net = Net(range(3), proposer=0)
@@ -202,9 +202,7 @@ def test_a_value_that_no_honest_robot_holds_is_never_delivered() -> None:
 
 
 @pytest.mark.parametrize('thresholds', [QuorumSizes(3, 1, False), QuorumSizes(5, 2, False)])
-def test_where_robots_crash_a_delivered_value_reaches_all_that_stay(
-    thresholds: QuorumSizes,
-) -> None:
+def test_crash_mode_delivered_value_reaches_all_surviving_robots(thresholds: QuorumSizes) -> None:
     outcomes = set()
     for seed in range(200):
         random = Random(seed)

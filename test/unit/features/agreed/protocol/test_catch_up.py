@@ -45,7 +45,7 @@ def told(swarm: Swarm, newest: int) -> OutcomeNotification:
     return OutcomeNotification('a', recent, swarm.outcomes['a', newest])
 
 
-def test_an_outcome_that_was_caught_up_is_told_before_what_follows_on_it() -> None:
+def test_caught_up_outcome_is_reported_before_later_epochs() -> None:
     swarm = Swarm(1)
     behind = missed_the_first_of_two(swarm)
     for name in ('r01', 'r02'):
@@ -56,7 +56,7 @@ def test_an_outcome_that_was_caught_up_is_told_before_what_follows_on_it() -> No
     assert {('a', 1), ('a', 2)} <= behind.ended.keys()
 
 
-def test_two_outcomes_that_come_at_once_do_not_stop_the_robot() -> None:
+def test_catch_up_handles_two_simultaneous_outcomes() -> None:
     swarm = Swarm(1)
     behind = missed_the_first_of_two(swarm)
     for newest in (1, 2):
@@ -91,9 +91,7 @@ def settled_before(
 
 @pytest.mark.parametrize('behind', [1, 4, 5, 30])
 @pytest.mark.parametrize(('count', 'faults', 'lies'), [(4, 1, True), (5, 2, False)])
-def test_a_robot_that_was_cut_off_comes_after(
-    count: int, faults: int, lies: bool, behind: int
-) -> None:
+def test_partitioned_robot_catches_up(count: int, faults: int, lies: bool, behind: int) -> None:
     swarm = Swarm(behind, count, faults, lies, loss=0.2)
     swarm.run(('a', 'b'), 1)
     without(swarm, 'r02', ('a', 'b'), 1 + behind)
@@ -114,7 +112,7 @@ def test_a_thousand_epochs_are_caught_up_by_one_outcome() -> None:
     assert swarm.sent['OutcomeNotification'] - before < 20
 
 
-def test_more_subjects_than_are_asked_for_at_once_are_all_caught_up() -> None:
+def test_catch_up_covers_more_subjects_than_one_request_holds() -> None:
     swarm = Swarm(5, loss=0.1)
     subjects = tuple(f's{number}' for number in range(5 * CLAIMS_MAX))
     settled_before(swarm, ('r00', 'r01', 'r02'), 3, subjects)
@@ -123,7 +121,7 @@ def test_more_subjects_than_are_asked_for_at_once_are_all_caught_up() -> None:
     assert len(new.settled) == 5 * CLAIMS_MAX
 
 
-def test_a_new_robot_takes_part_at_once() -> None:
+def test_new_robot_catches_up_and_participates_immediately() -> None:
     swarm = Swarm(7, honest=range(3))
     swarm.run(('a', 'b'), 3)
     new = swarm.boot('r03')
@@ -133,7 +131,7 @@ def test_a_new_robot_takes_part_at_once() -> None:
 
 
 @seeds(4)
-def test_f_liars_with_one_outcome_are_not_believed(seed: int) -> None:
+def test_outcome_claimed_by_only_f_liars_is_rejected(seed: int) -> None:
     swarm = Swarm(seed, 7, 2, honest=range(5))
     settled_before(swarm, ('r01', 'r02', 'r03', 'r04'), 3, ('a', 'b'))
 
@@ -157,7 +155,7 @@ def test_f_liars_with_one_outcome_are_not_believed(seed: int) -> None:
 
 
 @seeds(6)
-def test_a_robot_that_lost_its_disk_never_contradicts_what_it_said(seed: int) -> None:
+def test_robot_does_not_equivocate_after_disk_loss(seed: int) -> None:
     swarm = Swarm(seed, loss=0.1, delay_ticks=3)
     for _ in range(3 + seed % 6):
         swarm.work(('a', 'b', 'c'), 9, 0.6)
@@ -176,7 +174,7 @@ def test_a_robot_that_lost_its_disk_never_contradicts_what_it_said(seed: int) ->
     )
 
 
-def test_a_robot_that_lost_its_disk_says_nothing_while_too_few_answer() -> None:
+def test_robot_stays_silent_after_disk_loss_until_enough_peers_respond() -> None:
     swarm = Swarm(1)
     swarm.run(('a',), 1)
     swarm.cut.add('r03')
@@ -193,7 +191,7 @@ def test_a_robot_that_lost_its_disk_says_nothing_while_too_few_answer() -> None:
     assert lost.kept
 
 
-def test_pages_without_end_do_not_hold_a_robot() -> None:
+def test_endless_catch_up_pages_do_not_block_recovery() -> None:
     swarm = Swarm(1, 7, 2, honest=range(6), subjects_max=500)
     names = iter(range(10**6, 10**7))
 
@@ -210,7 +208,7 @@ def test_pages_without_end_do_not_hold_a_robot() -> None:
 
 
 @pytest.mark.parametrize('case', ['missed', 'rebooted', 'behind'])
-def test_who_was_told_the_outcome_still_helps_those_who_were_not(case: str) -> None:
+def test_caught_up_robot_keeps_voting_for_unfinished_peers(case: str) -> None:
     """
     Two liars help one robot finish, report the outcome to another one, and fall silent.
 
@@ -261,7 +259,7 @@ def test_who_was_told_the_outcome_still_helps_those_who_were_not(case: str) -> N
     assert all(sorted(robot.disk) == ['subject/a'] for robot in swarm.up)
 
 
-def test_an_answer_that_comes_late_gives_new_hope() -> None:
+def test_late_catch_up_response_resets_retry_backoff() -> None:
     swarm = Swarm(152, loss=0.3, repeat=0.2, delay_ticks=1)
     settled_before(swarm, ('r00', 'r01', 'r02'), 9, ('a',))
     swarm.swallows = lambda sender, name, message: (
@@ -284,7 +282,7 @@ def test_an_answer_that_comes_late_gives_new_hope() -> None:
     assert behind.settled == {'a': 9}
 
 
-def test_a_liar_gives_hope_once() -> None:
+def test_liar_resets_catch_up_backoff_only_once() -> None:
     swarm = Swarm(1, honest=range(3))
     robot = swarm.robots['r00']
     swarm.settle_down()

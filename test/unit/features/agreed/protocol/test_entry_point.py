@@ -46,7 +46,7 @@ def by_rule(rule: str, *cast: Ballot, **more: Any) -> EpochOutcome:
     return settle(replace(SIGNS, fusion=rule), list(cast), **more)
 
 
-def test_rule_decides_from_plain_values(write: Write) -> None:
+def test_custom_rule_receives_plain_values(write: Write) -> None:
     """A rule receives exactly the expected plain values."""
     rule = write('return None')
     told: list[Any] = []
@@ -98,7 +98,7 @@ def test_rule_decides_from_plain_values(write: Write) -> None:
     }
 
 
-def test_choice_confidence_and_value_are_put_in_force(write: Write) -> None:
+def test_custom_rule_result_sets_choice_confidence_and_value(write: Write) -> None:
     rule = write("return max(v['choice'] for v in votes), 0.75, b'by rule'")
     cast: list[Ballot | None] = [Ballot(choice='a'), Ballot(choice='b'), Ballot(choice='a')]
     outcome = settle(replace(GOALS, fusion=rule), cast)
@@ -107,7 +107,7 @@ def test_choice_confidence_and_value_are_put_in_force(write: Write) -> None:
     assert outcome.proposer == 'r2'
 
 
-def test_quorum_and_confidence_of_the_policy_hold_for_it(write: Write) -> None:
+def test_policy_quorum_and_confidence_apply_to_custom_rule(write: Write) -> None:
     rule = write("return 'fox', 0.4")
     few = by_rule(rule, CAT, CAT, Ballot(), Ballot())
     assert few.reason == '2 robots have spoken, 3 must'
@@ -117,14 +117,14 @@ def test_quorum_and_confidence_of_the_policy_hold_for_it(write: Write) -> None:
     assert (late.status, late.choice) == (Status.LOW_CONFIDENCE, 'fox')
 
 
-def test_none_decides_nothing(write: Write) -> None:
+def test_custom_rule_returning_none_is_undecided(write: Write) -> None:
     rule = write('return None')
     outcome = by_rule(rule, CAT, CAT, CAT)
     assert (outcome.status, outcome.revision) == (Status.UNDECIDED, 0)
     assert outcome.reason == f"the rule '{rule}' decided nothing"
 
 
-def test_rule_cannot_change_what_others_see(write: Write) -> None:
+def test_custom_rule_receives_a_copy_of_its_arguments(write: Write) -> None:
     """A rule receives its own copy of the arguments."""
     rule = write(
         "votes[0]['log_likelihood'][0] = 9\nvotes.clear()\nsubject['labels'].clear()\n"
@@ -161,7 +161,7 @@ RETURNS = 'a rule returns None, (choice, confidence) or (choice, confidence, val
         ('yield 1', f'returned a generator; {RETURNS}'),
     ],
 )
-def test_nonsense_is_an_undecided_epoch_with_its_reason(
+def test_invalid_custom_rule_result_is_undecided_with_reason(
     write: Write, body: str, reason: str
 ) -> None:
     rule = write(body)
@@ -179,24 +179,26 @@ def test_nonsense_is_an_undecided_epoch_with_its_reason(
         (r"return '\ud800', 1.0", 'a choice with half a character, which has no UTF-8 form'),
     ],
 )
-def test_free_choices_have_bounds_too(write: Write, body: str, reason: str) -> None:
+def test_invalid_free_form_choice_from_custom_rule_is_rejected(
+    write: Write, body: str, reason: str
+) -> None:
     rule = write(body)
     outcome = settle(replace(GOALS, fusion=rule), [Ballot(choice='a')] * 3)
     assert outcome.reason == f"the rule '{rule}' returned {reason}"
 
 
-def test_text_of_an_exception_stays_out_of_the_reason(write: Write) -> None:
+def test_reason_omits_exception_text_of_custom_rule(write: Write) -> None:
     """The exception text is omitted, because it may differ between robots (object addresses)."""
     rule = write('raise ValueError(object())')
     assert by_rule(rule, CAT, CAT, CAT).reason == f"the rule '{rule}' raised ValueError in line 2"
 
 
-def test_rule_that_is_gone_decides_nothing(write: Write) -> None:
+def test_missing_custom_rule_is_undecided(write: Write) -> None:
     outcome = by_rule('no_such_module:rule', CAT, CAT, CAT)
     assert outcome.reason == "the rule 'no_such_module:rule' cannot be loaded"
 
 
-def test_rule_may_stand_in_a_class_of_a_package(tmp_path: Path, write: Write) -> None:
+def test_custom_rule_loads_from_class_in_package(tmp_path: Path, write: Write) -> None:
     (tmp_path / 'user_pack').mkdir()
     (tmp_path / 'user_pack' / '__init__.py').touch()
     (tmp_path / 'user_pack' / 'own.py').write_text(
@@ -231,7 +233,7 @@ def source(tmp_path: Path, text: str) -> None:
         ('user-broken:rule', '', 'which cannot name a function; write package.module:function'),
     ],
 )
-def test_what_cannot_be_loaded_is_said_at_configure(
+def test_unloadable_custom_rule_raises_at_configure(
     tmp_path: Path, write: Write, name: str, text: str, error: str
 ) -> None:
     source(tmp_path, text)
@@ -241,7 +243,7 @@ def test_what_cannot_be_loaded_is_said_at_configure(
     assert error in str(caught.value)
 
 
-def test_function_without_a_signature_is_tried() -> None:
+def test_builtin_without_signature_loads_as_rule() -> None:
     """A builtin without a signature is accepted; its result is validated like any other."""
     assert load_rule('builtins:max') is max
     load_rule.cache_clear()

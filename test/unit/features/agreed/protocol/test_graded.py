@@ -52,7 +52,7 @@ def first_half(thresholds: QuorumSizes, *held: int) -> Robot:
 
 
 @pytest.mark.parametrize('kind', [StatementKind.SUPPORT, StatementKind.SUPPORT_GRADE])
-def test_what_f_plus_1_support_is_supported_by_all_in_both_halves(kind: StatementKind) -> None:
+def test_support_is_relayed_at_f_plus_1_in_both_phases(kind: StatementKind) -> None:
     robot = first_half(SEVEN, 0, 0, 0, 1) if kind is StatementKind.SUPPORT_GRADE else Robot(SEVEN)
     value = 0 if kind is StatementKind.SUPPORT_GRADE else 1
     robot.hear(kind, 0, value, 1, 2)
@@ -61,24 +61,24 @@ def test_what_f_plus_1_support_is_supported_by_all_in_both_halves(kind: Statemen
     assert value in robot.said(kind)
 
 
-def test_what_n_minus_f_hold_to_comes_out_of_the_first_half() -> None:
+def test_first_phase_outputs_value_with_n_minus_f_AUX_votes() -> None:
     robot = first_half(SEVEN, 0, 0, 0)
     assert robot.said(StatementKind.SUPPORT_GRADE) == []
     robot.hear(StatementKind.AUX, 0, 0, 4)
     assert robot.said(StatementKind.SUPPORT_GRADE) == [0]
 
 
-def test_neither_comes_out_where_n_minus_f_are_not_of_one_mind() -> None:
+def test_first_phase_outputs_neither_on_mixed_votes() -> None:
     assert first_half(SEVEN, 0, 0, 0, 1).said(StatementKind.SUPPORT_GRADE) == [NEITHER]
 
 
-def test_nothing_comes_out_twice_though_more_robots_speak() -> None:
+def test_first_phase_outputs_only_once() -> None:
     robot = first_half(SEVEN, 0, 0, 0, 1)
     robot.hear(StatementKind.AUX, 0, 0, 5, 6)
     assert robot.said(StatementKind.SUPPORT_GRADE) == [NEITHER]
 
 
-def test_who_holds_to_what_is_not_possible_here_is_not_counted_until_it_is() -> None:
+def test_AUX_is_not_counted_until_its_value_is_accepted() -> None:
     robot = Robot(FOUR)
     robot.node.propose(0)
     robot.hear(StatementKind.SUPPORT, 0, 0, 1, 2)
@@ -97,12 +97,12 @@ def second_half(thresholds: QuorumSizes, *values: int) -> Robot:
     return robot
 
 
-def test_the_first_thing_that_is_possible_in_the_second_half_is_held_to() -> None:
+def test_second_phase_votes_for_first_accepted_value() -> None:
     assert second_half(FOUR, 0, NEITHER).said(StatementKind.GRADE) == [0]
     assert second_half(FOUR, NEITHER, 0).said(StatementKind.GRADE) == [NEITHER]
 
 
-def test_a_side_that_n_minus_f_hold_to_in_the_second_half_is_decided() -> None:
+def test_n_minus_f_matching_second_phase_votes_decide() -> None:
     robot = second_half(FOUR, 1)
     robot.hear(StatementKind.GRADE, 0, 1, 1)
     assert robot.node.decision is None
@@ -111,7 +111,7 @@ def test_a_side_that_n_minus_f_hold_to_in_the_second_half_is_decided() -> None:
 
 
 @pytest.mark.parametrize('thresholds', [FOUR, SEVEN])
-def test_what_n_minus_f_robots_hold_to_and_no_fewer_is_decided(thresholds: QuorumSizes) -> None:
+def test_fewer_than_n_minus_f_matching_grades_do_not_decide(thresholds: QuorumSizes) -> None:
     robot = second_half(thresholds, 0, NEITHER)
     for sender in range(1, thresholds.heard - 1):
         robot.hear(StatementKind.GRADE, 0, 0, sender)
@@ -120,7 +120,7 @@ def test_what_n_minus_f_robots_hold_to_and_no_fewer_is_decided(thresholds: Quoru
     assert (robot.node.decision, robot.said(StatementKind.SUPPORT, 1)) == (None, [0])
 
 
-def test_whoever_hears_of_a_side_in_the_second_half_goes_on_with_it() -> None:
+def test_value_seen_in_second_phase_carries_to_next_round() -> None:
     # The coin of round 0 is 1, so 0 can only come from the received GRADE vote.
     robot = second_half(FOUR, NEITHER, 0)
     robot.hear(StatementKind.GRADE, 0, NEITHER, 1)
@@ -129,7 +129,7 @@ def test_whoever_hears_of_a_side_in_the_second_half_goes_on_with_it() -> None:
     assert robot.said(StatementKind.SUPPORT, 1) == [0]
 
 
-def test_where_all_had_neither_the_first_coins_are_fixed_and_the_third_is_the_own_one() -> None:
+def test_all_neither_uses_two_fixed_coins_then_local_coin() -> None:
     thrown = set()
     for seed in range(20):
         robot = Robot(FOUR, seed)
@@ -150,14 +150,14 @@ def test_where_all_had_neither_the_first_coins_are_fixed_and_the_third_is_the_ow
     assert thrown == {0, 1}
 
 
-def test_neither_is_not_decided_and_no_END_stands_for_it() -> None:
+def test_neither_is_never_decided_and_END_for_it_is_rejected() -> None:
     robot = second_half(FOUR, NEITHER)
     robot.hear(StatementKind.GRADE, 0, NEITHER, 1, 2, 3)
     assert robot.node.decision is None and robot.said(StatementKind.END) == []
     assert not robot.node.receive(1, StatementKind.END, 0, NEITHER)
 
 
-def test_END_counts_in_both_halves_of_the_rounds_that_come() -> None:
+def test_END_counts_in_both_phases_of_later_rounds() -> None:
     robot = Robot(SEVEN)
     robot.hear(StatementKind.END, 0, 1, 1, 2)
     robot.node.propose(1)
@@ -176,7 +176,7 @@ def test_END_counts_in_both_halves_of_the_rounds_that_come() -> None:
 @pytest.mark.parametrize(
     ('kind', 'value'), [(StatementKind.SUPPORT, 1), (StatementKind.SUPPORT_GRADE, 0)]
 )
-def test_support_is_given_in_rounds_that_are_over_here(kind: StatementKind, value: int) -> None:
+def test_support_is_relayed_for_past_rounds(kind: StatementKind, value: int) -> None:
     robot = Robot(SEVEN)
     robot.node.propose(0)
     robot.hear(StatementKind.SUPPORT, 0, 0, 1, 2, 3, 4)
@@ -203,17 +203,17 @@ def crash_first_half(thresholds: QuorumSizes, *held: int) -> Robot:
     return robot
 
 
-def test_where_robots_only_crash_nothing_is_filtered() -> None:
+def test_crash_mode_skips_support_step() -> None:
     robot = crash_first_half(FIVE_CRASH, 1)
     assert robot.said(StatementKind.AUX) == [1] and robot.said(StatementKind.SUPPORT) == []
 
 
-def test_more_than_half_of_all_robots_bring_a_side_out_of_the_first_half() -> None:
+def test_crash_mode_first_phase_outputs_majority_value() -> None:
     assert crash_first_half(FIVE_CRASH, 1, 1).said(StatementKind.GRADE) == []
     assert crash_first_half(FIVE_CRASH, 1, 1, 1).said(StatementKind.GRADE) == [1]
 
 
-def test_nobody_leaves_a_round_without_a_word_in_it() -> None:
+def test_robot_votes_in_every_round_before_advancing() -> None:
     # Robot 0 crashes after reaching only robot 1, which has no input yet. If robot 1 advanced to
     # round 1 on the other two votes, robot 2 would wait forever for a second vote.
     net = BinaryNet(graded(THREE_CRASH, Random(1)), {0: 0, 1: None, 2: 1})
@@ -226,13 +226,13 @@ def test_nobody_leaves_a_round_without_a_word_in_it() -> None:
     net.hold_to_the_end()
 
 
-def test_who_has_no_input_yet_decides_at_the_word_of_another() -> None:
+def test_robot_without_input_decides_from_peer_votes() -> None:
     net = BinaryNet(graded(THREE_CRASH, Random(1)), {0: 1, 1: 1, 2: None})
     net.run(first_in_first_out)
     assert net.hold_to_the_end() == 1
 
 
-def test_half_of_all_robots_or_fewer_bring_neither_out() -> None:
+def test_crash_mode_first_phase_outputs_neither_without_majority() -> None:
     assert crash_first_half(FIVE_CRASH, 1, 1, 0).said(StatementKind.GRADE) == [NEITHER]
     # Three of six are not a majority, even though only one robot voted against them.
     assert crash_first_half(QuorumSizes(6, 2, False), 1, 1, 1, 0).said(StatementKind.GRADE) == [
@@ -251,7 +251,7 @@ def test_half_of_all_robots_or_fewer_bring_neither_out() -> None:
         (NEITHER, (NEITHER, NEITHER), None, 1, [1]),
     ],
 )
-def test_f_plus_1_words_of_a_side_decide_it_and_one_is_gone_on_with(
+def test_crash_mode_decides_on_f_plus_1_grades_and_adopts_on_one(
     own: int, grades: tuple[int, int], decision: int | None, round_: int, gone_on_with: list[int]
 ) -> None:
     robot = crash_first_half(FIVE_CRASH, 0, 0, 1 if own == NEITHER else 0)
@@ -284,7 +284,9 @@ def came_out(thresholds: QuorumSizes, me: int, own: int, heard: list[tuple[int, 
 
 
 @pytest.mark.parametrize('thresholds', [FOUR, QuorumSizes(5, 1, True), THREE_CRASH, FIVE_CRASH])
-def test_at_most_one_side_comes_out_of_a_half_whatever_each_hears(thresholds: QuorumSizes) -> None:
+def test_phase_outputs_at_most_one_binary_value_for_any_vote_subset(
+    thresholds: QuorumSizes,
+) -> None:
     liars = thresholds.faults if thresholds.lies else 0
     honest = range(thresholds.robots - liars)
     for held in product((0, 1), repeat=len(honest)):
@@ -319,7 +321,7 @@ ALL = [*STRATEGIES, 'two faces']
 
 @pytest.mark.parametrize('strategy', ALL)
 @pytest.mark.parametrize('inputs', list(product((0, 1), repeat=3)))
-def test_all_inputs_of_four_robots_end_in_agreement_against_a_liar(
+def test_four_robots_with_one_liar_agree_for_all_inputs(
     inputs: tuple[int, ...], strategy: str
 ) -> None:
     for seed in range(8):
@@ -349,9 +351,7 @@ def test_seven_robots_with_two_liars_end_in_agreement(strategy: str) -> None:
 
 
 @pytest.mark.parametrize('thresholds', [THREE_CRASH, FIVE_CRASH])
-def test_all_inputs_end_in_agreement_where_robots_crash_at_any_word(
-    thresholds: QuorumSizes,
-) -> None:
+def test_crash_mode_agrees_for_all_inputs_and_crash_points(thresholds: QuorumSizes) -> None:
     robots = range(thresholds.robots)
     for inputs in product((0, 1), repeat=thresholds.robots):
         for seed in range(6):
@@ -381,14 +381,14 @@ def test_all_inputs_end_in_agreement_where_robots_crash_at_any_word(
     order=st.lists(st.integers(0, 50), max_size=120),
     seed=st.integers(0, 1000),
 )
-def test_any_order_of_four_robots_ends_in_agreement(
+def test_four_robots_agree_under_any_message_order(
     inputs: tuple[int, ...], strategy: str, order: list[int], seed: int
 ) -> None:
     random = Random(seed)
     play(graded(FOUR, random), dict(enumerate(inputs)), [3], strategy, random, chosen(order))
 
 
-def test_what_all_want_is_decided_in_the_first_round() -> None:
+def test_unanimous_input_is_decided_in_first_round() -> None:
     for thresholds, side in product((FOUR, SEVEN, THREE_CRASH, FIVE_CRASH), (0, 1)):
         random = Random(side)
         inputs = dict.fromkeys(range(thresholds.robots), side)
@@ -410,7 +410,7 @@ def test_what_all_want_is_decided_in_the_first_round() -> None:
         ((StatementKind.END, 0, 0), (StatementKind.END, 0, 1)),
     ],
 )
-def test_two_values_in_one_slot_are_told_apart_and_the_first_one_stays(
+def test_conflicting_vote_is_detected_and_first_vote_is_kept(
     first: tuple[StatementKind, int, int], second: tuple[StatementKind, int, int]
 ) -> None:
     robot = Robot(FOUR)
@@ -431,7 +431,7 @@ def test_two_values_in_one_slot_are_told_apart_and_the_first_one_stays(
         (StatementKind.END, 0, 2),
     ],
 )
-def test_what_no_honest_robot_says_is_refused_and_changes_nothing(
+def test_invalid_vote_is_rejected_without_state_change(
     word: tuple[StatementKind, int, int],
 ) -> None:
     robot = Robot(FOUR)
@@ -441,7 +441,7 @@ def test_what_no_honest_robot_says_is_refused_and_changes_nothing(
     assert robot.voice.everything(False) == before and robot.node.decision is None
 
 
-def test_a_share_of_a_coin_is_passed_over() -> None:
+def test_local_coin_agreement_ignores_coin_shares() -> None:
     robot = Robot(FOUR)
     robot.node.propose(0)
     before = robot.voice.everything(False)
@@ -449,7 +449,7 @@ def test_a_share_of_a_coin_is_passed_over() -> None:
     assert robot.voice.everything(False) == before and robot.node.refused_shares == 0
 
 
-def test_a_robot_that_hears_everything_late_catches_up() -> None:
+def test_lagging_robot_catches_up() -> None:
     random = Random(3)
     net = BinaryNet(graded(FOUR, random), {0: 0, 1: 1, 2: 1, 3: 0})
     net.deliver(lambda sender, to, word: to != 3 and sender != 3)

@@ -68,7 +68,7 @@ messages = st.one_of(statements, statements, true_pieces, false_pieces)
 @pytest.mark.parametrize('variant', ['common', 'graded', 'crash'])
 @settings(max_examples=150)
 @given(heard=st.lists(st.tuples(st.integers(1, 3), messages), max_size=25), proposes=st.booleans())
-def test_nothing_that_robots_send_raises_or_fills_a_slot_twice(
+def test_arbitrary_messages_cause_no_exception_or_equivocation(
     variant: str, heard: list[tuple[int, Statement | Piece]], proposes: bool
 ) -> None:
     thresholds = CRASH if variant == 'crash' else FOUR
@@ -97,9 +97,7 @@ def test_nothing_that_robots_send_raises_or_fills_a_slot_twice(
 
 @settings(max_examples=150)
 @given(heard=st.lists(messages, max_size=25))
-def test_one_liar_alone_settles_nothing_and_has_nobody_speak_for_it(
-    heard: list[Statement | Piece],
-) -> None:
+def test_single_liar_cannot_trigger_votes_or_a_decision(heard: list[Statement | Piece]) -> None:
     rules = SubsetRules(names(4), 0, FOUR, PIECES, IdealCommonCoin('r00', 1, 1))
     robot = CommonSubset(rules, 's', 1, Random(1))
     for message in heard:
@@ -114,7 +112,7 @@ def test_one_liar_alone_settles_nothing_and_has_nobody_speak_for_it(
     assert robot.vector is None and robot.inputs == (None,) * 4 and robot.speakers <= 1
 
 
-def test_what_a_liar_has_a_robot_remember_is_bounded() -> None:
+def test_memory_used_for_a_liars_messages_is_bounded() -> None:
     rules = SubsetRules(names(4), 0, FOUR, PIECES, IdealCommonCoin('r00', 1, 1))
     robot = CommonSubset(rules, 's', 1, Random(1))
     for number in range(3000):
@@ -144,6 +142,6 @@ def test_what_a_liar_has_a_robot_remember_is_bounded() -> None:
         assert all(len(at.shares) <= 1 for at in binary._rounds.values())
 
 
-def test_a_hash_says_how_long_the_value_is() -> None:
+def test_root_hash_depends_on_value_size() -> None:
     digests = (b'x' * DIGEST_BYTES, b'y' * DIGEST_BYTES)
     assert root_of(9, digests) != root_of(10, digests)

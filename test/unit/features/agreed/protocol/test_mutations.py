@@ -608,7 +608,7 @@ BY_TEST: list[tuple[Callable[[Patch], None], Callable[[], None]]] = [
 
 
 @pytest.mark.parametrize('mutation', BY_STORM, ids=lambda mutation: mutation.__name__)
-def test_a_mistake_is_caught_in_bad_weather(
+def test_injected_mutation_is_detected_under_random_faults(
     mutation: Callable[[Patch], None], monkeypatch: Patch
 ) -> None:
     mutation(monkeypatch)
@@ -624,7 +624,7 @@ def test_a_mistake_is_caught_in_bad_weather(
 @pytest.mark.parametrize(
     ('mutation', 'test'), BY_TEST, ids=[mutation.__name__ for mutation, _ in BY_TEST]
 )
-def test_a_mistake_is_caught_by_the_test_that_is_about_it(
+def test_injected_mutation_is_detected_by_its_targeted_test(
     mutation: Callable[[Patch], None], test: Callable[[], None], monkeypatch: Patch
 ) -> None:
     test()

@@ -55,14 +55,14 @@ def can_bear_slow(robots: int, faults: int, lies: bool) -> bool:
 
 
 @pytest.mark.parametrize('lies', [True, False])
-def test_as_many_faulty_robots_are_borne_as_leave_any_two_quorums_an_honest_one(lies: bool) -> None:
+def test_max_faults_keeps_an_honest_robot_in_every_quorum_intersection(lies: bool) -> None:
     for robots in range(1, ROBOTS_MAX + 1):
         bears = [f for f in range(robots + 1) if can_bear_slow(robots, f, lies)]
         assert bears == list(range(faults_most(robots, lies) + 1)), robots
 
 
 @pytest.mark.parametrize('lies', [True, False])
-def test_more_faulty_robots_than_can_be_borne_are_refused(lies: bool) -> None:
+def test_quorum_sizes_reject_too_many_faults(lies: bool) -> None:
     for robots in range(1, ROBOTS_MAX + 1):
         for faults in range(robots + 2):
             if can_bear_slow(robots, faults, lies):
@@ -72,80 +72,83 @@ def test_more_faulty_robots_than_can_be_borne_are_refused(lies: bool) -> None:
                     QuorumSizes(robots, faults, lies)
 
 
-def test_three_robots_cannot_bear_a_liar_and_the_error_says_what_to_change() -> None:
+def test_three_robots_with_one_liar_are_rejected_with_advice() -> None:
     with pytest.raises(AgreementConfigError) as error:
         QuorumSizes(3, 1, True)
     assert str(error.value) == (
-        '1 liar among 3 robots could tell two halves of the others different things, and both '
-        'would believe it; it takes 4 robots to bear 1, and 3 bear 0'
+        '1 liar among 3 robots could send conflicting values to two halves of the others, and '
+        'both would accept them; 4 robots are needed to tolerate 1, and 3 tolerate 0'
     )
 
 
-def test_six_robots_cannot_bear_two_liars() -> None:
+def test_six_robots_with_two_liars_are_rejected() -> None:
     with pytest.raises(AgreementConfigError) as error:
         QuorumSizes(6, 2, True)
     assert str(error.value) == (
-        '2 liars among 6 robots could tell two halves of the others different things, and both '
-        'would believe it; it takes 7 robots to bear 2, and 6 bear 1'
+        '2 liars among 6 robots could send conflicting values to two halves of the others, and '
+        'both would accept them; 7 robots are needed to tolerate 2, and 6 tolerate 1'
     )
 
 
-def test_two_of_four_robots_cannot_crash_and_the_error_says_what_to_change() -> None:
+def test_four_robots_with_two_crashes_are_rejected_with_advice() -> None:
     with pytest.raises(AgreementConfigError) as error:
         QuorumSizes(4, 2, False)
     assert str(error.value) == (
-        'of 4 robots 2 are no majority, so two parts of the swarm could decide differently; '
-        'it takes 5 robots to bear 2, and 4 bear 1'
+        'of 4 robots 2 are not a majority, so two parts of the swarm could decide differently; 5 '
+        'robots are needed to tolerate 2, and 4 tolerate 1'
     )
 
 
 @pytest.mark.parametrize(('robots', 'faults'), [(0, 0), (-1, 0), (4, -1)])
-def test_what_is_no_swarm_is_refused(robots: int, faults: int) -> None:
+def test_invalid_robot_or_fault_count_is_rejected(robots: int, faults: int) -> None:
     with pytest.raises(AgreementConfigError) as error:
         QuorumSizes(robots, faults, True)
-    assert str(error.value) == f'{robots} robots of which {faults} are faulty: no swarm'
+    assert (
+        str(error.value)
+        == f'{robots} robots of which {faults} are faulty: invalid swarm size or fault count'
+    )
 
 
-def test_echo_is_the_least_number_of_which_any_two_sets_meet_in_an_honest_robot() -> None:
+def test_echo_threshold_is_minimal_with_honest_intersection() -> None:
     for t in borne(lies=True):
         assert t.echo == least(t.robots, meet, t.faults), t
         # The honest robots alone can reach the echo quorum.
         assert t.echo <= t.heard
 
 
-def test_honest_is_the_least_number_that_cannot_all_be_liars() -> None:
+def test_honest_threshold_is_minimal_size_containing_an_honest_robot() -> None:
     for t in borne(lies=True):
         assert t.honest == least(t.robots, reach, t.faults), t
     assert {t.honest for t in borne(lies=False)} == {1}
 
 
 @pytest.mark.parametrize('lies', [True, False])
-def test_lasting_is_the_least_number_that_cannot_all_crash(lies: bool) -> None:
+def test_lasting_threshold_is_minimal_size_that_survives_crashes(lies: bool) -> None:
     for t in borne(lies):
         assert t.lasting == least(t.robots, reach, t.faults), t
 
 
 @pytest.mark.parametrize('lies', [True, False])
-def test_majority_is_the_least_number_of_which_any_two_sets_meet(lies: bool) -> None:
+def test_majority_threshold_is_minimal_intersecting_size(lies: bool) -> None:
     for t in borne(lies):
         assert t.majority == least(t.robots, meet, 0), t
         assert t.majority <= t.heard
 
 
-def test_honest_majority_is_the_least_number_with_f_plus_1_honest_ones_in_it() -> None:
+def test_honest_majority_is_minimal_size_with_f_plus_1_honest_robots() -> None:
     for t in borne(lies=True):
         # A set has f + 1 honest robots exactly if one robot remains after removing any 2f.
         assert t.honest_majority == least(t.robots, reach, 2 * t.faults), t
         assert t.honest_majority <= t.heard
 
 
-def test_where_robots_lie_any_two_that_heard_enough_have_heard_f_plus_1_robots_in_common() -> None:
+def test_byzantine_quorums_intersect_in_f_plus_1_robots() -> None:
     for t in borne(lies=True):
         heard = sets(t.robots, t.heard)
         assert all(len(x & y) >= t.honest for x in heard for y in heard), t
 
 
-def test_where_robots_crash_whoever_heard_enough_has_heard_one_of_any_that_last() -> None:
+def test_crash_quorum_intersects_every_lasting_set() -> None:
     # A robot that continues undecided has thus heard one of the f + 1 that another counted.
     for t in borne(lies=False):
         nobody = [frozenset[int]()]

@@ -64,7 +64,7 @@ def bits(outcome: EpochOutcome) -> bytes:
     st.booleans(),
     st.randoms(use_true_random=False),
 )
-def test_order_of_the_mapping_never_matters_and_outcomes_travel(
+def test_outcome_is_independent_of_ballot_order_and_serializable(
     policy: object, cast: list[Ballot | None], lies: bool, chance: random.Random
 ) -> None:
     """Outcomes are bit-identical in any robot order, with weights bound to names."""
@@ -102,7 +102,7 @@ LIARS = st.lists(ballots_of_anybody, min_size=0, max_size=3)
 
 @settings(max_examples=300)
 @given(st.data(), st.sampled_from(['median', 'trimmed_mean']), st.integers(1, 3))
-def test_liars_cannot_move_the_middle_out_of_what_honest_robots_say(
+def test_liars_cannot_move_numeric_result_outside_honest_range(
     data: st.DataObject, rule: str, faults: int
 ) -> None:
     """With liars, each coordinate of the result stays within the range of the honest values."""
@@ -139,7 +139,7 @@ def test_liars_cannot_change_the_plurality_of_equal_honest_proposals(
 
 @settings(max_examples=300)
 @given(st.data(), st.integers(1, 3), st.sampled_from(['plurality', 'median', 'trimmed_mean']))
-def test_liars_cannot_change_the_label_on_which_honest_robots_are_one(
+def test_liars_cannot_change_unanimous_honest_label(
     data: st.DataObject, faults: int, rule: str
 ) -> None:
     cast: list[Ballot | None] = [sees(0.1, 0.8, 0.1)] * (2 * faults + 1)
@@ -151,7 +151,7 @@ def test_liars_cannot_change_the_label_on_which_honest_robots_are_one(
 
 @settings(max_examples=200)
 @given(st.data(), st.integers(1, 3))
-def test_liars_alone_decide_nothing(data: st.DataObject, faults: int) -> None:
+def test_f_liars_alone_cannot_decide(data: st.DataObject, faults: int) -> None:
     """A group of f liars cannot decide alone, even with the lowest quorum and support."""
     policy = replace(data.draw(policies), quorum=1, support=0, confidence=0.0)
     liars = data.draw(st.lists(ballots_of_anybody, max_size=faults))
@@ -171,7 +171,7 @@ def slow_middle(rule: str, column: Sequence[Fraction], trim: int) -> Fraction:
 
 @seeds(60)
 @pytest.mark.parametrize('rule', ['median', 'trimmed_mean'])
-def test_middle_of_numbers_equals_its_definition(rule: str, seed: int) -> None:
+def test_median_and_trimmed_mean_of_numbers_match_reference(rule: str, seed: int) -> None:
     draw = random.Random(seed)
     faults = draw.randint(0, 3)
     count, width = draw.randint(2 * faults + 1, 10), draw.randint(1, 5)
@@ -186,7 +186,7 @@ def test_middle_of_numbers_equals_its_definition(rule: str, seed: int) -> None:
 
 @seeds(30)
 @pytest.mark.parametrize('rule', ['median', 'trimmed_mean'])
-def test_middle_of_distributions_equals_its_definition(rule: str, seed: int) -> None:
+def test_median_and_trimmed_mean_of_distributions_match_reference(rule: str, seed: int) -> None:
     draw = random.Random(seed)
     count, width, trim = draw.randint(3, 8), draw.randint(2, 6), 1
     rows = [bounded([draw.uniform(-6, 0) for _ in range(width)]) for _ in range(count)]
@@ -199,7 +199,7 @@ def test_middle_of_distributions_equals_its_definition(rule: str, seed: int) -> 
 
 @seeds(30)
 @pytest.mark.parametrize('rule', POOLS)
-def test_pools_are_those_of_the_other_levels(rule: str, seed: int) -> None:
+def test_pooling_matches_fusion_rules_of_other_levels(rule: str, seed: int) -> None:
     draw = random.Random(seed)
     count, width = draw.randint(1, 7), draw.randint(2, 9)
     rows = [bounded([draw.uniform(-9, 9) for _ in range(width)]) for _ in range(count)]
@@ -210,7 +210,7 @@ def test_pools_are_those_of_the_other_levels(rule: str, seed: int) -> None:
 
 @pytest.mark.parametrize('rule', AGREED_RULES)
 @given(st.data())
-def test_pool_has_equal_bits_in_any_order_of_the_robots(rule: str, data: st.DataObject) -> None:
+def test_pooling_is_bit_identical_for_any_robot_order(rule: str, data: st.DataObject) -> None:
     votes = data.draw(
         st.lists(
             st.tuples(st.tuples(*[st.floats(-9, 0)] * 3).map(bounded), st.floats(0.1, 9)),
@@ -223,7 +223,7 @@ def test_pool_has_equal_bits_in_any_order_of_the_robots(rule: str, data: st.Data
     assert pool(rule, *zip(*mixed, strict=True), 1) == first
 
 
-def test_every_rule_has_its_name() -> None:
+def test_rule_name_lists_match_implementations() -> None:
     assert set(FUSION_RULES) == set(RULES)
     assert set(AGREED_RULES) == set(POOLING)
 
@@ -233,7 +233,7 @@ def test_every_rule_has_its_name() -> None:
 CAT, DOG, EITHER = sees(0.9, 0.05, 0.05), sees(0.05, 0.9, 0.05), sees(0.4, 0.4, 0.2)
 
 
-def test_evidence_decides_by_its_pool() -> None:
+def test_pooled_evidence_decides_label() -> None:
     outcome = settle(SIGNS, [CAT, CAT, DOG, Ballot()])
     assert (outcome.status, outcome.choice, outcome.revision) == (Status.DECIDED, 'cat', 1)
     assert outcome.voters == ('r1', 'r2', 'r3')
@@ -241,7 +241,7 @@ def test_evidence_decides_by_its_pool() -> None:
     assert (outcome.proposer, outcome.value, outcome.reason) == ('', b'', '')
 
 
-def test_weights_are_those_of_the_swarm_file() -> None:
+def test_configured_robot_weights_affect_outcome() -> None:
     cast: list[Ballot | None] = [CAT, DOG, DOG]
     policy = replace(SIGNS, fusion='weighted_plurality')
     assert settle(policy, cast).choice == 'dog'
@@ -274,7 +274,7 @@ def test_weights_are_those_of_the_swarm_file() -> None:
     ],
 )
 @pytest.mark.parametrize('rule', AGREED_RULES)
-def test_what_is_no_evidence_is_an_abstention(rule: str, bad: Ballot | None) -> None:
+def test_invalid_evidence_counts_as_abstention(rule: str, bad: Ballot | None) -> None:
     """An invalid ballot neither counts towards the quorum nor changes the outcome."""
     policy = replace(SIGNS, fusion=rule)
     with_it = settle(policy, [DOG, DOG, DOG, bad])
@@ -285,14 +285,14 @@ def test_what_is_no_evidence_is_an_abstention(rule: str, bad: Ballot | None) -> 
     assert outcome.reason.startswith('2 robots have spoken, 3 must')
 
 
-def test_evidence_beyond_all_bounds_is_no_veto() -> None:
+def test_extreme_evidence_cannot_veto_majority() -> None:
     """LOG_RATIO_MIN caps the influence of an extremely confident robot."""
     sure = Ballot(HASH, (1e308, -1e308, -1e308))
     strong = Ballot(HASH, (-50.0, 0.0, -50.0))
     assert settle(SIGNS, [sure, strong, strong, strong]).choice == 'dog'
 
 
-def test_a_stranger_has_no_ballot() -> None:
+def test_ballot_from_unknown_robot_is_ignored() -> None:
     ballots: dict[str, Ballot | None] = {'r1': CAT, 'r2': CAT, 'r3': CAT}
     others = ballots | {'stranger': DOG, 'r0': DOG}
     names = ('r1', 'r2', 'r3')
@@ -302,14 +302,14 @@ def test_a_stranger_has_no_ballot() -> None:
 
 
 @pytest.mark.parametrize('rule', AGREED_RULES)
-def test_ties_go_to_the_first_label(rule: str) -> None:
+def test_label_tie_is_won_by_first_label(rule: str) -> None:
     policy = replace(SIGNS, fusion=rule, quorum=2, confidence=0.0)
     assert settle(policy, [EITHER] * 4).choice == 'cat'
     turned = sees(0.2, 0.4, 0.4)
     assert settle(policy, [turned] * 4).choice == 'dog'
 
 
-def test_proposal_of_a_label_stands_for_all_evidence_of_its_robot() -> None:
+def test_label_proposal_overrides_robots_evidence() -> None:
     """A proposed label overrides the robot's evidence, and its value still needs support."""
     said = replace(DOG, choice='cat', value=b'left', request_id='a#1')
     outcome = settle(SIGNS, [said, CAT, CAT, Ballot()])
@@ -337,7 +337,7 @@ def test_proposal_of_a_label_stands_for_all_evidence_of_its_robot() -> None:
         (False, 'trimmed_mean', 1, 1),
     ],
 )
-def test_quorum_counts_those_that_spoke_and_is_never_liars_alone(
+def test_quorum_excludes_abstentions_and_exceeds_liar_count(
     lies: bool, rule: str, quorum: int, need: int
 ) -> None:
     policy = replace(SIGNS, fusion=rule, quorum=quorum)
@@ -366,7 +366,7 @@ UNSURE = replace(SIGNS, confidence=0.95, fusion='linear')
         (False, 1, Status.LOW_CONFIDENCE),
     ],
 )
-def test_deadline_counts_when_one_honest_robot_says_so(
+def test_deadline_applies_once_an_honest_robot_reports_it(
     lies: bool, late: int, status: Status
 ) -> None:
     cast: list[Ballot | None] = [replace(CAT, late=number < late) for number in range(4)]
@@ -378,12 +378,12 @@ def test_deadline_counts_when_one_honest_robot_says_so(
         assert (outcome.choice, outcome.revision, outcome.decided_status) == ('cat', 1, status)
 
 
-def test_robots_that_abstain_tell_the_time_too() -> None:
+def test_abstaining_ballots_can_report_the_deadline() -> None:
     late = Ballot(late=True)
     assert settle(UNSURE, [CAT, CAT, CAT, late, late]).status is Status.LOW_CONFIDENCE
 
 
-def test_give_up_at_the_deadline() -> None:
+def test_give_up_policy_is_undecided_at_deadline() -> None:
     cast: list[Ballot | None] = [replace(CAT, late=True)] * 4
     outcome = settle(replace(UNSURE, decide_at_deadline=False), cast)
     assert (outcome.status, outcome.revision) == (Status.UNDECIDED, 0)
@@ -403,7 +403,9 @@ def says(choice: str, value: bytes = b'', **more: object) -> Ballot:
     ('lies', 'support', 'need'),
     [(True, 0, 3), (False, 0, 1), (True, 4, 4), (False, 2, 2), (True, 1, 1)],
 )
-def test_support_is_how_many_must_propose_the_same(lies: bool, support: int, need: int) -> None:
+def test_proposal_needs_configured_support_to_be_decided(
+    lies: bool, support: int, need: int
+) -> None:
     """Only `support` applies to proposals, not `quorum`: other robots may have no opinion."""
     policy = replace(GOALS, support=support, quorum=7)
 
@@ -422,21 +424,21 @@ def test_support_is_how_many_must_propose_the_same(lies: bool, support: int, nee
     assert less.reason == expected
 
 
-def test_proposals_are_the_same_where_choice_and_value_are() -> None:
+def test_proposals_are_grouped_by_choice_and_value() -> None:
     cast: list[Ballot | None] = [says('go', b'1'), says('go', b'2'), says('go', b'2'), says('stay')]
     outcome = settle(GOALS, cast)
     assert (outcome.choice, outcome.value, outcome.confidence) == ('go', b'2', 0.5)
     assert (outcome.proposer, outcome.voters) == ('r2', ('r2', 'r3'))
 
 
-def test_ties_go_to_the_smaller_proposal() -> None:
+def test_proposal_tie_is_won_by_smaller_proposal() -> None:
     pairs = [says('b', b'0'), says('a', b'2'), says('a', b'1')]
     cast: list[Ballot | None] = [ballot for ballot in pairs for _ in range(2)]
     outcome = settle(GOALS, cast)
     assert (outcome.choice, outcome.value) == ('a', b'1')
 
 
-def test_weight_wins_only_with_support() -> None:
+def test_heaviest_proposal_wins_only_with_enough_support() -> None:
     policy = replace(GOALS, fusion='weighted_plurality')
     cast: list[Ballot | None] = [says('a'), says('b'), says('b'), says('c'), says('c')]
     outcome = settle(policy, cast, weights=(99.0, 1.0, 1.0, 1.5, 1.0))
@@ -444,19 +446,19 @@ def test_weight_wins_only_with_support() -> None:
     assert settle(replace(policy, support=1), cast, weights=(99.0, 1, 1, 1, 1)).choice == 'a'
 
 
-def test_weights_have_no_say_where_robots_are_counted() -> None:
+def test_count_based_rule_ignores_weights() -> None:
     cast: list[Ballot | None] = [says('a'), says('a'), says('b'), says('b'), says('b')]
     for rule in ('plurality', 'log_linear', 'linear'):
         outcome = settle(replace(GOALS, fusion=rule), cast, weights=(9.0, 9.0, 1.0, 1.0, 1.0))
         assert (outcome.choice, outcome.confidence) == ('b', 0.6)
 
 
-def test_evidence_without_labels_says_nothing() -> None:
+def test_evidence_is_ignored_for_subject_without_labels() -> None:
     outcome = settle(replace(GOALS, fusion='log_linear'), [CAT, CAT, CAT, CAT])
     assert outcome.reason == 'no robot has proposed anything'
 
 
-def test_numbers_of_another_length_or_none_abstain() -> None:
+def test_invalid_or_wrong_length_numbers_count_as_abstention() -> None:
     policy = replace(GOALS, fusion='median', quorum=1)
     good: list[Ballot | None] = [Ballot(value=doubles(x, -x), request_id='a#1') for x in (1, 2, 9)]
     bad: list[Ballot | None] = [
@@ -475,7 +477,7 @@ def test_numbers_of_another_length_or_none_abstain() -> None:
     assert fewer.reason == ('2 robots have spoken, 3 must; the proposals of 4 more do not count')
 
 
-def test_crashed_robots_leave_the_trimmed_mean_what_it_can_have() -> None:
+def test_trimmed_mean_decides_with_ballots_missing_after_crashes() -> None:
     policy = replace(GOALS, fusion='trimmed_mean', quorum=1)
     cast: list[Ballot | None] = [Ballot(value=doubles(1.0)), Ballot(value=doubles(3.0)), None]
     outcome = settle(policy, cast, lies=False)
@@ -485,7 +487,7 @@ def test_crashed_robots_leave_the_trimmed_mean_what_it_can_have() -> None:
 # -- successive epochs -----------------------------------------------------------------------------
 
 
-def test_an_epoch_that_confirms_keeps_the_revision() -> None:
+def test_confirming_epoch_keeps_revision() -> None:
     policy = replace(SIGNS, revise=True)
     first = settle(policy, [CAT, CAT, CAT])
     second = settle(policy, [sees(0.6, 0.2, 0.2)] * 4, before=first)
@@ -494,7 +496,7 @@ def test_an_epoch_that_confirms_keeps_the_revision() -> None:
     assert (third.epoch, third.revision, third.choice, third.decided_epoch) == (3, 2, 'dog', 3)
 
 
-def test_an_undecided_epoch_leaves_what_is_in_force() -> None:
+def test_undecided_epoch_keeps_current_decision() -> None:
     policy = replace(SIGNS, revise=True)
     first = settle(policy, [CAT, CAT, CAT])
     second = settle(policy, [DOG, None, None], before=first)
@@ -502,7 +504,7 @@ def test_an_undecided_epoch_leaves_what_is_in_force() -> None:
     assert in_force('animal/7', second) == in_force('animal/7', first)
 
 
-def test_low_confidence_becomes_firm_when_confirmed_and_never_the_other_way() -> None:
+def test_low_confidence_decision_is_upgraded_but_never_downgraded() -> None:
     policy = replace(UNSURE, revise=True)
     soft = settle(policy, [replace(CAT, late=True)] * 4)
     firm = settle(policy, [sees(0.99, 0.005, 0.005)] * 3, before=soft)
@@ -524,7 +526,7 @@ def test_evidence_does_not_revise_where_the_policy_says_never() -> None:
     assert (third.choice, third.revision, third.proposer) == ('dog', 2, 'r1')
 
 
-def test_confirming_evidence_leaves_the_value_that_was_proposed() -> None:
+def test_confirming_evidence_keeps_proposed_value() -> None:
     policy = replace(SIGNS, revise=True)
     first = settle(policy, [says('cat', b'left')] * 3)
     second = settle(policy, [CAT] * 3, before=first)
@@ -532,7 +534,7 @@ def test_confirming_evidence_leaves_the_value_that_was_proposed() -> None:
     assert second.value == b'left'
 
 
-def test_proposal_counts_only_at_the_revision_that_it_expects() -> None:
+def test_proposal_applies_only_at_expected_revision() -> None:
     first = settle(GOALS, [says('a', expected_revision=0, request_id=f'{n}#1') for n in range(4)])
     assert first.revision == 1
     assert {end.status for end in first.requests} == {Status.DECIDED}
@@ -559,7 +561,7 @@ def test_proposal_counts_only_at_the_revision_that_it_expects() -> None:
     ]
 
 
-def test_a_request_belongs_to_the_robot_that_put_it_in() -> None:
+def test_copied_request_id_does_not_complete_another_robots_request() -> None:
     """A liar that copies a request ID does not complete another robot's request."""
     cast: list[Ballot | None] = [says('a', request_id='me#1')] * 2
     cast += [says('b', request_id='me#1'), Ballot(request_id='empty#1')]
@@ -577,7 +579,7 @@ def test_a_request_belongs_to_the_robot_that_put_it_in() -> None:
     assert told.reason == 'something else was decided'
 
 
-def test_requests_of_an_undecided_epoch_may_be_asked_again() -> None:
+def test_requests_of_undecided_epoch_end_as_undecided() -> None:
     outcome = settle(GOALS, [says('a', request_id='a#1'), Ballot(), Ballot(), Ballot()])
     assert outcome.requests == (RequestEnd('r1', 'a#1', Status.UNDECIDED),)
     told = answer('goal', outcome, outcome.requests[0])
@@ -586,7 +588,7 @@ def test_requests_of_an_undecided_epoch_may_be_asked_again() -> None:
     assert in_force('goal', outcome) is None
 
 
-def test_decision_in_force_says_who_stood_behind_it() -> None:
+def test_current_decision_reports_voters_and_confidence() -> None:
     decision = in_force('goal', settle(GOALS, [says('a'), says('b'), says('a'), says('a')]))
     assert decision is not None
     assert (decision.level, decision.status) == (Level.AGREED, Status.DECIDED)
@@ -594,7 +596,7 @@ def test_decision_in_force_says_who_stood_behind_it() -> None:
     assert (decision.confidence, decision.revision) == (0.75, 1)
 
 
-def test_an_abstention_has_nothing_to_count() -> None:
+def test_empty_ballot_is_an_abstention() -> None:
     assert not Ballot().spoke
     assert not Ballot(late=True, request_id='a#1').spoke
     assert CAT.spoke and says('a').spoke and Ballot(value=b'1').spoke
@@ -616,11 +618,11 @@ def test_an_abstention_has_nothing_to_count() -> None:
         ('a' * 300 + ':b', Level.AGREED, '302 characters, but must have 256 at most'),
     ],
 )
-def test_rules_belong_to_levels(rule: str, level: Level, text: str) -> None:
+def test_fusion_rule_is_validated_against_level(rule: str, level: Level, text: str) -> None:
     problem = rule_problem(rule, level)
     assert text in problem
     assert bool(text) == bool(problem)
 
 
-def test_labels_of_the_cases_are_those_of_the_policy() -> None:
+def test_fixture_labels_match_policy_labels() -> None:
     assert SIGNS.labels == LABELS

@@ -57,7 +57,9 @@ CONTRADICTIONS = [
 
 
 @pytest.mark.parametrize(('slot', 'first', 'second'), CONTRADICTIONS)
-def test_two_contents_of_one_slot(slot: str, first: Statement, second: Statement) -> None:
+def test_two_values_in_one_slot_are_a_contradiction(
+    slot: str, first: Statement, second: Statement
+) -> None:
     assert both_ways(first, second) == f'two contents of slot {slot}'
     assert both_ways(replace(first, again=True), second)
     # A different subject or epoch means a different slot.
@@ -94,16 +96,16 @@ def test_two_contents_of_one_slot(slot: str, first: Statement, second: Statement
         (said(shares=((1, 2, b'x'),)), said(shares=((1, 3, b'y'),))),
     ],
 )
-def test_what_an_honest_robot_may_say(first: Statement, second: Statement) -> None:
+def test_honest_message_pairs_are_not_contradictions(first: Statement, second: Statement) -> None:
     assert not both_ways(first, second)
 
 
-def test_one_statement_can_contradict_itself() -> None:
+def test_contradiction_within_one_statement_is_detected() -> None:
     lie = said(echoes=((1, A), (1, B)))
     assert both_ways(lie, said()) == 'two contents of slot echo 1'
 
 
-def test_two_inputs_of_one_robot() -> None:
+def test_two_inputs_from_one_robot_are_a_contradiction() -> None:
     first, second = RULES.cut('s', 1, 0, b'v' * 25), RULES.cut('s', 1, 0, b'w' * 25)
     assert both_ways(first[0], second[2]) == 'two inputs'
     assert not both_ways(first[0], first[2])
@@ -113,12 +115,12 @@ def test_two_inputs_of_one_robot() -> None:
 
 
 @pytest.mark.parametrize('changes', [{'size': 101}, {'index': 3}, {'data': b'x'}, {'digests': ()}])
-def test_a_piece_of_no_value_proves_nothing(changes: dict[str, Any]) -> None:
+def test_invalid_piece_is_not_a_contradiction(changes: dict[str, Any]) -> None:
     first, second = RULES.cut('s', 1, 0, b'v' * 25), RULES.cut('s', 1, 0, b'w' * 25)
     assert not both_ways(first[0], replace(second[0], **changes))
 
 
-def test_every_kind_has_slots_but_those_that_repeat() -> None:
+def test_only_non_repeating_statement_kinds_have_slots() -> None:
     for kind in StatementKind:
         found = list(slots(said(votes=((kind, 3, 1, BOTH),))))
         at = 0 if kind is StatementKind.END else 3

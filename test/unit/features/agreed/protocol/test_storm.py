@@ -5,5 +5,5 @@ from swarm_testing.seeds import seeds
 
 
 @seeds(300)
-def test_the_promise_holds_in_bad_weather(seed: int) -> None:
+def test_agreement_is_safe_and_live_under_random_faults(seed: int) -> None:
     storm(seed)

@@ -36,7 +36,7 @@ def full(thresholds: QuorumSizes, common: bool, seed: int) -> SubsetNet:
 
 
 @pytest.mark.parametrize(('thresholds', 'common'), VARIANTS, ids=IDS)
-def test_all_robots_end_with_the_same_n_minus_f_inputs_or_more(
+def test_all_robots_agree_on_at_least_n_minus_f_inputs(
     thresholds: QuorumSizes, common: bool
 ) -> None:
     for seed in range(12):
@@ -46,14 +46,14 @@ def test_all_robots_end_with_the_same_n_minus_f_inputs_or_more(
 
 
 @pytest.mark.parametrize(('thresholds', 'common'), VARIANTS, ids=IDS)
-def test_where_nothing_is_late_every_input_is_in(thresholds: QuorumSizes, common: bool) -> None:
+def test_all_inputs_are_included_without_delays(thresholds: QuorumSizes, common: bool) -> None:
     net = full(thresholds, common, 1)
     net.run(first_in_first_out)
     assert net.hold_to_the_promise() == tuple(net.inputs[robot] for robot in sorted(net.inputs))
 
 
 @pytest.mark.parametrize(('thresholds', 'common'), VARIANTS, ids=IDS)
-def test_f_silent_robots_hold_nobody_up(thresholds: QuorumSizes, common: bool) -> None:
+def test_f_silent_robots_do_not_block_agreement(thresholds: QuorumSizes, common: bool) -> None:
     for seed in range(6):
         random = Random(seed)
         awake = sorted(random.sample(range(thresholds.robots), thresholds.heard))
@@ -66,9 +66,7 @@ def test_f_silent_robots_hold_nobody_up(thresholds: QuorumSizes, common: bool) -
 
 
 @pytest.mark.parametrize('thresholds', [THREE_CRASH, FIVE_CRASH], ids=['3', '5'])
-def test_robots_that_crash_at_any_message_hold_nobody_up_and_agree_till_then(
-    thresholds: QuorumSizes,
-) -> None:
+def test_crash_at_any_message_preserves_agreement_and_progress(thresholds: QuorumSizes) -> None:
     for seed in range(60):
         random = Random(seed)
         net = full(thresholds, False, seed)
@@ -83,9 +81,7 @@ def test_robots_that_crash_at_any_message_hold_nobody_up_and_agree_till_then(
 
 
 @pytest.mark.parametrize('lies', [True, False])
-def test_swarms_of_every_size_that_bear_fewer_faulty_robots_than_they_could_agree_too(
-    lies: bool,
-) -> None:
+def test_swarms_of_any_size_agree_with_less_than_maximum_fault_tolerance(lies: bool) -> None:
     for robots in range(1, 7):
         for faults in range(faults_most(robots, lies) + 1):
             for seed in range(3):
@@ -107,7 +103,7 @@ def two_faced(common: bool, seed: int, random: Random) -> SubsetNet:
 
 
 @pytest.mark.parametrize('common', [True, False], ids=IDS[:2])
-def test_a_proposer_with_two_faces_gets_one_value_in_or_none(common: bool) -> None:
+def test_equivocating_proposer_gets_at_most_one_value_included(common: bool) -> None:
     seen = set()
     for seed in range(40):
         random = Random(seed)
@@ -118,9 +114,7 @@ def test_a_proposer_with_two_faces_gets_one_value_in_or_none(common: bool) -> No
 
 
 @pytest.mark.parametrize('common', [True, False], ids=IDS[:2])
-def test_a_value_of_which_a_robot_got_nothing_is_pulled_from_those_who_hold_it(
-    common: bool,
-) -> None:
+def test_missing_value_is_pulled_from_peers(common: bool) -> None:
     for seed in range(12):
         random = Random(seed)
         net = full(FOUR, common, seed)
@@ -145,7 +139,7 @@ def test_a_value_of_which_a_robot_got_nothing_is_pulled_from_those_who_hold_it(
     reboots=st.lists(st.tuples(st.integers(0, 80), st.integers(0, 6)), max_size=8),
     seed=st.integers(0, 1000),
 )
-def test_whoever_reboots_at_any_point_never_contradicts_itself_and_all_end(
+def test_restart_at_any_point_preserves_votes_and_termination(
     thresholds: QuorumSizes,
     common: bool,
     order: list[int],
@@ -167,7 +161,7 @@ def test_whoever_reboots_at_any_point_never_contradicts_itself_and_all_end(
 
 
 @pytest.mark.parametrize('common', [True, False], ids=IDS[:2])
-def test_reboots_beside_a_liar_with_two_faces_change_nothing(common: bool) -> None:
+def test_restarts_with_equivocating_liar_preserve_agreement(common: bool) -> None:
     for seed in range(40):
         random = Random(seed)
         net = two_faced(common, seed, random)
@@ -183,7 +177,7 @@ def test_reboots_beside_a_liar_with_two_faces_change_nothing(common: bool) -> No
 
 
 @pytest.mark.parametrize(('thresholds', 'common'), VARIANTS, ids=IDS)
-def test_robots_that_all_reboot_after_the_end_end_the_same_again(
+def test_full_restart_after_completion_yields_same_vector(
     thresholds: QuorumSizes, common: bool
 ) -> None:
     for seed in range(6):
@@ -196,7 +190,7 @@ def test_robots_that_all_reboot_after_the_end_end_the_same_again(
         assert net.hold_to_the_promise() == vector
 
 
-def test_a_second_input_after_a_reboot_is_refused_where_the_first_was_told() -> None:
+def test_second_input_after_restart_raises_if_first_was_sent() -> None:
     net = full(FOUR, True, 1)
     net.reboot(0)
     with pytest.raises(AgreementInvariantError) as error:
@@ -216,7 +210,7 @@ def votes(kind: StatementKind, round_: int, value: int, *about: int) -> Statemen
     return Statement('s', 1, False, votes=((kind, round_, value, mask_of(about)),))
 
 
-def test_whoever_has_n_minus_f_inputs_in_votes_against_the_rest_and_not_before() -> None:
+def test_remaining_inputs_are_voted_out_only_after_n_minus_f_are_accepted() -> None:
     robot = alone()
     for about, expected in ((0, []), (1, []), (2, [3])):
         for sender in (1, 2):
@@ -229,7 +223,7 @@ def test_whoever_has_n_minus_f_inputs_in_votes_against_the_rest_and_not_before()
         assert against == expected, about
 
 
-def test_an_input_that_is_in_is_waited_for() -> None:
+def test_vector_waits_for_value_of_accepted_input() -> None:
     robot = alone()
     pieces = alone(me=3).propose(b'late')
     for about in range(3):
@@ -248,7 +242,7 @@ def test_an_input_that_is_in_is_waited_for() -> None:
     assert robot.inputs[3] == b'late' and robot.wanted() == []
 
 
-def test_inputs_that_are_out_are_not_asked_for() -> None:
+def test_rejected_inputs_are_not_requested() -> None:
     robot = alone()
     root = b'x' * DIGEST_BYTES
     for sender in (1, 2):
@@ -268,7 +262,7 @@ def test_an_input_that_is_too_long_is_refused(value: bytes, text: str) -> None:
     assert robot.propose(b'x' * 64)
 
 
-def test_what_is_about_robots_that_do_not_exist_is_passed_over() -> None:
+def test_messages_about_unknown_robots_are_ignored() -> None:
     robot = alone()
     before = robot.voice.everything(False)
     root = b'x' * DIGEST_BYTES
@@ -306,7 +300,7 @@ def test_what_is_about_robots_that_do_not_exist_is_passed_over() -> None:
     ],
     ids=['echoes', 'readies', 'votes'],
 )
-def test_two_statements_with_two_things_in_one_slot_are_told_apart(
+def test_conflicting_statements_for_one_slot_are_detected(
     pair: tuple[Statement, Statement],
 ) -> None:
     robot = alone()
@@ -336,7 +330,7 @@ def settled_alone() -> CommonSubset:
     return robot
 
 
-def test_a_robot_goes_on_to_support_though_all_is_settled_here() -> None:
+def test_support_is_still_relayed_after_local_decision() -> None:
     robot = settled_alone()
     assert not robot.over
     for sender in (1, 2):
@@ -345,7 +339,7 @@ def test_a_robot_goes_on_to_support_though_all_is_settled_here() -> None:
     assert (StatementKind.SUPPORT, 0, 0) in robot.voice.votes(2)
 
 
-def test_it_is_over_once_2f_plus_1_robots_have_said_the_END_of_every_agreement() -> None:
+def test_subset_finishes_at_2f_plus_1_ENDs_for_every_agreement() -> None:
     robot = settled_alone()
     robot.receive(1, votes(StatementKind.END, 0, 1, 0, 1, 2, 3))
     robot.receive(2, votes(StatementKind.END, 0, 1, 0, 1, 2))
@@ -354,6 +348,6 @@ def test_it_is_over_once_2f_plus_1_robots_have_said_the_END_of_every_agreement()
     assert robot.over
 
 
-def test_every_agreement_and_round_has_a_coin_of_its_own() -> None:
+def test_coin_name_is_unique_per_agreement_and_round() -> None:
     places = list(product(('', 's', 's1', '1'), (1, 11), (0, 1, 11), (0, 1, 11)))
     assert len({coin_name(*place) for place in places}) == len(places)

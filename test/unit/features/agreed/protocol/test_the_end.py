@@ -16,7 +16,7 @@ SEVEN = QuorumSizes(7, 2, True)
 ALWAYS_1 = lambda round_: 1
 
 
-def test_who_has_decided_supports_what_a_slower_robot_needs() -> None:
+def test_decided_robot_relays_support_for_slower_robot() -> None:
     # Robot 0 decides 1 in round 0 with the liar's help, while the liar makes 0 possible only at
     # robot 2. Robot 1 then lacks a third supporter of 0 to accept robot 2's vote, and robot 2, one
     # round ahead, waits for robot 1.
@@ -58,7 +58,7 @@ def three_of_five_go_ahead(net: BinaryNet) -> None:
     assert net.decisions == {0: 1, 1: None, 2: None, 3: None, 4: None}
 
 
-def test_who_decided_because_others_had_goes_on_through_the_rounds() -> None:
+def test_robot_decided_by_ENDs_keeps_participating_in_rounds() -> None:
     # Round 0 yielded neither value. Robot 4, still in round 0, decides on END from robot 0 and two
     # liars. If it then stopped voting, robot 3 would wait forever for its GRADE in round 0.
     net = BinaryNet(graded(SEVEN, Random(1)), {0: 1, 1: 0, 2: 0, 3: 0, 4: 0})
@@ -72,7 +72,7 @@ def test_who_decided_because_others_had_goes_on_through_the_rounds() -> None:
 
 
 @pytest.mark.parametrize('agreement', ['common', 'graded'])
-def test_it_is_over_once_so_many_have_said_END_that_all_will_hear_enough(agreement: str) -> None:
+def test_agreement_finishes_at_END_threshold(agreement: str) -> None:
     make = common(SEVEN, ALWAYS_1) if agreement == 'common' else graded(SEVEN, Random(1))
     net = BinaryNet(make, {0: 0})
     # f + 1 = 3 END votes decide; robot 0's own END counts towards the 2f + 1 = 5.
@@ -88,7 +88,7 @@ def test_it_is_over_once_so_many_have_said_END_that_all_will_hear_enough(agreeme
     assert (net[0].decision, len(net.said)) == (1, before)
 
 
-def test_where_robots_only_crash_one_END_is_enough_for_everybody() -> None:
+def test_crash_mode_finishes_after_one_END() -> None:
     net = BinaryNet(graded(QuorumSizes(3, 1, False), Random(1)), {0: 0})
     net.tell(2, 0, (StatementKind.END, 0, 1))
     assert net[0].decision == 1 and net[0].over

@@ -20,7 +20,7 @@ THREE_CRASH = QuorumSizes(3, 1, False)
 ONCE = [kind for kind in StatementKind if not kind.repeats]
 
 
-def test_only_support_may_be_said_of_several_values() -> None:
+def test_only_support_kinds_allow_multiple_values() -> None:
     assert {kind for kind in StatementKind if kind.repeats} == {
         StatementKind.SUPPORT,
         StatementKind.SUPPORT_GRADE,
@@ -28,7 +28,7 @@ def test_only_support_may_be_said_of_several_values() -> None:
 
 
 @pytest.mark.parametrize('kind', ONCE)
-def test_a_second_value_in_a_slot_is_not_said(kind: StatementKind) -> None:
+def test_second_vote_in_a_slot_is_not_sent(kind: StatementKind) -> None:
     voice = Voice('s', 1, 4)
     assert voice.vote(kind, 2, 5, 1) == 1
     assert voice.vote(kind, 2, 5, 0) == 1
@@ -37,7 +37,7 @@ def test_a_second_value_in_a_slot_is_not_said(kind: StatementKind) -> None:
     assert voice.silent and voice.take_new().votes == ()
 
 
-def test_slots_differ_by_kind_proposer_and_round() -> None:
+def test_vote_slots_are_keyed_by_kind_proposer_and_round() -> None:
     voice = Voice('s', 1, 4)
     for place, (kind, proposer, round_) in enumerate(
         [
@@ -53,7 +53,7 @@ def test_slots_differ_by_kind_proposer_and_round() -> None:
 
 
 @pytest.mark.parametrize('kind', [StatementKind.SUPPORT, StatementKind.SUPPORT_GRADE])
-def test_support_of_each_value_is_said_once(kind: StatementKind) -> None:
+def test_support_is_sent_once_per_value(kind: StatementKind) -> None:
     voice = Voice('s', 1, 4)
     for _ in range(2):
         for value in (0, 1):
@@ -62,7 +62,7 @@ def test_support_of_each_value_is_said_once(kind: StatementKind) -> None:
     assert voice.voted(kind, 0, 0, 1) and not voice.voted(kind, 0, 0, 2)
 
 
-def test_a_second_echo_or_ready_says_the_first_one() -> None:
+def test_second_echo_or_ready_returns_first_hash() -> None:
     voice = Voice('s', 1, 4)
     assert voice.echo(0, b'a') == b'a' and voice.echo(0, b'b') == b'a'
     assert voice.ready(0, b'a') == b'a' and voice.ready(0, b'b') == b'a'
@@ -72,14 +72,14 @@ def test_a_second_echo_or_ready_says_the_first_one() -> None:
     assert (statement.echoes, statement.readies) == (((0, b'a'), (1, b'b')), ((0, b'a'),))
 
 
-def test_a_share_is_given_once() -> None:
+def test_coin_share_is_sent_once() -> None:
     voice = Voice('s', 1, 4)
     for share in (b'first', b'second'):
         voice.share(0, 2, share)
     assert voice.take_new().shares == ((0, 2, b'first'),) and voice.silent
 
 
-def test_it_is_ripe_once_something_new_is_said_of_every_input_until_it_is_taken() -> None:
+def test_batch_is_ready_once_every_input_has_a_new_vote_until_taken() -> None:
     for say in (
         lambda voice, about: voice.echo(about, b'hash'),
         lambda voice, about: voice.ready(about, b'hash'),
@@ -96,7 +96,7 @@ def test_it_is_ripe_once_something_new_is_said_of_every_input_until_it_is_taken(
         assert not voice.ripe
 
 
-def test_the_end_is_told_once_and_the_first_outcome_stays() -> None:
+def test_outcome_is_announced_once_and_never_overwritten() -> None:
     voice = Voice('s', 1, 4)
     assert not voice.settled_untold
     voice.settle(b'outcome')
@@ -109,7 +109,7 @@ def test_the_end_is_told_once_and_the_first_outcome_stays() -> None:
     assert voice.everything(False).settled == b'outcome'
 
 
-def test_votes_that_differ_in_the_proposer_only_go_as_one_in_the_order_of_their_rounds() -> None:
+def test_votes_are_merged_by_proposer_and_ordered_by_round() -> None:
     voice = Voice('s', 1, 4)
     for round_, proposer in ((0, 0), (0, 9), (1, 3), (0, 2)):
         voice.vote(StatementKind.AUX, proposer, round_, 1)
@@ -120,7 +120,7 @@ def test_votes_that_differ_in_the_proposer_only_go_as_one_in_the_order_of_their_
 
 
 @given(st.sets(st.integers(0, 255)))
-def test_a_mask_holds_its_members(robots: set[int]) -> None:
+def test_robot_mask_round_trips(robots: set[int]) -> None:
     mask = mask_of(robots)
     assert members(mask) == sorted(robots)
     assert len(mask) == (max(robots) // 8 + 1 if robots else 0)
@@ -167,7 +167,7 @@ def slots_of(statement: Statement) -> dict[tuple[object, ...], object]:
 
 
 @given(acts)
-def test_whatever_is_to_be_said_each_slot_is_filled_once_over_all_reboots(acts: list) -> None:
+def test_each_slot_is_filled_once_across_restarts(acts: list) -> None:
     voice = Voice('s', 1, 4)
     said: dict[tuple[object, ...], object] = {}
     for name, *arguments in acts:
@@ -189,7 +189,7 @@ def test_whatever_is_to_be_said_each_slot_is_filled_once_over_all_reboots(acts: 
         assert voice.voted(kind, 1, round_, value)
 
 
-def test_all_that_was_said_asks_the_others_for_the_same_where_it_is_to() -> None:
+def test_only_full_statement_can_request_a_resend() -> None:
     voice = Voice('s', 7, 4)
     voice.vote(StatementKind.AUX, 0, 0, 1)
     assert voice.everything(True).again and not voice.everything(False).again
@@ -212,7 +212,7 @@ def test_all_that_was_said_asks_the_others_for_the_same_where_it_is_to() -> None
     reboots=st.lists(st.tuples(st.integers(0, 150), st.integers(0, 6)), max_size=10),
     seed=st.integers(0, 1000),
 )
-def test_a_robot_made_anew_at_any_point_says_nothing_else_and_all_end_the_same(
+def test_restart_at_any_point_preserves_votes_and_agreement(
     thresholds: QuorumSizes,
     kind: str,
     inputs: list[int],
@@ -236,7 +236,7 @@ def test_a_robot_made_anew_at_any_point_says_nothing_else_and_all_end_the_same(
     assert decided == {net.hold_to_the_end()}
 
 
-def test_reboots_beside_liars_change_nothing() -> None:
+def test_restarts_with_liars_preserve_agreement() -> None:
     for seed in range(120):
         random = Random(seed)
         make = graded(FOUR, random) if seed % 2 else common(FOUR, coin_of(random))
@@ -252,7 +252,7 @@ def test_reboots_beside_liars_change_nothing() -> None:
         play(make, inputs, [3], strategy, random, shuffled(random), between=reboot)
 
 
-def test_a_robot_that_decided_goes_through_its_rounds_again_and_stays_with_its_decision() -> None:
+def test_restarted_robot_replays_rounds_and_keeps_its_decision() -> None:
     random = Random(2)
     net = BinaryNet(common(FOUR, coin_of(random)), {0: 1, 1: 1, 2: 1, 3: 0})
     net.run(shuffled(random))

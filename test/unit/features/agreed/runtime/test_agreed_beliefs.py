@@ -38,7 +38,7 @@ def test_beliefs_of_all_robots_become_one_decision(robots: int, lies: bool, bear
 
 @pytest.mark.parametrize('keyed', [False, True])
 @pytest.mark.parametrize('loss', [0.2, 0.4])
-def test_they_do_so_where_frames_are_lost(loss: float, keyed: bool) -> None:
+def test_beliefs_are_decided_despite_frame_loss(loss: float, keyed: bool) -> None:
     swarm = AgreedSwarm(4, 3, Faults(loss=loss, duplication=0.1), keyed=keyed)
     for robot in swarm.robots:
         swarm.believe(robot, *SURE_OF_CAT)
@@ -48,7 +48,7 @@ def test_they_do_so_where_frames_are_lost(loss: float, keyed: bool) -> None:
     assert all(swarm.published(robot, 'animal') for robot in swarm.robots)
 
 
-def test_robots_without_evidence_abstain_after_settle() -> None:
+def test_robots_without_evidence_abstain_after_settle_time() -> None:
     """Two of five robots without evidence delay the decision only by the settle time."""
     swarm = AgreedSwarm(5, lies=False, bears=1)
     for robot in ('r1', 'r2', 'r3'):
@@ -61,7 +61,7 @@ def test_robots_without_evidence_abstain_after_settle() -> None:
         assert (decision.choice, decision.voters) == ('dog', ('r1', 'r2', 'r3'))
 
 
-def test_one_robot_alone_is_no_quorum_of_evidence() -> None:
+def test_evidence_from_one_robot_does_not_reach_quorum() -> None:
     swarm = AgreedSwarm(4)
     swarm.believe('r1', *SURE_OF_CAT)
     swarm.run(2)
@@ -85,7 +85,7 @@ def test_late_evidence_completes_the_quorum() -> None:
     assert (decision.status, decision.voters) == (Status.DECIDED, ('r1', 'r2', 'r3'))
 
 
-def test_at_the_deadline_the_front_runner_is_taken_with_low_confidence() -> None:
+def test_leading_label_is_decided_with_low_confidence_at_deadline() -> None:
     swarm = AgreedSwarm(4, subject={'confidence': 0.999})
     for robot, wait in zip(swarm.robots, (0.03, 0.07, 0.11, 0.0), strict=True):
         swarm.believe(robot, *UNSURE)
@@ -102,7 +102,7 @@ def test_at_the_deadline_the_front_runner_is_taken_with_low_confidence() -> None
 
 @pytest.mark.parametrize('revise', [False, True])
 @pytest.mark.parametrize('sure', [SURE_OF_CAT, SURE_OF_DOG])
-def test_an_answer_of_low_confidence_gives_way_to_evidence_that_meets_the_policy(
+def test_confident_evidence_replaces_low_confidence_decision(
     sure: tuple[float, ...], revise: bool
 ) -> None:
     """Confident evidence replaces a low-confidence decision, even for the same label."""
@@ -121,7 +121,7 @@ def test_an_answer_of_low_confidence_gives_way_to_evidence_that_meets_the_policy
     assert all(swarm.quiet(robot) for robot in swarm.robots)
 
 
-def test_what_the_evidence_said_a_while_ago_is_not_proposed_any_more() -> None:
+def test_expired_evidence_is_not_proposed() -> None:
     """Evidence that expired before its epoch is not proposed unless newer evidence confirms it."""
     swarm = AgreedSwarm(4, subject={'confidence': 0.95, 'evidence_age_max_ns': 150 * MILLISECOND})
     for beliefs, wait in [(UNSURE, 0.1)] * 14 + [(SURE_OF_DOG, 1.0), (UNSURE, 1.0)]:
@@ -131,7 +131,7 @@ def test_what_the_evidence_said_a_while_ago_is_not_proposed_any_more() -> None:
     assert {swarm.in_force(robot, 'animal') for robot in swarm.robots} == {(1, 'cat')}
 
 
-def test_where_it_gives_up_it_says_why_nothing_was_decided() -> None:
+def test_give_up_policy_reports_reason_for_undecided_subject() -> None:
     swarm = AgreedSwarm(4, subject={'confidence': 0.999, 'decide_at_deadline': False})
     for robot in swarm.robots:
         swarm.believe(robot, *UNSURE)
@@ -145,7 +145,7 @@ def test_where_it_gives_up_it_says_why_nothing_was_decided() -> None:
     assert all(swarm.quiet(robot) for robot in swarm.robots)
 
 
-def test_one_liar_that_calls_it_late_ends_nothing_before_the_deadline() -> None:
+def test_single_liar_cannot_trigger_deadline_early() -> None:
     """f + 1 ballots must report the deadline as passed; here only r1 does so, too early."""
     swarm = AgreedSwarm(4, subject={'confidence': 0.999, 'deadline_ns': 2 * SECOND})
     swarm.reconfigure(
@@ -167,7 +167,7 @@ def _policies_of(swarm: AgreedSwarm) -> tuple:
     return swarm.runtime('r1')._config.policies
 
 
-def test_a_stubborn_dissenter_costs_a_bounded_number_of_epochs() -> None:
+def test_persistent_dissenter_causes_bounded_number_of_epochs() -> None:
     """With `revise: on_change`, each retry by a dissenter costs at most one epoch."""
     swarm = AgreedSwarm(4, subject={'revise': True})
     for robot in swarm.robots[:3]:
@@ -198,7 +198,7 @@ def test_evidence_that_changes_revises_the_decision() -> None:
     assert len({tuple(d.revision for d in swarm.decisions(r)) for r in swarm.robots}) == 1
 
 
-def test_with_revise_never_a_belief_on_what_is_decided_is_counted_and_dropped() -> None:
+def test_revise_never_drops_beliefs_on_decided_subject() -> None:
     swarm = AgreedSwarm(4)
     for robot in swarm.robots:
         swarm.believe(robot, *SURE_OF_CAT)
@@ -218,7 +218,7 @@ def test_with_revise_never_a_belief_on_what_is_decided_is_counted_and_dropped() 
         ((0.0, 0.0, 0.0), 0, 6 * SECOND, 'STALE'),
     ],
 )
-def test_evidence_that_cannot_count_is_dropped_with_the_reason(
+def test_invalid_evidence_is_dropped_with_reason(
     values: tuple[float, ...], hash_: int, age_ns: int, reason: str
 ) -> None:
     swarm = AgreedSwarm(4)
@@ -228,7 +228,7 @@ def test_evidence_that_cannot_count_is_dropped_with_the_reason(
     assert swarm.quiet('r1')
 
 
-def test_without_a_quorum_evidence_waits_and_says_so_once() -> None:
+def test_no_quorum_is_reported_once_and_evidence_is_decided_later() -> None:
     """Evidence that has not expired is decided automatically when the quorum returns."""
     swarm = AgreedSwarm(4)
     swarm.world.crash('r3')
@@ -251,7 +251,7 @@ def test_without_a_quorum_evidence_waits_and_says_so_once() -> None:
         assert swarm.published(robot, 'animal')[-1].status is Status.DECIDED
 
 
-def test_decide_waits_shows_progress_and_is_answered() -> None:
+def test_decide_reports_progress_and_returns_decision() -> None:
     swarm = AgreedSwarm(4)
     key = swarm.decide('r4', 'animal')
     swarm.run(0.1)
@@ -272,7 +272,7 @@ def test_decide_waits_shows_progress_and_is_answered() -> None:
     assert found is not None and found.choice == 'cat'
 
 
-def test_a_second_decide_does_not_take_the_view_of_the_first_away() -> None:
+def test_second_decide_request_does_not_clear_progress_of_first() -> None:
     swarm = AgreedSwarm(4)
     first = swarm.decide('r1', 'animal')
     swarm.believe('r1', *SURE_OF_CAT)

@@ -26,9 +26,7 @@ def converged(swarm: AgreedSwarm, subject: str = 'goal') -> bool:
 
 @pytest.mark.parametrize('point', list(CrashPoint))
 @pytest.mark.parametrize('keyed', [False, True])
-def test_the_power_fails_at_any_point_and_nobody_contradicts_itself(
-    point: CrashPoint, keyed: bool
-) -> None:
+def test_power_failure_at_any_point_causes_no_equivocation(point: CrashPoint, keyed: bool) -> None:
     """The harness checks each vote against earlier ones; with keys, peers would prove a lie."""
     swarm = AgreedSwarm(4, 7, Faults(loss=0.1), keyed=keyed)
     # A crash in the middle of sending needs a value that spans several frames.
@@ -54,7 +52,7 @@ def test_the_power_fails_at_any_point_and_nobody_contradicts_itself(
         assert swarm.runtime(robot)._agreed.agreement.dropped['CONTRADICTION'] == 0
 
 
-def test_all_robots_lose_their_power_at_once_and_go_on_where_they_were() -> None:
+def test_swarm_resumes_after_simultaneous_power_failure() -> None:
     for seed in range(1, 8):
         swarm = AgreedSwarm(4, seed)
         key = swarm.propose('r1', 'charger', 'goal')
@@ -117,7 +115,7 @@ def halt_mid_epoch(swarm: AgreedSwarm) -> None:
 
 
 @pytest.mark.parametrize('how', ['new disk', 'rotten record'])
-def test_a_robot_that_lost_its_words_is_silent_where_it_may_have_spoken(how: str) -> None:
+def test_robot_with_lost_votes_skips_epochs_it_may_have_voted_in(how: str) -> None:
     """A robot that lost its votes stays silent in those epochs, even after another reboot."""
     swarm = AgreedSwarm(4)
     halt_mid_epoch(swarm)
@@ -148,7 +146,7 @@ def test_a_robot_that_lost_its_words_is_silent_where_it_may_have_spoken(how: str
     assert ('goal', 3) in words(swarm, 'r4')
 
 
-def test_what_was_lost_is_over_and_a_later_boot_is_like_any_other() -> None:
+def test_restart_after_completed_disk_recovery_needs_no_recovery() -> None:
     swarm = AgreedSwarm(4)
     halt_mid_epoch(swarm)
     swarm.world.crash('r4')
@@ -166,7 +164,7 @@ def test_what_was_lost_is_over_and_a_later_boot_is_like_any_other() -> None:
     assert not swarm.runtime('r4')._agreed.agreement.recovering
 
 
-def test_a_full_disk_holds_the_level_and_it_goes_on_when_there_is_room() -> None:
+def test_full_disk_pauses_agreement_until_space_is_freed() -> None:
     swarm = AgreedSwarm(4)
     swarm.world.disk('r4').full = True
     swarm.count.keep = True
@@ -194,7 +192,7 @@ def test_a_full_disk_holds_the_level_and_it_goes_on_when_there_is_room() -> None
     assert decision is not None and decision.status is Status.DECIDED
 
 
-def test_disks_of_all_robots_are_full_for_a_while() -> None:
+def test_swarm_converges_after_all_disks_were_full() -> None:
     swarm = AgreedSwarm(4, 3, Faults(loss=0.1))
     random = Random(9)
     for count in range(40):
@@ -211,7 +209,7 @@ def test_disks_of_all_robots_are_full_for_a_while() -> None:
     assert swarm.in_force('r1')[0] > 5
 
 
-def test_random_crashes_of_more_robots_than_it_bears_leave_one_history() -> None:
+def test_history_stays_consistent_with_more_than_f_random_crashes() -> None:
     for seed in range(1, 5):
         swarm = AgreedSwarm(5, seed, Faults(loss=0.2, duplication=0.2), lies=False, bears=2)
         random = Random(seed)

@@ -36,7 +36,7 @@ def proved(swarm: AgreedSwarm, robot: str) -> list[Misbehaved]:
     return swarm.outputs(robot, Misbehaved)
 
 
-def test_two_inputs_of_one_robot_are_proved_once_at_every_honest_robot() -> None:
+def test_double_input_is_proved_once_on_every_honest_robot() -> None:
     """The robot that receives both inputs forwards the proof to the others."""
     swarm, liar = swarm_with_liar()
     liar.say(liar.piece('north'), to=('r1', 'r2'))
@@ -60,7 +60,7 @@ def test_two_inputs_of_one_robot_are_proved_once_at_every_honest_robot() -> None
     assert all(len(proved(swarm, robot)) == 1 for robot in HONEST)
 
 
-def test_two_contents_of_one_slot_are_proved() -> None:
+def test_conflicting_votes_in_one_slot_are_proved() -> None:
     swarm, liar = swarm_with_liar()
     liar.say(vote(0))
     liar.say(vote(1))
@@ -70,7 +70,7 @@ def test_two_contents_of_one_slot_are_proved() -> None:
         assert told.what == 'two contents of slot aux 0 1 in epoch 1 of goal'
 
 
-def test_a_proof_is_kept_over_a_reboot_and_told_no_second_time() -> None:
+def test_proof_survives_restart_and_is_not_reported_again() -> None:
     swarm, liar = swarm_with_liar()
     liar.say(vote(0))
     liar.say(vote(1))
@@ -88,7 +88,7 @@ def test_a_proof_is_kept_over_a_reboot_and_told_no_second_time() -> None:
     assert all(len(proved(swarm, robot)) == 1 for robot in HONEST)
 
 
-def test_a_robot_that_was_down_hears_of_the_proof_later() -> None:
+def test_offline_robot_receives_proof_after_restart() -> None:
     swarm, liar = swarm_with_liar()
     swarm.world.crash('r3')
     liar.say(vote(0))
@@ -100,7 +100,7 @@ def test_a_robot_that_was_down_hears_of_the_proof_later() -> None:
     assert told.robot == 'r4'
 
 
-def test_a_proof_comes_to_all_where_most_frames_are_lost() -> None:
+def test_proof_reaches_all_robots_despite_heavy_frame_loss() -> None:
     for seed in range(1, 6):
         swarm = AgreedSwarm(4, seed, Faults(loss=0.6), keyed=True)
         liar = Liar(swarm, 'r4')
@@ -111,7 +111,7 @@ def test_a_proof_comes_to_all_where_most_frames_are_lost() -> None:
         assert all(len(proved(swarm, robot)) == 1 for robot in HONEST), f'seed {seed}'
 
 
-def test_on_exclude_it_is_heard_no_more_and_the_leader_takes_it_out() -> None:
+def test_exclude_policy_mutes_liar_and_removes_it_from_voters() -> None:
     swarm, liar = swarm_with_liar(agreed_exclude=True)
     leader = swarm.elect()
     if leader == 'r4':
@@ -166,7 +166,7 @@ class Checks:
         monkeypatch.setattr(Verifier, 'signed', signed)
 
 
-def test_accusations_that_prove_nothing_are_dropped_and_cost_little(
+def test_invalid_accusations_are_dropped_with_bounded_verification_cost(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     swarm, liar = swarm_with_liar()
@@ -205,7 +205,7 @@ def test_accusations_that_prove_nothing_are_dropped_and_cost_little(
             assert not [n for n in swarm.outputs(robot, Notice) if 'lies' in n.text], what
 
 
-def test_a_true_accusation_by_another_robot_counts_after_a_bogus_one_by_the_first() -> None:
+def test_valid_accusation_is_accepted_after_invalid_one_from_another_robot() -> None:
     swarm, liar = swarm_with_liar()
     bogus = accusation(liar.frame(vote(0)), liar.frame(vote(0)))
     liar.say(bogus)
@@ -215,7 +215,7 @@ def test_a_true_accusation_by_another_robot_counts_after_a_bogus_one_by_the_firs
     assert [told.robot for told in proved(swarm, 'r1')] == ['r4']
 
 
-def test_nobody_believes_what_it_is_told_of_itself() -> None:
+def test_robot_ignores_accusations_against_itself() -> None:
     """A robot ignores accusations against itself, even those with its own frames as proof."""
     swarm, _ = swarm_with_liar()
     impostor = Liar(swarm, 'r3')
@@ -227,7 +227,7 @@ def test_nobody_believes_what_it_is_told_of_itself() -> None:
     assert not proved(swarm, 'r3')
 
 
-def test_words_in_frames_too_large_for_a_proof_are_not_heard() -> None:
+def test_votes_in_frames_too_large_for_a_proof_are_dropped() -> None:
     swarm, liar = swarm_with_liar()
     for value in (0, 1):
         liar.send(liar.frame(vote(value), as_class=TrafficClass.LOG))
@@ -236,7 +236,7 @@ def test_words_in_frames_too_large_for_a_proof_are_not_heard() -> None:
     assert not proved(swarm, 'r1')
 
 
-def test_without_keys_a_contradiction_is_counted_and_nobody_is_accused() -> None:
+def test_contradiction_without_keys_is_counted_without_accusation() -> None:
     swarm = AgreedSwarm(4)
     keyed = AgreedSwarm(4, keyed=True)
     swarm.keys = keyed.keys

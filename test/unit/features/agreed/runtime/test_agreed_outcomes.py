@@ -32,7 +32,7 @@ def outcome_with(*request_ids: str, reason: str = '') -> EpochOutcome:
     return EpochOutcome(epoch=3, reason=reason, requests=tuple(ends))
 
 
-def test_an_outcome_that_fits_travels_whole() -> None:
+def test_outcome_within_size_limit_round_trips() -> None:
     outcome = outcome_with('a', 'b', reason='so')
     assert OUTCOMES.decode(encode_outcome(outcome, 1000)) == outcome
 
@@ -41,7 +41,9 @@ def test_an_outcome_that_fits_travels_whole() -> None:
     ('bytes_max', 'kept'),
     [(500, ('a', 'é' * 60, 'c')), (300, ('a', 'é' * 60, 'c')), (150, ('a', 'c')), (120, ())],
 )
-def test_the_longest_words_give_way_first(bytes_max: int, kept: tuple[str, ...]) -> None:
+def test_oversized_outcome_drops_longest_request_ids_first(
+    bytes_max: int, kept: tuple[str, ...]
+) -> None:
     """Overlong request IDs, which no honest robot would use, are dropped first."""
     outcome = outcome_with('a', 'é' * 60, 'c', reason='x' * 90)
     data = encode_outcome(outcome, bytes_max)
@@ -52,19 +54,19 @@ def test_the_longest_words_give_way_first(bytes_max: int, kept: tuple[str, ...])
     assert (found.epoch, found.reason) == (3, 'x' * 90)
 
 
-def test_an_outcome_that_cannot_fit_stops_the_robot_and_is_not_cut() -> None:
+def test_outcome_that_cannot_fit_raises_instead_of_truncating() -> None:
     with pytest.raises(AssertionError, match='an outcome of .* bytes, and 10 are allowed'):
         encode_outcome(EpochOutcome(epoch=1, voters=('r1', 'r2')), 10)
 
 
-def test_a_ballot_with_too_long_a_value_is_none() -> None:
+def test_ballot_with_oversized_value_is_invalid() -> None:
     for size, spoke in ((100, True), (101, False)):
         ballot = ballot_of(BALLOTS.encode(Ballot(choice='x', value=bytes(size))), 100)
         assert (ballot is not None) is spoke
     assert ballot_of(b'\xc1', 100) is None
 
 
-def test_a_decision_in_force_stays_where_a_rule_gives_too_long_a_value() -> None:
+def test_oversized_rule_result_keeps_current_decision() -> None:
     before = EpochOutcome(epoch=1, revision=1, decided_epoch=1, choice='a', voters=('r1',))
     requests = (
         RequestEnd('r1', 'one', Status.DECIDED),
@@ -83,7 +85,7 @@ def test_a_decision_in_force_stays_where_a_rule_gives_too_long_a_value() -> None
     assert [end.status for end in found.requests] == [Status.UNDECIDED, Status.REFUSED]
 
 
-def test_a_liar_cannot_have_a_value_decided_that_is_longer_than_any_may_be() -> None:
+def test_liar_cannot_get_oversized_value_decided() -> None:
     swarm = AgreedSwarm(4, keyed=True, value_bytes_max=2000)
     liar = Liar(swarm, 'r4')
     liar.say(liar.piece('map', value=bytes(4000)))
@@ -110,7 +112,7 @@ def rule() -> Iterator[Callable[[int], str]]:
     del sys.modules[module.__name__]
 
 
-def test_a_rule_that_gives_too_long_a_value_decides_nothing(rule: Callable[[int], str]) -> None:
+def test_oversized_rule_result_is_undecided(rule: Callable[[int], str]) -> None:
     swarm = AgreedSwarm(4, subject={'fusion': rule(3000)}, value_bytes_max=2000)
     for robot in swarm.robots:
         swarm.believe(robot, *SURE_OF_CAT)

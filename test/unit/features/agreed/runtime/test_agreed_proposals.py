@@ -20,7 +20,7 @@ def ended(swarm: AgreedSwarm, key: int) -> Decision:
     return decision
 
 
-def test_compare_and_set_counts_only_at_the_revision_that_it_expects() -> None:
+def test_compare_and_set_applies_only_at_expected_revision() -> None:
     swarm = AgreedSwarm(4)
     first = swarm.propose('r2', 'charger', 'goal', expected=0)
     swarm.run(0.2)
@@ -38,7 +38,7 @@ def test_compare_and_set_counts_only_at_the_revision_that_it_expects() -> None:
     assert [d.value for d in swarm.published('r1')] == [b'', b'\0\1']
 
 
-def test_two_robots_propose_different_things_at_once_and_one_is_decided() -> None:
+def test_one_of_two_concurrent_conflicting_proposals_is_decided() -> None:
     swarm = AgreedSwarm(4)
     keys = [swarm.propose(robot, robot, 'goal', expected=0) for robot in ('r1', 'r3')]
     swarm.run(0.5)
@@ -48,7 +48,7 @@ def test_two_robots_propose_different_things_at_once_and_one_is_decided() -> Non
     assert {swarm.in_force(robot) for robot in swarm.robots} == {(1, winner.choice)}
 
 
-def test_proposals_of_one_robot_are_under_way_together_and_in_order() -> None:
+def test_proposals_of_one_robot_are_pipelined_in_order() -> None:
     """With a window of four concurrent epochs, ten proposals take three rounds."""
     swarm = AgreedSwarm(4)
     keys = [swarm.propose('r1', f'place {n}', 'goal', expected=n) for n in range(10)]
@@ -58,7 +58,7 @@ def test_proposals_of_one_robot_are_under_way_together_and_in_order() -> None:
     assert len(swarm.published('r4')) == 10
 
 
-def test_a_request_repeated_while_it_is_pending_is_one_request() -> None:
+def test_duplicate_of_pending_request_is_deduplicated() -> None:
     swarm = AgreedSwarm(4)
     keys = [swarm.propose('r1', 'charger', 'goal', request_id='once') for _ in range(3)]
     swarm.run(0.3)
@@ -66,7 +66,7 @@ def test_a_request_repeated_while_it_is_pending_is_one_request() -> None:
     assert swarm.epoch('r1') == 1
 
 
-def test_a_request_repeated_after_its_end_is_told_the_same() -> None:
+def test_duplicate_of_completed_request_gets_same_response() -> None:
     swarm = AgreedSwarm(4)
     first = swarm.propose('r1', 'charger', 'goal', request_id='once')
     swarm.run(0.3)
@@ -90,7 +90,7 @@ def test_a_duplicate_is_refused_once_its_response_is_evicted(monkeypatch) -> Non
     assert swarm.in_force('r4') == (2, 'closed')
 
 
-def test_a_request_id_of_another_subject_is_refused() -> None:
+def test_request_id_reused_for_another_subject_is_refused() -> None:
     swarm = AgreedSwarm(4)
     swarm.propose('r1', 'charger', 'goal', request_id='once')
     pending = swarm.propose('r1', 'charger', 'goal/7', request_id='once')
@@ -106,16 +106,14 @@ def test_a_request_id_of_another_subject_is_refused() -> None:
 @pytest.mark.parametrize(
     ('request_', 'reason'),
     [
-        ({'choice': ''}, 'there is neither a choice nor a value in it'),
+        ({'choice': ''}, 'the proposal has neither a choice nor a value'),
         ({'choice': 'x', 'timeout': 0.0}, 'the timeout must be greater than 0 s'),
         ({'choice': 'x', 'value': bytes(32_769)}, 'the value has 32769 bytes'),
         ({'choice': 'x', 'request_id': 'é' * 51}, 'the request id has more than 100 bytes'),
         ({'choice': 'x' * 5000}, 'at most 256 are allowed'),
     ],
 )
-def test_what_cannot_be_proposed_is_refused_at_once(
-    request_: dict[str, object], reason: str
-) -> None:
+def test_invalid_proposal_is_refused_immediately(request_: dict[str, object], reason: str) -> None:
     swarm = AgreedSwarm(4)
     key = swarm.propose('r1', subject='goal', **request_)  # type: ignore[arg-type]
     assert ended(swarm, key).status is Status.REFUSED
@@ -124,13 +122,13 @@ def test_what_cannot_be_proposed_is_refused_at_once(
     assert swarm.quiet('r1')
 
 
-def test_a_label_that_is_none_is_refused() -> None:
+def test_proposal_with_unknown_label_is_refused() -> None:
     swarm = AgreedSwarm(4)
     key = swarm.propose('r1', 'wolf', 'animal')
     assert ended(swarm, key).status is Status.REFUSED
 
 
-def test_the_largest_value_is_decided_and_comes_to_all_with_loss() -> None:
+def test_maximum_size_value_reaches_all_robots_despite_loss() -> None:
     swarm = AgreedSwarm(4, 2, Faults(loss=0.2))
     value = Random(1).randbytes(32_768)
     key = swarm.propose('r1', 'map', 'goal', value=value, timeout=20)
@@ -140,7 +138,7 @@ def test_the_largest_value_is_decided_and_comes_to_all_with_loss() -> None:
 
 
 @pytest.mark.parametrize('apart', [0.004, 0.3])
-def test_f_and_one_robots_that_propose_the_same_decide_it(apart: float) -> None:
+def test_f_plus_1_matching_proposals_are_decided(apart: float) -> None:
     """Since one robot may lie, two must propose the same, though not at the same time."""
     swarm = AgreedSwarm(4)
     first = swarm.propose('r1', 'north', 'pact')
@@ -154,7 +152,7 @@ def test_f_and_one_robots_that_propose_the_same_decide_it(apart: float) -> None:
     assert all(swarm.quiet(robot) for robot in swarm.robots)
 
 
-def test_a_proposal_that_nobody_else_stands_behind_is_undecided_at_its_deadline() -> None:
+def test_proposal_without_support_is_undecided_at_deadline() -> None:
     swarm = AgreedSwarm(4)
     key = swarm.propose('r1', 'north', 'pact', timeout=1.0)
     swarm.run(1.2)
@@ -193,7 +191,7 @@ def test_sent_ballot_without_a_quorum_is_unknown_and_decided_when_robots_return(
     assert swarm.in_force('r1') == (1, 'charger')
 
 
-def test_what_has_begun_without_a_quorum_goes_on_quietly_and_ends_when_robots_return() -> None:
+def test_epoch_started_without_quorum_completes_when_robots_return() -> None:
     swarm = AgreedSwarm(4)
     swarm.world.crash('r3')
     swarm.world.crash('r4')
@@ -233,7 +231,7 @@ def test_a_proposal_in_a_partition_is_decided_on_the_larger_side_only() -> None:
     assert {swarm.in_force(robot) for robot in swarm.robots} == {(1, 'charger')}
 
 
-def test_two_halves_decide_nothing_and_go_on_together_when_they_meet() -> None:
+def test_even_partition_decides_nothing_until_healed() -> None:
     swarm = AgreedSwarm(4)
     swarm.world.network.split([('r1', 'r2'), ('r3', 'r4')])
     keys = [swarm.propose(robot, robot, 'goal', expected=0, timeout=6) for robot in swarm.robots]
@@ -246,7 +244,7 @@ def test_two_halves_decide_nothing_and_go_on_together_when_they_meet() -> None:
     assert sorted(ended(swarm, key).status.name for key in keys).count('DECIDED') == 1
 
 
-def test_a_short_split_leaves_nobody_behind() -> None:
+def test_robot_catches_up_after_short_partition() -> None:
     """A robot catches up even after a partition shorter than peer_timeout."""
     swarm = AgreedSwarm(4)
     swarm.world.network.split([('r1', 'r2', 'r3'), ('r4',)])
@@ -259,7 +257,7 @@ def test_a_short_split_leaves_nobody_behind() -> None:
 
 
 @pytest.mark.parametrize('keyed', [False, True])
-def test_proposals_from_everywhere_with_loss_end_alike_at_all_robots(keyed: bool) -> None:
+def test_concurrent_proposals_converge_despite_loss(keyed: bool) -> None:
     swarm = AgreedSwarm(4, 11, Faults(loss=0.3, duplication=0.1), keyed=keyed)
     random = Random(5)
     keys = []
@@ -282,7 +280,7 @@ def test_proposals_from_everywhere_with_loss_end_alike_at_all_robots(keyed: bool
     ('robots', 'lies', 'bears'),
     [(1, False, 0), (2, False, 0), (3, False, 1), (5, False, 2), (4, True, 1), (7, True, 2)],
 )
-def test_swarms_of_any_size_propose_and_read_with_as_many_down_as_they_bear(
+def test_swarms_of_any_size_propose_and_read_with_f_robots_down(
     robots: int, lies: bool, bears: int
 ) -> None:
     swarm = AgreedSwarm(robots, lies=lies, bears=bears)

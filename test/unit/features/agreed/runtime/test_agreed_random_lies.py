@@ -86,7 +86,7 @@ class Lies:
 
 
 @pytest.mark.parametrize(('robots', 'seed'), [(4, 1), (4, 2), (4, 3), (7, 4)])
-def test_honest_robots_go_on_agree_and_accuse_nobody_who_is_innocent(
+def test_honest_robots_agree_without_false_accusations_under_random_lies(
     robots: int, seed: int
 ) -> None:
     random = Random(seed)

@@ -31,7 +31,7 @@ def acknowledged(swarm: AgreedSwarm) -> int:
 
 @pytest.mark.parametrize('seed', range(1, 6))
 @pytest.mark.parametrize(('robots', 'lies', 'bears'), [(4, True, 1), (5, False, 2)])
-def test_a_read_is_never_older_than_what_was_told_before_it(
+def test_linearizable_read_is_never_stale_under_faults(
     seed: int, robots: int, lies: bool, bears: int
 ) -> None:
     """Reads are never stale despite 30 % frame loss, crashes and partitions."""
@@ -73,7 +73,7 @@ def test_a_read_is_never_older_than_what_was_told_before_it(
     assert confirmed > 15
 
 
-def test_reads_at_once_share_the_epochs_that_confirm_them() -> None:
+def test_concurrent_reads_share_confirming_epochs() -> None:
     swarm = AgreedSwarm(4)
     done = swarm.propose('r1', 'charger', 'goal')
     swarm.run(0.2)
@@ -89,7 +89,7 @@ def test_reads_at_once_share_the_epochs_that_confirm_them() -> None:
     assert [d.revision for d in swarm.published('r1')] == [1]
 
 
-def test_a_read_of_what_nobody_decided_finds_nothing() -> None:
+def test_read_of_undecided_subject_returns_no_decisions() -> None:
     swarm = AgreedSwarm(4)
     key = swarm.read('r1', 'goal/nothing')
     swarm.run(0.3)
@@ -98,7 +98,7 @@ def test_a_read_of_what_nobody_decided_finds_nothing() -> None:
     assert (answer.status, answer.decisions) == (Status.DECIDED, ())
 
 
-def test_without_a_quorum_a_linearizable_read_is_not_answered_from_the_past() -> None:
+def test_linearizable_read_fails_without_quorum() -> None:
     swarm = AgreedSwarm(4)
     swarm.propose('r1', 'charger', 'goal')
     swarm.run(0.2)
@@ -117,7 +117,7 @@ def test_without_a_quorum_a_linearizable_read_is_not_answered_from_the_past() ->
     assert answer.reason.startswith('2 of 4 robots are heard')
 
 
-def test_a_read_that_no_epoch_confirms_in_time_is_unknown() -> None:
+def test_unconfirmed_read_times_out_as_unknown() -> None:
     swarm = AgreedSwarm(4)
     for robot in ('r3', 'r4'):
         swarm.world.crash(robot)
@@ -129,7 +129,7 @@ def test_a_read_that_no_epoch_confirms_in_time_is_unknown() -> None:
 
 
 @pytest.mark.parametrize('seed', range(1, 9))
-def test_a_read_is_not_confirmed_by_a_ballot_that_was_put_in_before_it(seed: int) -> None:
+def test_read_is_not_confirmed_by_an_older_ballot(seed: int) -> None:
     """
     Proposals from r1 and then r2 are decided while r1 receives nothing.
 

@@ -25,12 +25,12 @@ def read(
 
 
 @pytest.mark.parametrize('rule', [*AGREED_RULES, 'my_rules:nearest', 'a.b_2.c:Rules.nearest'])
-def test_every_rule_is_taken_at_level_agreed(rule: str) -> None:
+def test_every_agreed_fusion_rule_is_accepted(rule: str) -> None:
     assert read(f'fusion: "{rule}"').subjects['sign']['fusion'] == rule
 
 
 @pytest.mark.parametrize('rule', ['plurality', 'median', 'trimmed_mean', 'my_rules:nearest'])
-def test_proposals_alone_have_the_rules_that_need_no_labels(rule: str) -> None:
+def test_label_free_rules_are_accepted_without_labels(rule: str) -> None:
     assert read(f'fusion: "{rule}"', labels='[]').subjects['sign']['fusion'] == rule
 
 
@@ -47,15 +47,15 @@ def test_proposals_alone_have_the_rules_that_need_no_labels(rule: str) -> None:
         ('', '256'),
     ],
 )
-def test_faults_that_the_swarm_bears_are_taken(consensus: str, robots: str) -> None:
+def test_tolerable_fault_counts_are_accepted(consensus: str, robots: str) -> None:
     assert read(consensus=consensus, robots=robots).robots
 
 
-def test_support_may_be_all_robots() -> None:
+def test_support_equal_to_robot_count_is_accepted() -> None:
     assert read('support: 4').subjects['sign']['support'] == 4
 
 
-def test_robots_that_repeat_what_holds_for_all_are_alike() -> None:
+def test_per_robot_settings_equal_to_swarm_settings_are_accepted() -> None:
     robots = '[a, b, {name: c, consensus: {agreed_faults_max: 0, agreed_window: 4}}]'
     assert read(consensus='agreed_faults_max: 0', robots=robots).robots
 
@@ -71,19 +71,23 @@ def with_keys(consensus: str = '', robots: str = '3', level: str = 'agreed') -> 
 @pytest.mark.parametrize(
     ('consensus', 'line', 'said'),
     [
-        ('', 4, 'consensus.agreed_faults is auto, which is byzantine where there are keys, but 3'),
+        (
+            '',
+            4,
+            'consensus.agreed_faults is auto, which means byzantine if the swarm has keys, but 3',
+        ),
         ('agreed_faults_max: 1', 3, 'consensus.agreed_faults_max is 1, but '),
-        ('agreed_faults: auto', 3, 'consensus.agreed_faults is auto, which is byzantine where '),
+        ('agreed_faults: auto', 3, 'consensus.agreed_faults is auto, which means byzantine if '),
     ],
 )
-def test_keys_make_the_faulty_robots_liars(consensus: str, line: int, said: str) -> None:
+def test_keys_enable_byzantine_fault_bound_check(consensus: str, line: int, said: str) -> None:
     with pytest.raises(SwarmFileError) as caught:
         with_keys(consensus)
     assert {problem.line for problem in caught.value.problems} == {line}
     assert caught.value.problems[0].message.startswith(said)
 
 
-def test_keys_alone_ask_for_no_more_robots_than_the_swarm_needs() -> None:
+def test_keys_need_no_extra_robots_without_byzantine_agreement() -> None:
     assert with_keys(level='committed').keys_folder == '/somewhere/keys'
     assert with_keys('agreed_faults: crash').robots
     assert with_keys(robots='4').robots

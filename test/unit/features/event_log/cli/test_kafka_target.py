@@ -13,7 +13,7 @@ def test_an_address_needs_servers_and_a_topic(address):
         kafka_target(address, None)
 
 
-def test_settings_are_read_and_a_wrong_line_is_named_but_not_shown(tmp_path):
+def test_kafka_settings_error_gives_line_number_without_its_content(tmp_path):
     file = tmp_path / 'kafka.conf'
     with pytest.raises(ValueError, match='No such file'):
         kafka_target('kafka://a/t', file)

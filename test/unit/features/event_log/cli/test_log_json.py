@@ -43,7 +43,7 @@ def printed(one, *options, encoding='utf-8'):
 
 
 @pytest.mark.parametrize('encoding', ['utf-8', 'ascii', 'latin-1'])
-def test_text_is_read_back_in_every_output_encoding(encoding):
+def test_text_round_trips_in_every_output_encoding(encoding):
     text = '12\xa0kg Öl \x7f\x9b\U000e0041 \U0001f916'
     assert printed(record(text.encode()), encoding=encoding)['value'] == text
 
@@ -54,7 +54,7 @@ def test_inf_and_nan_are_null():
     assert printed(record(b'{"a": -Infinity}', 'json'))['value'] == {'a': None}
 
 
-def test_bytes_are_base64_on_request():
+def test_base64_flag_encodes_byte_arrays():
     image = record(Image(data=b'\xff\x00'))
     assert printed(image)['value']['data'] == [255, 0]
     assert printed(image, '--base64')['value']['data'] == '/wA='

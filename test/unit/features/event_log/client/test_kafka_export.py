@@ -45,7 +45,7 @@ class Log:
         if offset == self._damaged:
             return LogPage(Status.REFUSED, 'damaged')
         if offset > len(records):
-            return LogPage(Status.REFUSED, f'offset {offset} never was')
+            return LogPage(Status.REFUSED, f'offset {offset} is out of range')
         page = tuple(records[offset : offset + count_max])
         return LogPage(Status.DECIDED, '', page, offset + len(page), len(records))
 
@@ -70,7 +70,7 @@ def follow(log, topic, warnings):
 @pytest.mark.parametrize('old_answers', [0, 1])
 @pytest.mark.parametrize('at_first', [0, 2, 3, 4, 5])
 @pytest.mark.parametrize('growth', [0, 1, 4])
-def test_the_export_goes_on_with_a_new_disk(old_answers, at_first, growth):
+def test_export_continues_after_disk_replacement(old_answers, at_first, growth):
     growing = [NEW[: at_first + growth * number] for number in range(6)]
     topic, warnings = Topic(), []
     with pytest.raises(FinishedError):
@@ -80,7 +80,7 @@ def test_the_export_goes_on_with_a_new_disk(old_answers, at_first, growth):
 
 
 @pytest.mark.parametrize('damaged', [3, 4])
-def test_another_refusal_is_not_taken_for_a_new_disk(damaged):
+def test_other_read_errors_are_not_treated_as_disk_replacement(damaged):
     topic, warnings = Topic(), []
     with pytest.raises(SwarmClientError, match='damaged'):
         follow(Log([OLD] * 9, damaged), topic, warnings)

@@ -94,7 +94,7 @@ def export(broker, records, encode=None, *, skip=False):
 
 
 @pytest.mark.parametrize('encode', [None, lambda each: each.data])
-def test_a_removed_key_is_a_tombstone_and_messages_have_the_time_of_their_record(broker, encode):
+def test_export_writes_tombstones_and_record_timestamps(broker, encode):
     export(broker, [record(0, b'a', 'k'), record(1, b''), record(2, b'', 'k')], encode)
     found = [(each.value(), each.timestamp()[1] - TIME_MS) for each in broker.messages()]
     assert found == [(b'a', 0), (b'', 1), (None, 2)]
@@ -105,12 +105,12 @@ def test_json_records_arrive_as_valid_json(broker):
     assert broker.values() == [b'{"range": null}', b'NaN']
 
 
-def test_the_broker_decides_how_large_a_message_may_be(broker):
+def test_message_size_limit_is_left_to_the_broker(broker):
     assert export(broker, [record(0, bytes(2_000_000))]) == (1, [])
 
 
 @pytest.mark.parametrize('code', [KafkaError.MSG_SIZE_TOO_LARGE, KafkaError.INVALID_RECORD])
-def test_a_record_that_the_broker_refuses_is_named_and_can_be_skipped(broker, code):
+def test_rejected_record_is_reported_and_can_be_skipped(broker, code):
     records = [record(offset, b'%d' % offset) for offset in range(4)]
     # The requests hold 0-3, 0-1, 2-3 and 2.
     broker.answer(code, 0, code, code)
@@ -123,7 +123,7 @@ def test_a_record_that_the_broker_refuses_is_named_and_can_be_skipped(broker, co
     assert broker.values() == [b'0', b'1', b'3']
 
 
-def test_a_refusal_is_recognized_while_later_records_are_still_being_sent(broker):
+def test_broker_rejection_is_detected_while_later_records_are_in_flight(broker):
     broker.answer(KafkaError.MSG_SIZE_TOO_LARGE)
     with closing(KafkaTopic(broker.settings, 't', 'r/s', WAIT_S)) as topic:
 
@@ -136,7 +136,7 @@ def test_a_refusal_is_recognized_while_later_records_are_still_being_sent(broker
             topic.write([record(0, b'a'), record(1, b'b')], encode)
 
 
-def test_an_error_that_is_not_caused_by_the_record_skips_nothing(broker):
+def test_transient_export_error_skips_no_record(broker):
     broker.answer(KafkaError.TOPIC_AUTHORIZATION_FAILED)
     with pytest.raises(KafkaExportError, match='not confirmed'):
         export(broker, [record(0, b'a')], skip=True)

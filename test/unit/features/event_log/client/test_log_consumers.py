@@ -63,7 +63,7 @@ async def take(source: Consumer, count: int) -> list[str]:
     return [(await anext(source)).data.decode() for _ in range(count)]
 
 
-def test_another_program_goes_on_where_the_name_was() -> None:
+def test_named_consumer_resumes_from_saved_position() -> None:
     keys = LocalKeys()
 
     async def play() -> None:
@@ -84,7 +84,7 @@ def test_another_program_goes_on_where_the_name_was() -> None:
     run(play())
 
 
-def test_members_share_the_robots_and_each_record_is_done_once() -> None:
+def test_consumer_group_splits_robots_and_processes_each_record_once() -> None:
     keys = LocalKeys()
     done: Counter[str] = Counter()
     robots: dict[str, set[str]] = {'a': set(), 'b': set()}
@@ -111,7 +111,7 @@ def test_members_share_the_robots_and_each_record_is_done_once() -> None:
     assert robots['a'] == set(ROBOTS) and len(robots['b']) >= 2
 
 
-def test_who_lost_a_robot_cannot_say_how_far_it_has_come() -> None:
+def test_consumer_cannot_save_position_after_losing_its_lock() -> None:
     keys = LocalKeys()
 
     async def play() -> None:
@@ -131,7 +131,7 @@ def test_who_lost_a_robot_cannot_say_how_far_it_has_come() -> None:
     run(play())
 
 
-def test_a_robot_that_was_taken_over_is_said_once_and_the_others_are_saved() -> None:
+def test_lost_lock_is_reported_once_and_other_positions_are_saved() -> None:
     keys = LocalKeys()
 
     async def play() -> None:
@@ -149,7 +149,7 @@ def test_a_robot_that_was_taken_over_is_said_once_and_the_others_are_saved() -> 
     run(play())
 
 
-def test_a_copy_that_gets_no_more_is_left_when_the_robot_is_back() -> None:
+def test_consumer_switches_from_stale_copy_to_returned_robot() -> None:
     answers = [LogPage(Status.REFUSED, log_consumers.INACTIVE)]
 
     class Returning(Logs):
@@ -169,7 +169,7 @@ def test_a_copy_that_gets_no_more_is_left_when_the_robot_is_back() -> None:
     run(play())
 
 
-def test_the_copy_is_read_where_the_robot_itself_is_gone() -> None:
+def test_consumer_reads_copy_when_source_robot_is_offline() -> None:
     class Survivors(Logs):
         """Logs in which only the local robot, which has no copy, and robot_3 respond."""
 

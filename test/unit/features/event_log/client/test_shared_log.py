@@ -132,7 +132,7 @@ async def all_of(log: SharedLog, **begin) -> list:
 
 
 @seeds(24, soak=4)
-def test_each_record_counts_once_and_in_order_whatever_is_lost(seed):
+def test_appends_are_exactly_once_and_ordered_despite_faults(seed):
     swarm, count = Swarm(seed, loss=0.15), 12
     random, told = swarm.random, {}
 
@@ -206,7 +206,7 @@ async def written_by_two_leaders(swarm: Swarm) -> SharedLog:
     return log
 
 
-def test_it_is_read_from_an_offset_a_time_or_the_end_though_its_first_leader_is_gone():
+def test_read_by_offset_time_or_end_works_after_leader_loss():
     async def play():
         log = await written_by_two_leaders(Swarm())
         assert [x.key for x in await all_of(log)] == ['k/0', 'k/1', 'k/2', 'k/3']
@@ -215,12 +215,15 @@ def test_it_is_read_from_an_offset_a_time_or_the_end_though_its_first_leader_is_
                 assert [x.offset for x in await all_of(log, **begin)] == list(range(first, 4))
         assert await all_of(log, new=True) == []
         never = await log.read('notes', offset=5)
-        assert (never.status, never.reason) == (Status.REFUSED, 'offset 5 never was; the end is 4')
+        assert (never.status, never.reason) == (
+            Status.REFUSED,
+            'offset 5 is out of range; the end is 4',
+        )
 
     run(play())
 
 
-def test_what_is_gone_is_said_and_the_rest_is_served():
+def test_read_reports_missing_records_and_serves_the_rest():
     async def play():
         swarm = Swarm()
         log = await written_by_two_leaders(swarm)
@@ -235,7 +238,7 @@ def test_what_is_gone_is_said_and_the_rest_is_served():
     run(play())
 
 
-def test_a_consumer_goes_on_where_its_name_was():
+def test_named_consumer_resumes_from_saved_position():
     async def play():
         swarm = Swarm()
         log = await written_by_two_leaders(swarm)
@@ -248,7 +251,7 @@ def test_a_consumer_goes_on_where_its_name_was():
     run(play())
 
 
-def test_what_cannot_be_written_says_why_and_changes_nothing():
+def test_invalid_append_is_refused_without_effect():
     async def play():
         swarm = Swarm()
         log = swarm.client()

@@ -26,24 +26,24 @@ def reported(records: PositionRecords, *reports: tuple[float, float | None]) -> 
     ]
 
 
-def test_a_robot_at_rest_writes_once_although_its_position_is_noisy():
+def test_stationary_robot_records_one_position_despite_noise():
     reports = [(second, 0.1 * (second % 3)) for second in range(3600)]
     assert reported(PositionRecords(1), *reports) == [('appeared', 0.0, 0)]
 
 
-def test_a_fast_robot_writes_every_two_seconds_and_also_where_it_comes_to_rest():
+def test_moving_robot_records_position_every_2_s_and_on_stopping():
     reports = [(tenth / 10, min(tenth, 45)) for tenth in range(100)]
     assert reported(PositionRecords(1), *reports) == [
         *(('appeared', 0, 0), ('moved', 20, 2), ('moved', 40, 4), ('moved', 45, 6))
     ]
 
 
-def test_a_worker_that_flaps_is_limited_too():
+def test_position_records_of_flapping_worker_are_rate_limited():
     reports = [(tenth / 10, None if tenth % 2 else 1.0) for tenth in range(100)]
     assert len(reported(PositionRecords(1), *reports)) == 10
 
 
-def test_a_pause_or_silence_ends_the_position_at_the_last_report():
+def test_pause_or_timeout_records_lost_event_at_last_position():
     records = PositionRecords(1)
     assert reported(records, (0, 1.0), (1, 1.1), (2, None), (3, None), (4, 5.0), (5, 5.1)) == [
         *(('appeared', 1.0, 0), ('lost', 1.1, 2), ('appeared', 5.0, 4))

@@ -56,7 +56,7 @@ def rig(ros_environment):
 
 
 @pytest.mark.parametrize('second', [String(data='second'), Int32(data=2)])
-def test_a_publisher_is_replaced_by_one_with_another_qos_or_type(rig, second):
+def test_capture_follows_replaced_publisher_with_new_qos_or_type(rig, second):
     first = rig.sensor.create_publisher(String, '/range', 10)
     rig.send(first, String(data='first'))
     rig.sensor.destroy_publisher(first)

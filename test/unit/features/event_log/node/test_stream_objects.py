@@ -10,7 +10,7 @@ from swarm_consensus.features.event_log.node.streams import ObjectRecords
 from swarm_consensus.msg import MapObject, ObjectMap
 
 
-def test_an_object_appears_drifts_is_taken_for_another_thing_and_goes():
+def test_object_stream_records_appeared_moved_changed_and_gone_events():
     changes = ObjectRecords()
 
     def events(*things: tuple[str, float], reported: str = 'cup', p: float = 0.9) -> list[str]:

@@ -21,7 +21,7 @@ LATCHED = QoSProfile(
 )
 
 
-def test_an_error_that_ends_the_thread_is_handed_on() -> None:
+def test_player_thread_error_is_passed_to_callback() -> None:
     def read(*_):
         raise RuntimeError('broken')
 
@@ -31,7 +31,7 @@ def test_an_error_that_ends_the_thread_is_handed_on() -> None:
     player.close()
 
 
-def test_playback_matches_every_subscriber_that_the_publishers_matched() -> None:
+def test_playback_qos_is_compatible_with_original_subscribers() -> None:
     qos = playback_qos(qos_text([qos_profile_sensor_data, LATCHED]))
     assert (qos.durability, qos.deadline) == (LATCHED.durability, LATCHED.deadline)
     assert qos.reliability == ReliabilityPolicy.RELIABLE
@@ -44,7 +44,7 @@ def test_an_invalid_qos_is_refused(text) -> None:
         playback_qos(text)
 
 
-def test_records_of_an_older_release_are_played_with_the_qos_of_the_newest() -> None:
+def test_legacy_records_are_played_with_qos_of_newest_record() -> None:
     records = tuple(
         StreamRecord(offset, 1, 1, b'', Channel('/map', 'cdr', 'std_msgs/msg/String', qos=qos))
         for offset, qos in enumerate(['', qos_text([LATCHED])])

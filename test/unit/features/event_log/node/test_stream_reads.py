@@ -67,7 +67,7 @@ def test_read_waits_for_the_other_outputs_of_a_step(part):
     assert part.calls() == ['keep_trail', 'read']
 
 
-def test_message_is_tapped_before_a_subscriber_can_see_it():
+def test_message_is_recorded_before_it_is_published():
     order, taps = [], TopicTaps()
     taps.add('/decision', lambda *_: order.append('tap'))
     publisher = MagicMock(publish=lambda _: order.append('publish'))

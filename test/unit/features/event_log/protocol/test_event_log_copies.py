@@ -15,7 +15,7 @@ from swarm_consensus.features.event_log.protocol.records import Channel, StreamR
 ROBOTS = tuple(f'robot_{number}' for number in range(1, 9))
 
 
-def test_only_what_a_robot_held_moves_when_it_leaves() -> None:
+def test_leaving_robot_reassigns_only_its_own_copies() -> None:
     load = dict.fromkeys(ROBOTS, 0)
     for number in range(400):
         writer, stream = ROBOTS[number % 8], f's{number}'
@@ -41,11 +41,11 @@ def batch() -> RecordBatch:
     return RecordBatch(100, 110, tuple(records), runs, (ProducerRun('q', 3, 40, 2),))
 
 
-def test_a_batch_brings_all_that_is_known_of_its_records() -> None:
+def test_record_batch_round_trips() -> None:
     assert batches.decode(batches.encode(batch(), 'notes')) == batch()
 
 
-def test_a_damaged_batch_is_refused_and_nothing_else_happens() -> None:
+def test_corrupt_batch_raises_batch_error() -> None:
     data = batches.encode(batch(), 'notes')
     random = Random(1)
     for _ in range(2_000):

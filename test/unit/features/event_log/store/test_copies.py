@@ -56,7 +56,7 @@ def copy(logs: RobotLogs, robot: str) -> dict[int, bytes]:
     return {record.offset: record.data for record in records}
 
 
-def test_copies_wait_for_the_last_robot_that_does_not_know_them() -> None:
+def test_copies_start_only_when_all_robots_support_the_format() -> None:
     logs = swarm(format_max=KINDS[StreamHoldings].format - 1)
     assert append(logs, 'a', 1) == [Appended(0)]
     assert append(logs, 'b', 2) == []
@@ -69,7 +69,7 @@ def test_copies_wait_for_the_last_robot_that_does_not_know_them() -> None:
     assert append(logs, 'c', 2) == [Appended(2)]
 
 
-def test_a_robot_with_a_new_disk_gets_its_records_back_and_goes_on_behind_them() -> None:
+def test_robot_with_new_disk_restores_records_and_continues_offsets() -> None:
     logs = swarm()
     assert append(logs, 'a', 2) == [Appended(0)]
     logs.world.crash('r1')
@@ -80,7 +80,7 @@ def test_a_robot_with_a_new_disk_gets_its_records_back_and_goes_on_behind_them()
     assert copy(logs, 'r1') == copy(logs, OTHER) == {0: b'a', 1: b'b'}
 
 
-def test_no_offset_is_given_twice_although_the_robot_that_has_the_copy_is_away() -> None:
+def test_offsets_are_not_reused_while_copy_holder_is_offline() -> None:
     logs = swarm()
     assert append(logs, 'a', 2) == [Appended(0)]
     logs.world.crash('r1')
@@ -95,7 +95,7 @@ def test_no_offset_is_given_twice_although_the_robot_that_has_the_copy_is_away()
     assert copy(logs, OTHER) == {0: b'a', result.offset: b'b'}
 
 
-def test_a_copy_that_the_writer_contradicts_is_put_aside() -> None:
+def test_copy_that_diverges_from_writer_is_set_aside() -> None:
     """The writer's disk was restored from an old backup while the holder of the copy was down."""
     logs = swarm()
     assert append(logs, 'a', 2) == [Appended(0)]

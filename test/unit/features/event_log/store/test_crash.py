@@ -78,7 +78,7 @@ def check(stream: Stream, acknowledged: list[int], where: str) -> int:
 
 
 @pytest.mark.parametrize('compacted', [False, True])
-def test_a_crash_or_power_failure_at_any_step_loses_and_doubles_nothing(compacted: bool) -> None:
+def test_crash_at_any_step_neither_loses_nor_duplicates_records(compacted: bool) -> None:
     whole = FragileFolder({})
     write(opened(whole, compacted), 0, [])
     assert whole.steps > 100 and len(whole.files) > 1
@@ -101,7 +101,7 @@ def test_a_crash_or_power_failure_at_any_step_loses_and_doubles_nothing(compacte
             assert end == len(acknowledged_again), where
 
 
-def test_a_full_disk_refuses_loses_nothing_and_goes_on() -> None:
+def test_full_disk_refuses_append_without_data_loss_and_recovers() -> None:
     for room in range(500, 14_000, 97):
         disk = FragileFolder({}, room=room)
         acknowledged: list[int] = []
@@ -117,7 +117,7 @@ def test_a_full_disk_refuses_loses_nothing_and_goes_on() -> None:
         assert check(stream, acknowledged, f'room {room}') == COUNT
 
 
-def test_the_real_disk_refuses_what_has_no_room_too(tmp_path: Path) -> None:
+def test_append_beyond_real_file_size_limit_is_refused_and_rolled_back(tmp_path: Path) -> None:
     stream = opened(Folder(tmp_path), False)
     stream.append([RecordAppend((NewRecord(b'kept', NOTES),))], SECOND)
     (path,) = tmp_path.iterdir()
@@ -157,7 +157,7 @@ def readable(stream: Stream) -> tuple[set[int], set[int]]:
     return {record.offset for record in page.records}, gone
 
 
-def test_damage_anywhere_is_said_and_the_rest_is_served() -> None:
+def test_corruption_is_reported_and_intact_records_are_served() -> None:
     disk = FragileFolder({})
     write(opened(disk, False), 0, [])
     start = opened(FragileFolder(disk.files), False).start
@@ -180,7 +180,7 @@ def test_damage_anywhere_is_said_and_the_rest_is_served() -> None:
     assert lost > 100
 
 
-def test_a_missing_or_truncated_file_is_said(tmp_path: Path) -> None:
+def test_missing_or_truncated_segment_is_reported_as_gap(tmp_path: Path) -> None:
     disk = FragileFolder({})
     write(opened(disk, False), 0, [])
     first, second, *_ = sorted(disk.files)
@@ -216,7 +216,7 @@ def told(tmp_path: Path) -> Iterator[Path]:
     yield path
 
 
-def test_what_was_acknowledged_survives_kill_9(tmp_path: Path, told: Path) -> None:
+def test_acknowledged_records_survive_sigkill(tmp_path: Path, told: Path) -> None:
     folder = tmp_path / 'stream'
     folder.mkdir()
     random = Random(3)

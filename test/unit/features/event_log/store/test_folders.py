@@ -25,8 +25,8 @@ def test_a_stream_can_be_named_lock(tmp_path, names, left_behind):
             assert folders.files(Key('r', name), make=False).read('data') == name.encode()
 
 
-def test_a_store_that_is_in_use_is_refused(tmp_path):
+def test_locked_store_directory_is_refused(tmp_path):
     with closing(Folders(tmp_path, 'r')) as first, closing(Folders(tmp_path, 'r')) as second:
         first.files(Key('r', 'orders'), make=True)
-        with pytest.raises(StreamError, match='uses this folder'):
+        with pytest.raises(StreamError, match='uses this directory'):
             second.files(Key('r', 'lock'), make=True)

@@ -35,7 +35,7 @@ def peak_bytes(work):
 
 
 @pytest.mark.parametrize(('count', 'size'), [(10_000, 100), (4, 250_000)])
-def test_memory_stays_in_proportion_to_the_data(tmp_path, count, size):
+def test_large_append_memory_use_is_proportional_to_data_size(tmp_path, count, size):
     (tmp_path / 'copy').mkdir()
     stream = Stream(Folder(tmp_path), 's', StreamSettings())
     copy = Stream(Folder(tmp_path / 'copy'), 's', StreamSettings())

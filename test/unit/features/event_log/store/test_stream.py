@@ -55,7 +55,7 @@ def texts(stream: Stream, offset: int = 0) -> list[str]:
     return [record.data.decode() for record in stream.read(offset).records]
 
 
-def test_records_come_back_in_order_from_any_offset_and_after_a_reboot(disk: FragileFolder) -> None:
+def test_records_are_read_in_order_from_any_offset_after_restart(disk: FragileFolder) -> None:
     stream = opened(disk)
     assert add(stream, 'a', 'b') == Appended(0)
     assert add(stream, 'c', now_s=2) == Appended(2)
@@ -71,7 +71,7 @@ def test_records_come_back_in_order_from_any_offset_and_after_a_reboot(disk: Fra
     assert texts(stream) == ['a', 'b', 'c', 'd']
 
 
-def test_a_time_leads_to_the_first_record_from_then_on(disk: FragileFolder) -> None:
+def test_seek_by_time_finds_first_record_at_or_after_timestamp(disk: FragileFolder) -> None:
     stream = opened(disk, bytes_max=8_000)
     for second in range(10, 60, 10):
         add(stream, 'x' * 400, 'y', now_s=second)
@@ -81,16 +81,16 @@ def test_a_time_leads_to_the_first_record_from_then_on(disk: FragileFolder) -> N
         assert found == [0, 0, 2, 2, 8, 8, 10]
 
 
-def test_an_offset_that_never_was_is_refused(disk: FragileFolder) -> None:
+def test_read_beyond_stream_end_raises_no_such_offset(disk: FragileFolder) -> None:
     stream = opened(disk)
     add(stream, 'a')
-    with pytest.raises(NoSuchOffsetError, match='offset 7 never was: the stream ends at 1'):
+    with pytest.raises(NoSuchOffsetError, match='offset 7 is out of range: the stream ends at 1'):
         stream.read(7)
     with pytest.raises(NoSuchOffsetError):
         stream.read(-1)
 
 
-def test_what_a_producer_repeats_counts_once_also_after_a_reboot(disk: FragileFolder) -> None:
+def test_producer_retries_are_deduplicated_across_restart(disk: FragileFolder) -> None:
     stream = opened(disk, bytes_max=8_000)
     add(stream, 'of somebody else')
     assert add(stream, 'a', 'b', producer='scanner', number=5) == Appended(1)
@@ -110,7 +110,7 @@ def test_what_a_producer_repeats_counts_once_also_after_a_reboot(disk: FragileFo
     assert add(stream, 'd', producer='scanner', number=20) == Appended(end)
 
 
-def test_one_write_takes_the_appends_of_all_who_wait(disk: FragileFolder) -> None:
+def test_batched_appends_get_consecutive_offsets_and_are_deduplicated(disk: FragileFolder) -> None:
     stream = opened(disk)
     note = (NewRecord(b'a', NOTES),)
     appends = [
@@ -130,12 +130,12 @@ def test_one_write_takes_the_appends_of_all_who_wait(disk: FragileFolder) -> Non
         ),
         (RecordAppend(()), 'no record'),
         (RecordAppend((NewRecord(b'', NOTES, 'k' * 501),)), 'key of record 1'),
-        (RecordAppend((NewRecord(b'', NOTES),), '', 3), 'name the producer'),
+        (RecordAppend((NewRecord(b'', NOTES),), '', 3), 'set producer too'),
         (RecordAppend((NewRecord(b'', NOTES),), 'p', -1), 'number is -1'),
         (RecordAppend((NewRecord(b'', NOTES),), 'p' * 101), 'at most 100 characters'),
     ],
 )
-def test_what_it_does_not_take_is_refused_whole(
+def test_invalid_append_is_refused_atomically(
     disk: FragileFolder, append: RecordAppend, reason: str
 ) -> None:
     stream = opened(disk, record_bytes_max=100)
@@ -144,7 +144,7 @@ def test_what_it_does_not_take_is_refused_whole(
     assert stream.end == 0
 
 
-def test_too_large_or_too_old_the_oldest_go_and_that_is_said(disk: FragileFolder) -> None:
+def test_retention_drops_oldest_records_and_reports_them_as_expired(disk: FragileFolder) -> None:
     stream = opened(disk, bytes_max=8_000, age_max_ns=100 * SECOND)
     for number in range(40):
         add(stream, f'{number} ' * 100, now_s=number)
@@ -161,7 +161,7 @@ def test_too_large_or_too_old_the_oldest_go_and_that_is_said(disk: FragileFolder
     assert add(stream, 'goes on') == Appended(40)
 
 
-def test_compaction_keeps_the_newest_of_each_key_and_says_so(disk: FragileFolder) -> None:
+def test_compaction_keeps_newest_record_per_key(disk: FragileFolder) -> None:
     stream = opened(disk, bytes_max=16_000, compacted=True)
     with pytest.raises(RefusedError, match='has no key'):
         add(stream, 'a')
@@ -196,7 +196,7 @@ def test_compaction_keeps_the_newest_of_each_key_and_says_so(disk: FragileFolder
     assert 'removed' not in {record.key for record in stream.read(0).records}
 
 
-def test_tools_of_mcap_read_it_while_it_grows_and_when_it_is_closed(disk: FragileFolder) -> None:
+def test_mcap_library_reads_open_and_closed_segments(disk: FragileFolder) -> None:
     stream = opened(disk)
     add(stream, '{"n": 1}', now_s=3)
     word = NewRecord(b'\0\1\0\0hello', WORDS, published_ns=7)
@@ -224,7 +224,7 @@ def test_tools_of_mcap_read_it_while_it_grows_and_when_it_is_closed(disk: Fragil
             assert next(reader.iter_metadata()).metadata['stream'] == 'notes'
 
 
-def test_a_new_channel_gets_an_unused_number_beside_duplicates(disk: FragileFolder) -> None:
+def test_new_channel_gets_unused_id_despite_duplicate_channels(disk: FragileFolder) -> None:
     # Release 0.2.0 reads the placeholder schema as another channel, and so defines NOTES again.
     placeholder = Channel('/notes', 'json', '', 'jsonschema', b'{}')
     for channels in ((placeholder, NOTES), (WORDS,)):
@@ -235,7 +235,7 @@ def test_a_new_channel_gets_an_unused_number_beside_duplicates(disk: FragileFold
     assert [each.channel for each in records] == [NOTES, NOTES, WORDS]
 
 
-def test_the_newest_batch_from_memory_equals_the_one_on_disk(disk: FragileFolder) -> None:
+def test_cached_newest_batch_equals_batch_on_disk(disk: FragileFolder) -> None:
     stream = opened(disk, copies=2, bytes_max=8_000)
     for number in range(1, 60):
         offset = stream.end

@@ -129,7 +129,7 @@ def test_a_damaged_journal_is_reported(tmp_path: Path, synced: SyncedFiles) -> N
     assert len(warnings) == 1 and 'damaged at offset 0' in warnings[0]
 
 
-def test_segments_are_synced_if_there_can_be_no_journal(
+def test_segments_are_synced_individually_if_journal_is_unavailable(
     tmp_path: Path, synced: SyncedFiles
 ) -> None:
     (tmp_path / f'{JOURNAL_FILE}.new').mkdir()

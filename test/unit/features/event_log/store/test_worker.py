@@ -62,7 +62,7 @@ def notes(*texts: str, producer: str = '', number: int = 0) -> RecordAppend:
     return RecordAppend(tuple(NewRecord(x.encode(), NOTES) for x in texts), producer, number)
 
 
-def test_what_is_handed_over_just_as_the_thread_takes_its_turn_is_not_lost(
+def test_append_queued_during_worker_wakeup_is_not_lost(
     streams: Streams, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     put = Turns.put
@@ -77,24 +77,26 @@ def test_what_is_handed_over_just_as_the_thread_takes_its_turn_is_not_lost(
     assert streams.ask('append', 'notes', notes('b')) == Appended(1)
 
 
-def test_an_error_that_ends_the_thread_is_handed_on(streams: Streams) -> None:
+def test_worker_thread_error_is_propagated(streams: Streams) -> None:
     assert isinstance(streams.ask('read', 'notes', lambda _: 1 // 0, 1), ZeroDivisionError)
 
 
-def test_appends_are_answered_when_they_can_be_read(streams: Streams) -> None:
+def test_acknowledged_appends_are_readable(streams: Streams) -> None:
     assert streams.ask('append', 'notes', notes('a', 'b')) == Appended(0)
     assert [record.data for record in streams.read(0).records] == [b'a', b'b']
     refused = streams.ask('append', 'notes', notes('x' * 101))
     assert isinstance(refused, StreamRefusal) and 'has 101 bytes' in refused.reason
     refused = streams.ask('append', 'nots', notes('a'))
     assert refused.reason == "this robot has no stream 'nots'; there are: notes, other"
-    assert 'never was' in streams.read(7).reason
+    assert 'is out of range' in streams.read(7).reason
     reports = {each.name: each for each in streams.ask('reports')}
     assert reports['other'] == StreamReport('other', 0, 0, 0)
     assert (reports['notes'].end, reports['notes'].size_bytes > 0) == (2, True)
 
 
-def test_what_waits_is_written_together(streams: Streams, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_queued_appends_are_written_in_batches(
+    streams: Streams, monkeypatch: pytest.MonkeyPatch
+) -> None:
     written: list[int] = []
     append = worker.Stream.append
 
@@ -111,7 +113,7 @@ def test_what_waits_is_written_together(streams: Streams, monkeypatch: pytest.Mo
     assert len(written) < 20
 
 
-def test_a_reader_waits_for_the_next_record(streams: Streams) -> None:
+def test_blocking_read_waits_for_next_record(streams: Streams) -> None:
     assert streams.read(0, wait_s=0.01) == StreamPage((), 0, 0)
     told: Queue[Any] = Queue()
     streams.worker.read('notes', lambda stream: stream.end, 10, told.put, WAIT_S)
@@ -120,7 +122,7 @@ def test_a_reader_waits_for_the_next_record(streams: Streams) -> None:
     assert record.data == b'now'
 
 
-def test_what_nobody_waits_for_is_there_after_the_end(tmp_path: Path) -> None:
+def test_fire_and_forget_appends_are_flushed_on_shutdown(tmp_path: Path) -> None:
     streams = Streams(tmp_path)
     for number in range(3):
         streams.worker.keep('notes', lambda number=number: notes(f'event {number}'))  # type: ignore[misc]
@@ -134,15 +136,15 @@ def test_what_nobody_waits_for_is_there_after_the_end(tmp_path: Path) -> None:
     again.worker.close()
 
 
-def test_two_processes_do_not_write_one_folder(streams: Streams, tmp_path: Path) -> None:
+def test_second_writer_on_same_directory_is_refused(streams: Streams, tmp_path: Path) -> None:
     streams.ask('append', 'notes', notes('a'))
     other = Streams(tmp_path)
     refused = other.ask('append', 'notes', notes('b'))
-    assert 'uses this folder' in refused.reason
+    assert 'uses this directory' in refused.reason
     other.worker.close()
 
 
-def test_a_disk_that_failed_is_used_again(
+def test_worker_recovers_after_disk_error(
     streams: Streams, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     assert streams.ask('append', 'notes', notes('a', producer='p', number=1)) == Appended(0)
@@ -161,7 +163,7 @@ def test_a_disk_that_failed_is_used_again(
     assert [record.data for record in streams.read(0).records] == [b'a', b'b']
 
 
-def test_the_end_of_an_append_is_not_known_where_others_stand_within_it(streams: Streams) -> None:
+def test_end_offset_is_unknown_for_partly_duplicate_append(streams: Streams) -> None:
     """An append is acknowledged only when the copies hold all records up to its end."""
     assert streams.ask('append', 'notes', notes('a', producer='p', number=1)).end(1) == 1
     assert streams.ask('append', 'notes', notes('a', producer='p', number=1)).end(1) == 1

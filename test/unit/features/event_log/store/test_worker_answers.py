@@ -98,7 +98,7 @@ def test_read_and_list_include_earlier_records(make):
     assert reports()[0].end == 2
 
 
-def test_read_of_new_records_starts_at_its_place_in_the_queue(make):
+def test_read_of_new_records_starts_at_its_queue_position(make):
     streams = make()
     with streams.paused():
         streams.worker.keep('notes', lambda: note('before'))
@@ -159,7 +159,7 @@ def test_write_that_cannot_be_undone_is_not_refused(make, monkeypatch):
         assert not streams.append(note('b'))().certain
 
 
-def test_append_is_refused_if_the_disk_takes_neither_it_nor_the_rollback(make, monkeypatch):
+def test_append_is_refused_if_both_write_and_rollback_fail(make, monkeypatch):
     streams = make()
     streams.append(note('a'))()
     with monkeypatch.context() as full:
@@ -170,7 +170,7 @@ def test_append_is_refused_if_the_disk_takes_neither_it_nor_the_rollback(make, m
 def test_retry_is_not_refused_if_the_stream_cannot_be_opened(make):
     make().append(note('a', 'p', 1))()
     locked_out = make().append(note('a', 'p', 1))()
-    assert 'uses this folder' in locked_out.reason and not locked_out.certain
+    assert 'uses this directory' in locked_out.reason and not locked_out.certain
 
 
 def test_acknowledged_duplicate_survives_a_power_failure(monkeypatch):

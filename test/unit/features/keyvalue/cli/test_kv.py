@@ -21,7 +21,7 @@ def parsed(*words: str) -> argparse.Namespace:
     return parser.parse_args(list(words))
 
 
-def test_what_is_not_given_asks_for_nothing() -> None:
+def test_kv_arguments_have_neutral_defaults() -> None:
     arguments = parsed('put', 'k', 'v', '--robot', 'r')
     assert (arguments.action, arguments.key, arguments.value) == ('put', 'k', 'v')
     assert (arguments.lease, arguments.if_version, arguments.if_value) == (0, -1, None)
@@ -48,7 +48,7 @@ def test_wrong_usage_is_exit_code_2(
     assert 'usage:' in capsys.readouterr().err
 
 
-def test_the_value_is_text_or_a_file(tmp_path: Path) -> None:
+def test_kv_put_takes_value_from_argument_or_file(tmp_path: Path) -> None:
     """Exactly one of the value and `--file` must be given."""
     path = tmp_path / 'value'
     path.write_bytes(b'\0\xff')
@@ -66,7 +66,7 @@ def test_the_value_is_text_or_a_file(tmp_path: Path) -> None:
     ('value', 'text'),
     [(b'stop', 'stop'), (b'', ''), (b'a\nb', "'a\\nb'"), (b'\xff\0', '<2 bytes>')],
 )
-def test_a_value_takes_one_line(value: bytes, text: str) -> None:
+def test_value_is_printed_on_one_line(value: bytes, text: str) -> None:
     assert kv.shown(value) == text
 
 
@@ -75,7 +75,7 @@ def test_a_key_is_shown_with_its_version_and_lease() -> None:
     assert kv.row(Item('a', b'x', 3, 1, 9, 0)).split() == ['v3', '-', 'a', 'x']
 
 
-def test_a_list_goes_on_behind_a_key_that_would_clear_the_terminal(
+def test_list_escapes_control_characters_in_keys_and_continues(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     async def read(*_: Any, **__: Any) -> Any:

@@ -51,7 +51,7 @@ def taken(chosen: KeyEventFilter, *messages: KeyEventMessage) -> list[tuple[KeyE
     return [(event.kind, event.index) for event in events if event is not None]
 
 
-def test_the_numbers_of_the_messages_are_those_of_the_store() -> None:
+def test_message_constants_match_store_enums() -> None:
     """The message constants equal the store's enums, because the node copies them unchanged."""
     request, response = KeyValue.Request, KeyValue.Response
     assert {name: getattr(response, name) for name in ResultStatus.__members__} == {
@@ -84,7 +84,9 @@ def test_the_numbers_of_the_messages_are_those_of_the_store() -> None:
         ({'operation': 5, 'lease': 5}, Revoke(5)),
     ],
 )
-def test_a_request_becomes_an_operation(fields: dict[str, object], operation: object) -> None:
+def test_request_message_converts_to_operation(
+    fields: dict[str, object], operation: object
+) -> None:
     assert convert.operation_from_request(KeyValue.Request(**fields)) == operation
 
 
@@ -101,13 +103,13 @@ def test_a_request_becomes_an_operation(fields: dict[str, object], operation: ob
         ({'last': 'b'}, ('', 'b')),
     ],
 )
-def test_a_range_is_what_all_that_is_given_leaves(
+def test_range_bounds_are_intersection_of_request_fields(
     fields: dict[str, object], bounds: tuple[str, str]
 ) -> None:
     assert convert.bounds_from_request(Range.Request(**fields)) == bounds
 
 
-def test_answers_come_through_whole() -> None:
+def test_response_conversion_preserves_all_fields() -> None:
     """Responses keep all fields from the runtime through the ROS messages to the client."""
     response = KeyValue.Response()
     result = Result(ResultStatus.CONFLICT, 9, 2, 8, 7, 1500)
@@ -133,7 +135,7 @@ def test_answers_come_through_whole() -> None:
     assert key_range_from(nothing).value is None
 
 
-def test_an_event_comes_through_whole() -> None:
+def test_event_conversion_preserves_all_fields() -> None:
     """An event keeps all its fields, and an unknown kind raises an error."""
     told = convert.event_to_message(Event(EventKind.EXPIRED, 'k', b'', 0, 5), 3, STAMP)
     assert told.sequence == 3
@@ -142,7 +144,7 @@ def test_an_event_comes_through_whole() -> None:
         key_event_from(KeyEventMessage(kind=9))
 
 
-def test_changes_pass_in_order_and_those_of_other_keys_do_not() -> None:
+def test_event_filter_keeps_order_and_drops_other_keys() -> None:
     """Events pass in order, even several at one index, as when a lease expires."""
     chosen = KeyEventFilter('k')
     assert taken(
@@ -150,14 +152,14 @@ def test_changes_pass_in_order_and_those_of_other_keys_do_not() -> None:
     ) == [(PUT, 1), (PUT, 3), (PUT, 3)]
 
 
-def test_what_a_restarted_robot_tells_again_does_not_pass() -> None:
+def test_event_filter_drops_events_replayed_after_restart() -> None:
     chosen = KeyEventFilter('')
     first = (message(1, 1), message(2, 3, 'a'), message(3, 3, 'b'))
     assert len(taken(chosen, *first)) == 3
     assert taken(chosen, *first, message(4, 7)) == [(PUT, 7)]
 
 
-def test_what_was_lost_on_the_way_is_told_once() -> None:
+def test_event_filter_reports_gap_once_as_compacted() -> None:
     """A gap yields one COMPACTED event, which also covers the change that revealed it."""
     chosen = KeyEventFilter('k')
     assert taken(chosen, message(1, 1), message(5, 9), message(6, 10)) == [
@@ -172,14 +174,14 @@ def test_what_was_lost_on_the_way_is_told_once() -> None:
     ]
 
 
-def test_one_who_comes_late_is_told_what_is_missing() -> None:
+def test_late_subscriber_gets_compacted_only_for_missed_events() -> None:
     """A late subscriber gets COMPACTED only if it missed events that it requested."""
     assert taken(KeyEventFilter(''), message(5, 9), message(6, 10)) == [(COMPACTED, 10), (PUT, 10)]
     assert taken(KeyEventFilter('', 10), message(5, 9), message(6, 10)) == [(PUT, 10)]
     assert taken(KeyEventFilter('', 10), message(6, 10)) == [(COMPACTED, 11)]
 
 
-def test_a_snapshot_that_jumped_over_nothing_new_does_not_pass() -> None:
+def test_event_filter_drops_compacted_event_if_nothing_was_missed() -> None:
     compacted = convert.compacted_to_message(5, 1, STAMP)
     assert taken(KeyEventFilter(''), compacted, message(2, 5)) == [(COMPACTED, 5), (PUT, 5)]
     assert taken(KeyEventFilter('', 5), compacted, message(2, 5)) == [(PUT, 5)]
@@ -189,13 +191,13 @@ def test_a_snapshot_that_jumped_over_nothing_new_does_not_pass() -> None:
 
 
 @pytest.mark.parametrize('key', ['a\0b', '\ud800'])
-def test_a_key_that_ros_would_change_is_refused(key: str) -> None:
+def test_key_with_nul_or_surrogate_is_rejected(key: str) -> None:
     with pytest.raises(ValueError, match='NUL|surrogate'):
         carried(key)
     assert carried('é/\U0001f916') == 'é/\U0001f916'
 
 
-def test_the_command_line_prints_changes_in_a_line_each() -> None:
+def test_cli_prints_one_line_per_key_event() -> None:
     event = KeyEvent(PUT, 'k', b'v', 2, 7)
     assert kv.line(event).split() == ['7', 'PUT', 'k', 'v2', 'v']
     assert 'list the keys again' in kv.line(KeyEvent(COMPACTED, '', b'', 0, 9))

@@ -28,7 +28,7 @@ def run(play: Coroutine[Any, Any, None]) -> None:
     asyncio.run(asyncio.wait_for(play, WAIT_S))
 
 
-def test_one_holds_it_at_a_time_and_each_gets_it() -> None:
+def test_lock_is_exclusive_and_every_waiter_acquires_it() -> None:
     calls = LocalKeys()
     inside: list[str] = []
     indexes: list[int] = []
@@ -56,9 +56,9 @@ def test_one_holds_it_at_a_time_and_each_gets_it() -> None:
 
 @pytest.mark.parametrize(
     ('loss', 'reason'),
-    [('cut off', 'in time'), ('expired', 'has ended'), ('deleted', 'somebody has deleted')],
+    [('cut off', 'in time'), ('expired', 'has ended'), ('deleted', 'another client deleted')],
 )
-def test_its_loss_cancels_the_block_and_is_told(loss: str, reason: str) -> None:
+def test_lock_loss_cancels_block_and_raises_lock_lost_error(loss: str, reason: str) -> None:
     calls = LocalKeys()
     cancelled: list[bool] = []
 
@@ -91,7 +91,7 @@ def test_an_invalid_hang_timeout_is_refused(hang_timeout: float) -> None:
         LocalKeys().lock('shelf', ttl=TTL_S, hang_timeout=hang_timeout)
 
 
-def test_errors_and_cancellations_of_the_user_stay_theirs() -> None:
+def test_lock_propagates_user_errors_and_cancellation_and_is_released() -> None:
     calls = LocalKeys()
 
     async def play() -> None:
@@ -111,7 +111,7 @@ def test_errors_and_cancellations_of_the_user_stay_theirs() -> None:
     run(play())
 
 
-def test_one_leads_and_all_are_told_who(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_election_has_one_leader_and_notifies_observers(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(locks, 'RETRY_S', 20.0)
     calls = LocalKeys()
     seen: list[str] = []
@@ -140,7 +140,7 @@ def test_one_leads_and_all_are_told_who(monkeypatch: pytest.MonkeyPatch) -> None
     assert seen[0] == seen[2] == seen[4] == '' and {seen[1], seen[3]} == {'a', 'b'}
 
 
-def test_who_waits_and_loses_its_lease_takes_no_lock_without_one() -> None:
+def test_waiter_with_expired_lease_acquires_lock_with_new_lease() -> None:
     """A waiter never takes a lock without a lease, since it would not expire after a crash."""
     calls = LocalKeys()
 
@@ -164,7 +164,7 @@ def test_who_waits_and_loses_its_lease_takes_no_lock_without_one() -> None:
     run(play())
 
 
-def test_python_can_close_what_holds_or_awaits_a_lock() -> None:
+def test_coroutine_holding_or_awaiting_lock_can_be_closed() -> None:
     """Closing a coroutine, as Python does after the loop ends, awaits nothing in the lock."""
     calls = LocalKeys()
     begun: list[str] = []

@@ -60,7 +60,7 @@ class Log:
 
 
 @seeds(40)
-def test_it_does_what_the_obvious_twin_does(seed: int) -> None:
+def test_store_matches_reference_model(seed: int) -> None:
     """The store matches the model on random operations, also after restoring a state image."""
     draw = Random(seed)
     store, twin = KeyValueStore(), TwinStore()
@@ -86,7 +86,7 @@ def test_it_does_what_the_obvious_twin_does(seed: int) -> None:
         assert len(store) == len(twin.items)
 
 
-def test_a_deleted_key_begins_anew_and_its_index_never_comes_again() -> None:
+def test_recreated_key_resets_version_and_gets_new_modified_index() -> None:
     """A recreated key restarts at version 1, so only its modified index identifies it."""
     log = Log()
     log.do(Put('k', b'1'))
@@ -105,7 +105,7 @@ def test_a_deleted_key_begins_anew_and_its_index_never_comes_again() -> None:
     assert won.status is ResultStatus.DONE
 
 
-def test_absence_can_be_expected() -> None:
+def test_put_can_require_absent_key() -> None:
     """If two writes expect a key to be absent, only the first succeeds."""
     log = Log()
     assert log.do(Put('k', b'a', expected=Expected(version=0))).status is ResultStatus.DONE
@@ -140,14 +140,14 @@ def test_a_range_is_read_in_pages_without_gap_or_repetition() -> None:
         ('\ud7ff', '\ue000'),
     ],
 )
-def test_prefix_end_is_behind_every_key_with_the_prefix_and_no_other(prefix: str, end: str) -> None:
+def test_prefix_end_bounds_exactly_the_keys_with_the_prefix(prefix: str, end: str) -> None:
     """The end of a prefix range is correct and is valid UTF-8, so that it can be sent."""
     assert prefix_end(prefix) == end
     end.encode()
     assert not end or prefix + '\U0010ffff' * 3 < end
 
 
-def test_a_lease_lives_at_least_its_ttl_and_then_takes_its_keys() -> None:
+def test_lease_expires_no_earlier_than_ttl_and_deletes_its_keys() -> None:
     """The time interval in which a lease was granted does not count against its TTL."""
     log = Log()
     log.elapse(500)
@@ -170,7 +170,7 @@ def test_a_lease_lives_at_least_its_ttl_and_then_takes_its_keys() -> None:
     assert log.do(KeepAlive(7)).status is ResultStatus.LEASE_NOT_FOUND
 
 
-def test_a_lease_that_is_kept_alive_stays_and_a_revoked_one_goes_at_once() -> None:
+def test_keep_alive_extends_lease_and_revoke_ends_it_immediately() -> None:
     """Keep-alive and revoke take effect at their position in the log."""
     log = Log()
     log.do(Grant(100, lease=1))
@@ -183,7 +183,7 @@ def test_a_lease_that_is_kept_alive_stays_and_a_revoked_one_goes_at_once() -> No
     assert log.store.get('k') is None
 
 
-def test_two_leaders_do_not_count_one_stretch_twice() -> None:
+def test_elapsed_time_from_two_leaders_is_counted_once() -> None:
     """Of two time commands with the same predecessor, only the first in the log counts."""
     log = Log()
     log.do(Grant(1000, lease=1))
@@ -196,7 +196,7 @@ def test_two_leaders_do_not_count_one_stretch_twice() -> None:
     assert log.store.leases.time_ms == 900
 
 
-def test_one_command_moves_time_by_no_more_than_the_bound() -> None:
+def test_time_advance_per_command_is_bounded() -> None:
     """A command advances the time by at most `ELAPSED_MS_MAX`, and never moves it back."""
     log = Log()
     log.elapse(10**9)
@@ -204,7 +204,7 @@ def test_one_command_moves_time_by_no_more_than_the_bound() -> None:
     assert log.store.leases.time_ms == ELAPSED_MS_MAX
 
 
-def test_leases_end_in_the_order_of_deadline_and_id() -> None:
+def test_leases_expire_in_order_of_deadline_and_id() -> None:
     """Leases expire in order of deadline and ID, not in order of creation."""
     log = Log()
     for lease, ttl in ((5, 20), (3, 10), (4, 20), (9, 10)):
@@ -216,9 +216,7 @@ def test_leases_end_in_the_order_of_deadline_and_id() -> None:
     assert [e.key[-1] for e in log.events] == ['3', '9', '4', '5']
 
 
-def test_what_is_out_of_bounds_is_refused_and_changes_nothing(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_out_of_bounds_operation_is_refused_without_effect(monkeypatch: pytest.MonkeyPatch) -> None:
     """The state machine enforces the limits itself, identically on every robot."""
     monkeypatch.setattr(store_module, 'KEYS_MAX', 2)
     monkeypatch.setattr(store_module, 'VALUE_BYTES_MAX', 400)
@@ -249,7 +247,7 @@ def test_what_is_out_of_bounds_is_refused_and_changes_nothing(
     assert [item.key for item in log.store.range('', '', 10, 10).items] == ['b']
 
 
-def test_an_id_that_is_free_is_given_to_a_lease_without_one() -> None:
+def test_automatic_lease_id_skips_ids_in_use() -> None:
     """An automatic lease ID skips IDs that are already taken."""
     log = Log()
     log.do(Grant(10, lease=2))
@@ -257,7 +255,7 @@ def test_an_id_that_is_free_is_given_to_a_lease_without_one() -> None:
     assert log.do(Grant(10)).lease == 4
 
 
-def test_an_image_that_contradicts_itself_is_refused() -> None:
+def test_inconsistent_state_image_is_refused() -> None:
     """An inconsistent state image is refused with the reason."""
     log = Log()
     log.do(Grant(10, lease=1))
@@ -269,7 +267,7 @@ def test_an_image_that_contradicts_itself_is_refused() -> None:
     for changed, index, reason in (
         (replace(image, items=(b, a)), 4, "key 'a' after key 'b'"),
         (replace(image, items=(a, a)), 4, "key 'a' after key 'a'"),
-        (replace(image, items=((*a[:5], 2), b)), 4, 'hangs on lease 2'),
+        (replace(image, items=((*a[:5], 2), b)), 4, 'unknown lease 2'),
         (replace(image, items=((*a[:2], 0, *a[3:]), b)), 4, 'versions of key'),
         (image, 3, 'versions of key'),
         (replace(image, items=(), time_index=9), 4, 'time of 9'),

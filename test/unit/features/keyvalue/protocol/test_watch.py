@@ -17,7 +17,7 @@ def put(index: int, key: str = 'k', value: bytes = b'') -> Event:
     return Event(EventKind.PUT, key, value, 1, index)
 
 
-def test_a_watch_is_told_what_is_in_its_range_from_its_index_on_once() -> None:
+def test_watch_receives_events_in_range_once_from_start_index() -> None:
     """A watch receives both past and future events in its range, in order."""
     watches = Watches()
     watches.happened([put(1, 'a/1')])
@@ -33,7 +33,7 @@ def test_a_watch_is_told_what_is_in_its_range_from_its_index_on_once() -> None:
     assert watches.take() == []
 
 
-def test_older_than_what_is_kept_is_answered_with_where_to_go_on(
+def test_watch_from_compacted_index_returns_oldest_available_index(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """A watch cannot start at an index from which an event has been dropped."""
@@ -56,9 +56,7 @@ def test_history_is_bounded_in_bytes(monkeypatch: pytest.MonkeyPatch) -> None:
     assert watches.from_index == 9
 
 
-def test_a_slow_watch_is_held_back_and_ends_once_it_loses_something(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_slow_watch_is_throttled_and_ends_on_event_loss(monkeypatch: pytest.MonkeyPatch) -> None:
     """A slow watch gets at most `UNTAKEN_MAX` events and does not block other watches."""
     monkeypatch.setattr(watch_module, 'EVENTS_MAX', 10)
     monkeypatch.setattr(watch_module, 'UNTAKEN_MAX', 4)
@@ -80,7 +78,7 @@ def test_a_slow_watch_is_held_back_and_ends_once_it_loses_something(
     assert [key for key, _ in watches.take()] == [2, 3]
 
 
-def test_a_watch_that_takes_goes_on_where_it_was_held_back(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_throttled_watch_resumes_after_acknowledgement(monkeypatch: pytest.MonkeyPatch) -> None:
     """An acknowledged watch resumes, even partway through the events of one index."""
     monkeypatch.setattr(watch_module, 'UNTAKEN_MAX', 2)
     watches = Watches()
@@ -95,7 +93,7 @@ def test_a_watch_that_takes_goes_on_where_it_was_held_back(monkeypatch: pytest.M
     assert told == list('abcde')
 
 
-def test_a_snapshot_ends_the_watches_that_it_jumped_over() -> None:
+def test_snapshot_ends_watches_with_skipped_events() -> None:
     """Watches that start after the snapshot index stay open."""
     watches = Watches()
     watches.add(1, '', '', 1)
@@ -121,7 +119,9 @@ def test_the_number_of_watches_is_bounded(monkeypatch: pytest.MonkeyPatch) -> No
 
 
 @seeds(30)
-def test_nothing_is_lost_or_told_twice(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_watches_neither_lose_nor_duplicate_events(
+    seed: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Each watch receives every event in its range until it ends, checked against a full list."""
     monkeypatch.setattr(watch_module, 'EVENTS_MAX', 20)
     monkeypatch.setattr(watch_module, 'UNTAKEN_MAX', 5)

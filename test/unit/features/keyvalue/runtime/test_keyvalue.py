@@ -57,7 +57,7 @@ def done(swarm: Swarm, key: int) -> KeyValueResponse:
     return answer
 
 
-def test_what_one_robot_puts_every_robot_reads() -> None:
+def test_put_is_readable_on_every_robot() -> None:
     """A linearizable read at any robot returns the same versions, sorted by key."""
     swarm = Swarm(3)
     swarm.elect()
@@ -78,7 +78,7 @@ def test_what_one_robot_puts_every_robot_reads() -> None:
     assert len(set(swarm.digests().values())) == 1
 
 
-def test_of_two_that_expect_the_same_version_one_succeeds() -> None:
+def test_only_one_concurrent_compare_and_set_succeeds() -> None:
     """The requests that lose the conflict receive the current version of the key."""
     swarm = Swarm(3)
     swarm.elect()
@@ -93,11 +93,11 @@ def test_of_two_that_expect_the_same_version_one_succeeds() -> None:
         assert answer.result is not None and answer.result.version == 1
         if answer.status is Status.REFUSED:
             assert answer.result.status is ResultStatus.CONFLICT
-            assert 'does not stand as expected' in answer.reason
+            assert 'precondition failed' in answer.reason
 
 
 @pytest.mark.parametrize('robot', ['r1', 'r2', 'r3'])
-def test_a_repetition_gets_the_first_outcome_at_any_robot(robot: str) -> None:
+def test_duplicate_request_returns_first_result_on_any_robot(robot: str) -> None:
     """A duplicate request changes nothing, even if its id was used for another request type."""
     swarm = Swarm(3)
     swarm.elect()
@@ -115,7 +115,7 @@ def test_a_repetition_gets_the_first_outcome_at_any_robot(robot: str) -> None:
     assert answer is not None and [(i.value, i.version) for i in answer.items] == [(b'1', 1)]
 
 
-def test_a_proposal_and_a_change_of_one_id_at_once_are_both_answered() -> None:
+def test_concurrent_proposal_and_put_with_same_id_both_get_responses() -> None:
     """Of two requests with the same id, only the first is applied."""
     swarm = Swarm(3)
     swarm.elect()
@@ -131,15 +131,15 @@ def test_a_proposal_and_a_change_of_one_id_at_once_are_both_answered() -> None:
     ('operation', 'reason'),
     [
         (Put('k' * 257, b''), 'KeyValueCommand'),
-        (Put('', b''), 'out of its bounds'),
+        (Put('', b''), 'out of range'),
         (Put('k', b'v' * 40_000), 'value_bytes_max'),
         (Put('k', b'', lease=9), 'no such lease'),
         (Delete('k'), 'no such key'),
         (KeepAlive(9), 'no such lease'),
-        (Grant(0), 'out of its bounds'),
+        (Grant(0), 'out of range'),
     ],
 )
-def test_wrong_changes_are_refused_with_the_reason(operation: Put, reason: str) -> None:
+def test_invalid_changes_are_refused_with_reason(operation: Put, reason: str) -> None:
     """Every invalid change is refused with a reason."""
     swarm = Swarm(1)
     swarm.elect()
@@ -149,7 +149,7 @@ def test_wrong_changes_are_refused_with_the_reason(operation: Put, reason: str) 
     assert answer.status is Status.REFUSED and reason in answer.reason
 
 
-def test_without_quorum_changes_and_linearizable_ranges_say_so() -> None:
+def test_writes_and_linearizable_ranges_report_no_quorum() -> None:
     """Without a quorum, a local range read still returns this robot's data."""
     swarm = Swarm(3)
     swarm.elect()
@@ -178,7 +178,7 @@ def expiry_s(swarm: Swarm, robot: str, watch: int, limit: float) -> float:
     return (swarm.world.now_ns - start) / SECOND
 
 
-def test_a_lease_ends_after_its_ttl_and_soon() -> None:
+def test_lease_expires_shortly_after_ttl() -> None:
     """A lease's keys expire at every robot, and the log is idle before and after."""
     swarm = Swarm(3)
     leader = swarm.elect()
@@ -201,7 +201,7 @@ def test_a_lease_ends_after_its_ttl_and_soon() -> None:
     assert swarm.status(leader).status.commit_index == after
 
 
-def test_a_lease_that_is_kept_alive_lives_on() -> None:
+def test_lease_expires_only_after_keep_alives_stop() -> None:
     """A lease expires only after the keep-alives stop."""
     swarm = Swarm(3)
     swarm.elect()
@@ -217,7 +217,7 @@ def test_a_lease_that_is_kept_alive_lives_on() -> None:
 
 
 @seeds(8)
-def test_leaders_that_come_and_go_never_shorten_a_lease(seed: int) -> None:
+def test_leader_changes_never_shorten_a_lease(seed: int) -> None:
     """Crashes and partitions can extend a lease, but it still expires."""
     draw = Random(seed)
     swarm = Swarm(3, seed=seed, faults=Faults(loss=0.1, delay_max_ns=30 * MILLISECOND))
@@ -253,7 +253,7 @@ def test_leaders_that_come_and_go_never_shorten_a_lease(seed: int) -> None:
     assert not early, f'seed {seed}'
 
 
-def test_a_watch_is_told_everything_from_its_index_on_once() -> None:
+def test_watch_receives_each_event_once_from_start_index() -> None:
     """A watch also receives past events, and none after it is cancelled."""
     swarm = Swarm(3)
     swarm.elect()
@@ -278,7 +278,7 @@ def test_a_watch_is_told_everything_from_its_index_on_once() -> None:
     assert len(swarm.watched(late)) == 2 and len(swarm.watched(everything)) == 8
 
 
-def test_a_slow_watch_ends_with_the_reason_and_one_that_asks_too_early_begins_not(
+def test_slow_watch_is_closed_and_compacted_start_index_is_refused(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """A watch that acknowledges its events stays open while a slow one is closed."""
@@ -301,7 +301,7 @@ def test_a_slow_watch_ends_with_the_reason_and_one_that_asks_too_early_begins_no
 
 
 @seeds(15)
-def test_changes_that_are_asked_until_they_are_answered_happen_once(seed: int) -> None:
+def test_retried_changes_are_applied_once_under_faults(seed: int) -> None:
     """Each change is applied once when clients retry under loss, partitions and crashes."""
     draw = Random(seed)
     faults = Faults(
@@ -353,7 +353,7 @@ def test_changes_that_are_asked_until_they_are_answered_happen_once(seed: int) -
     assert len(set(swarm.digests().values())) == 1
 
 
-def test_a_read_of_the_log_says_where_its_history_begins(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_log_read_reports_start_of_retained_history(monkeypatch: pytest.MonkeyPatch) -> None:
     """Older history is dropped, but each subject keeps its current decision."""
     monkeypatch.setattr(ledger_module, 'HISTORY_MAX', 3)
     swarm = Swarm(1)
@@ -388,7 +388,7 @@ def requests_over(state: ReplicatedState) -> tuple[KeyValueRequests, Proposals]:
     return KeyValueRequests(core), proposals  # type: ignore[arg-type]
 
 
-def test_a_snapshot_answers_what_it_holds_and_ends_the_watches_it_jumped_over() -> None:
+def test_snapshot_completes_included_requests_and_ends_skipped_watches() -> None:
     """Requests not in the snapshot stay pending; after a restart, watches start after it."""
     far = ReplicatedState()
     for request_id in ('mine#1', 'other#1'):
@@ -417,7 +417,7 @@ def test_a_snapshot_answers_what_it_holds_and_ends_the_watches_it_jumped_over() 
     assert outputs == [WatchEnded(5, WatchEnd.COMPACTED, 3), WatchBegun(6, 3)]
 
 
-def test_a_robot_that_a_snapshot_brings_back_has_keys_sessions_and_leases() -> None:
+def test_snapshot_install_restores_keys_sessions_and_leases() -> None:
     """After a snapshot install, watches end, duplicates are detected and leases expire."""
     swarm = Swarm(3, snapshot_entries=20, trailing_entries=5)
     leader = swarm.elect()
@@ -445,7 +445,7 @@ def test_a_robot_that_a_snapshot_brings_back_has_keys_sessions_and_leases() -> N
     assert len(set(swarm.digests().values())) == 1
 
 
-def test_what_a_snapshot_answers_is_no_longer_under_way_in_the_log() -> None:
+def test_request_included_in_snapshot_is_not_proposed_again() -> None:
     """A change with a user-supplied id that is already in the snapshot is not proposed again."""
     swarm = Swarm(3, snapshot_entries=20, trailing_entries=5)
     leader = swarm.elect()
@@ -468,7 +468,7 @@ def test_what_a_snapshot_answers_is_no_longer_under_way_in_the_log() -> None:
     assert runtime._raft.status().proposals == 0
 
 
-def test_a_transaction_is_refused_until_all_robots_know_it() -> None:
+def test_transaction_is_refused_until_all_robots_support_it() -> None:
     """Once all robots support it, a transaction is applied once, at a single index."""
     swarm = Swarm(3, own={'r3': {'format_max': 2}})
     swarm.elect()

@@ -15,7 +15,7 @@ def choices(swarm: Swarm, key: int) -> list[str]:
     return [decision.choice for decision in answer.decisions]
 
 
-def test_the_leader_answers_at_once_and_the_others_in_a_round_trip() -> None:
+def test_lease_read_is_local_on_leader_and_one_round_trip_on_followers() -> None:
     """The leader serves a read without sending a message."""
     swarm = Swarm(3, clock_drift_percent=10)
     leader = swarm.elect()
@@ -32,7 +32,7 @@ def test_the_leader_answers_at_once_and_the_others_in_a_round_trip() -> None:
 
 
 @pytest.mark.parametrize('stall', ['cut off', 'full disk'])
-def test_a_leader_of_the_past_does_not_answer(stall: str) -> None:
+def test_deposed_leader_serves_no_stale_lease_read(stall: str) -> None:
     """A leader that was replaced while isolated or out of disk space serves no stale read."""
     swarm = Swarm(3, seed=5, clock_drift_percent=10)
     leader = swarm.elect()

@@ -15,7 +15,7 @@ from swarm_consensus.simulation.network import Faults
 DELAY_NS = MILLISECOND // 4
 
 
-def test_only_in_a_local_series_do_followers_learn_of_a_commit_later() -> None:
+def test_commit_notification_is_delayed_only_for_leader_local_series() -> None:
     swarm = Swarm(3, faults=Faults(delay_min_ns=DELAY_NS, delay_max_ns=DELAY_NS))
     leader = swarm.elect()
     follower, other = (robot for robot in swarm.robots if robot != leader)
@@ -38,7 +38,7 @@ def test_only_in_a_local_series_do_followers_learn_of_a_commit_later() -> None:
     assert lag_ns(leader) == DELAY_NS
 
 
-def test_an_overloaded_robot_does_not_refuse_the_repetition_of_an_accepted_request(
+def test_overloaded_robot_accepts_retry_of_accepted_request(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     swarm = Swarm(3)

@@ -50,13 +50,13 @@ def read_all(robot: Robot) -> list[str]:
 
 
 @pytest.mark.parametrize('count', [0, 1, PAGE - 1, PAGE, PAGE + 1, 2 * PAGE - 1, 3500])
-def test_each_mission_is_read_once(count: int) -> None:
+def test_paging_returns_each_mission_once(count: int) -> None:
     robot = Robot(count)
     assert read_all(robot) == sorted(robot.names)
     assert robot.asked <= 1 + count // (PAGE - 1)
 
 
-def test_none_is_missed_though_those_before_it_go_or_come() -> None:
+def test_paging_misses_no_mission_during_concurrent_add_and_remove() -> None:
     robot = Robot(3500)
     robot.go = [f'm{number:05}' for number in range(0, 900, 2)]
     assert read_all(robot) == sorted(robot.names | {*robot.go})
@@ -65,5 +65,5 @@ def test_none_is_missed_though_those_before_it_go_or_come() -> None:
     assert read_all(robot) == sorted(robot.names - {*robot.come})
 
 
-def test_a_robot_of_an_earlier_release_gives_the_first_page_alone() -> None:
+def test_robot_of_older_release_returns_only_first_page() -> None:
     assert len(read_all(Robot(3500, earlier_release=True))) == PAGE

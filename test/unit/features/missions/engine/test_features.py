@@ -49,7 +49,7 @@ def result_of(event: Event) -> bytes:
 
 
 @both
-def test_steps_come_one_after_the_other(crash: bool) -> None:
+def test_activities_run_sequentially(crash: bool) -> None:
     async def deliver(mission: Mission, goal: Any) -> object:
         place = await mission.activity('drive', goal)
         await mission.sleep(2)
@@ -62,7 +62,7 @@ def test_steps_come_one_after_the_other(crash: bool) -> None:
 
 
 @both
-def test_an_error_of_an_activity_is_raised_where_it_is_awaited(crash: bool) -> None:
+def test_activity_error_is_raised_at_await(crash: bool) -> None:
     async def careful(mission: Mission, _: Any) -> object:
         try:
             await mission.activity('bad')
@@ -75,7 +75,7 @@ def test_an_error_of_an_activity_is_raised_where_it_is_awaited(crash: bool) -> N
 
 
 @both
-def test_an_error_that_nobody_catches_is_how_the_mission_ends(crash: bool) -> None:
+def test_uncaught_error_fails_mission(crash: bool) -> None:
     async def careless(mission: Mission, _: Any) -> None:
         await mission.activity('fine')
         raise MissionError('no more', 'Tired')
@@ -87,7 +87,7 @@ def test_an_error_that_nobody_catches_is_how_the_mission_ends(crash: bool) -> No
 
 
 @both
-def test_parts_at_once_give_their_results_in_order(crash: bool) -> None:
+def test_parallel_steps_return_results_in_order(crash: bool) -> None:
     async def part(mission: Mission, number: int) -> object:
         await mission.sleep(10 - number)
         return await mission.activity('a', number)
@@ -103,7 +103,7 @@ def test_parts_at_once_give_their_results_in_order(crash: bool) -> None:
 
 
 @both
-def test_where_one_part_fails_the_others_are_ended_first(crash: bool) -> None:
+def test_failed_parallel_step_cancels_siblings_before_mission_fails(crash: bool) -> None:
     async def slow(mission: Mission) -> None:
         await mission.sleep(100)
 
@@ -121,7 +121,7 @@ def test_where_one_part_fails_the_others_are_ended_first(crash: bool) -> None:
 
 
 @both
-def test_errors_can_stand_among_results(crash: bool) -> None:
+def test_parallel_steps_can_return_errors_as_results(crash: bool) -> None:
     async def many(mission: Mission, _: Any) -> object:
         found = await mission.gather(
             mission.activity('bad'), mission.activity('ok', 1), return_errors=True
@@ -132,7 +132,7 @@ def test_errors_can_stand_among_results(crash: bool) -> None:
 
 
 @both
-def test_of_several_the_first_is_selected(crash: bool) -> None:
+def test_select_returns_first_completed_step(crash: bool) -> None:
     async def race(mission: Mission, _: Any) -> object:
         slow, fast = mission.sleep(9), mission.sleep(3)
         place, future = await mission.select(slow, fast)
@@ -145,7 +145,7 @@ def test_of_several_the_first_is_selected(crash: bool) -> None:
 
 
 @both
-def test_what_takes_too_long_is_ended(crash: bool) -> None:
+def test_timeout_cancels_slow_step(crash: bool) -> None:
     async def hasty(mission: Mission, _: Any) -> object:
         first = await mission.within(5, mission.activity('quick', 1))
         try:
@@ -184,7 +184,7 @@ def test_signals_are_read_in_order_and_handled(crash: bool) -> None:
 
 
 @both
-def test_a_handler_that_fails_ends_the_mission(crash: bool) -> None:
+def test_failing_signal_handler_fails_mission(crash: bool) -> None:
     async def listener(mission: Mission, _: Any) -> None:
         mission.on_signal('go', lambda given: given['missing'])
         await mission.sleep(1000)
@@ -197,7 +197,7 @@ def test_a_handler_that_fails_ends_the_mission(crash: bool) -> None:
 
 
 @both
-def test_a_query_reads_and_cannot_change(crash: bool) -> None:
+def test_query_cannot_modify_mission_state(crash: bool) -> None:
     async def asked(mission: Mission, _: Any) -> object:
         done: list[object] = []
         mission.on_query('done', lambda name: [name, *done])
@@ -221,7 +221,7 @@ def test_a_query_reads_and_cannot_change(crash: bool) -> None:
 
 
 @both
-def test_what_a_side_effect_gave_comes_again(crash: bool) -> None:
+def test_side_effect_result_is_replayed_from_history(crash: bool) -> None:
     calls = []
 
     def roll() -> int:
@@ -244,7 +244,7 @@ def test_what_a_side_effect_gave_comes_again(crash: bool) -> None:
 
 
 @both
-def test_random_numbers_come_again(crash: bool) -> None:
+def test_random_numbers_are_deterministic_on_replay(crash: bool) -> None:
     async def dice(mission: Mission, _: Any) -> object:
         first = mission.random.random()
         await mission.activity('a', first)
@@ -255,7 +255,7 @@ def test_random_numbers_come_again(crash: bool) -> None:
 
 
 @both
-def test_what_was_done_is_undone_in_reverse_on_failure(crash: bool) -> None:
+def test_compensations_run_in_reverse_order_on_failure(crash: bool) -> None:
     async def saga(mission: Mission, _: Any) -> None:
         for number in range(3):
             await mission.activity('do', number)
@@ -271,7 +271,7 @@ def test_what_was_done_is_undone_in_reverse_on_failure(crash: bool) -> None:
 
 
 @both
-def test_what_was_done_is_undone_on_cancellation_and_nothing_when_it_completes(crash: bool) -> None:
+def test_compensations_run_on_cancellation_but_not_on_completion(crash: bool) -> None:
     async def saga(mission: Mission, wait: Any) -> None:
         await mission.activity('do', 1)
 
@@ -295,7 +295,7 @@ def test_what_was_done_is_undone_on_cancellation_and_nothing_when_it_completes(c
 
 
 @both
-def test_a_cancellation_waits_for_what_is_under_way_and_in_a_shield(crash: bool) -> None:
+def test_cancellation_waits_for_running_shielded_activity(crash: bool) -> None:
     async def long(mission: Mission, _: Any) -> None:
         try:
             with mission.shield():
@@ -315,7 +315,7 @@ def test_a_cancellation_waits_for_what_is_under_way_and_in_a_shield(crash: bool)
 
 
 @both
-def test_clean_up_outside_a_shield_is_not_begun(crash: bool) -> None:
+def test_unshielded_cleanup_is_not_started_after_cancellation(crash: bool) -> None:
     async def long(mission: Mission, _: Any) -> None:
         try:
             await mission.activity('work')
@@ -331,7 +331,7 @@ def test_clean_up_outside_a_shield_is_not_begun(crash: bool) -> None:
 
 
 @both
-def test_except_exception_does_not_stop_a_cancellation(crash: bool) -> None:
+def test_catching_exception_does_not_swallow_cancellation(crash: bool) -> None:
     async def stubborn(mission: Mission, _: Any) -> None:
         while True:
             with suppress(Exception):
@@ -344,7 +344,7 @@ def test_except_exception_does_not_stop_a_cancellation(crash: bool) -> None:
 
 
 @both
-def test_who_catches_a_cancellation_may_end_as_it_likes(crash: bool) -> None:
+def test_mission_that_catches_cancellation_can_complete(crash: bool) -> None:
     async def graceful(mission: Mission, _: Any) -> object:
         try:
             await mission.wait_signal('never')
@@ -359,7 +359,7 @@ def test_who_catches_a_cancellation_may_end_as_it_likes(crash: bool) -> None:
 
 
 @both
-def test_what_nobody_awaits_is_ended_before_the_end(crash: bool) -> None:
+def test_unawaited_steps_are_cancelled_before_mission_completes(crash: bool) -> None:
     async def forgetful(mission: Mission, _: Any) -> None:
         mission.activity('forgotten')
         mission.spawn(forever(mission))
@@ -374,7 +374,7 @@ def test_what_nobody_awaits_is_ended_before_the_end(crash: bool) -> None:
 
 
 @both
-def test_a_task_that_failed_unseen_is_how_the_mission_ends(crash: bool) -> None:
+def test_unawaited_task_failure_fails_mission(crash: bool) -> None:
     async def broken(mission: Mission) -> None:
         raise KeyError('lost')
 
@@ -388,7 +388,7 @@ def test_a_task_that_failed_unseen_is_how_the_mission_ends(crash: bool) -> None:
 
 
 @both
-def test_a_new_run_takes_unread_signals_along(crash: bool) -> None:
+def test_continue_as_new_carries_over_unread_signals(crash: bool) -> None:
     async def rounds(mission: Mission, number: Any) -> None:
         await mission.wait_signal('go')
         mission.continue_as_new(number + 1)
@@ -403,7 +403,7 @@ def test_a_new_run_takes_unread_signals_along(crash: bool) -> None:
 
 
 @both
-def test_a_signal_that_comes_while_a_run_ends_is_for_the_new_one(crash: bool) -> None:
+def test_signal_during_continue_as_new_goes_to_new_run(crash: bool) -> None:
     """A signal that arrives after `continue_as_new` goes to the new run, not to a handler."""
     handled: list[object] = []
 
@@ -431,7 +431,7 @@ def test_a_signal_that_comes_while_a_run_ends_is_for_the_new_one(crash: bool) ->
     assert play.closed and play.worker.problem is None
 
 
-def test_code_that_waits_for_something_else_is_told_so() -> None:
+def test_awaiting_non_mission_awaitable_fails_mission() -> None:
     import asyncio
 
     async def wrong(mission: Mission, _: Any) -> None:
@@ -442,7 +442,7 @@ def test_code_that_waits_for_something_else_is_told_so() -> None:
     assert end.kind == 'RuntimeError' and 'test_features.py' in end.message
 
 
-def test_code_that_never_waits_is_stopped() -> None:
+def test_busy_loop_in_mission_code_is_stopped() -> None:
     async def spinning(mission: Mission, _: Any) -> None:
         async def turn() -> None:
             mission.spawn(turn())
@@ -454,7 +454,7 @@ def test_code_that_never_waits_is_stopped() -> None:
     assert play.worker.problem is not None and 'without waiting' in str(play.worker.problem)
 
 
-def test_code_that_does_not_let_itself_be_ended_is_stopped() -> None:
+def test_mission_code_that_keeps_swallowing_cancellation_is_stopped() -> None:
     async def immortal(mission: Mission, _: Any) -> None:
         while True:
             with suppress(Cancelled):
@@ -468,7 +468,7 @@ def test_code_that_does_not_let_itself_be_ended_is_stopped() -> None:
     assert 'test_features.py:' in play.worker.problem.place
 
 
-def test_inputs_that_cannot_travel_are_refused_where_they_are_given() -> None:
+def test_invalid_step_input_is_rejected_at_call_site() -> None:
     async def wrong(mission: Mission, which: Any) -> None:
         await mission.activity('a', {'nan': float('nan'), 'set': {1}, 'long': 'x' * 20_000}[which])
 
@@ -489,7 +489,7 @@ def test_inputs_that_cannot_travel_are_refused_where_they_are_given() -> None:
         ({'heartbeat': float('nan')}, 'heartbeat'),
     ],
 )
-def test_options_that_cannot_be_are_refused_where_they_are_given(
+def test_invalid_step_options_are_rejected_at_call_site(
     options: dict[str, Any], reason: str
 ) -> None:
     async def wrong(mission: Mission, _: Any) -> None:
@@ -503,7 +503,7 @@ def started(input: bytes = b'null') -> Recorded:
     return Recorded(0, MissionStarted('mission', input, 1))
 
 
-def test_a_run_that_comes_to_a_change_anew_gets_the_new_code_and_an_old_one_the_old() -> None:
+def test_version_marker_selects_new_code_only_for_new_runs() -> None:
     async def before(mission: Mission, _: Any) -> None:
         await mission.activity('a')
         await mission.activity('old')
@@ -531,7 +531,7 @@ def test_a_run_that_comes_to_a_change_anew_gets_the_new_code_and_an_old_one_the_
     assert isinstance(asked, ActivityScheduled) and (asked.name, asked.input) == ('b', b'0')
 
 
-def test_code_that_has_forgotten_a_version_stops() -> None:
+def test_unsupported_recorded_version_halts_mission() -> None:
     async def first(mission: Mission, _: Any) -> None:
         mission.version('better', 0, 1)
         await mission.activity('a')
@@ -555,7 +555,9 @@ def test_code_that_has_forgotten_a_version_stops() -> None:
     assert worker.problem is None and not worker.pending
 
 
-def test_a_history_that_is_too_long_asks_for_a_new_run(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_full_history_fails_mission_and_suggests_continue_as_new(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     from swarm_consensus.features.missions.engine import context
 
     monkeypatch.setattr(context, 'HISTORY_EVENTS_MAX', 40)

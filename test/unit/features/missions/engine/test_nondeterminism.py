@@ -43,7 +43,7 @@ def problem_of(function: MissionFunction, history: list[Recorded] | None = None)
     return worker.problem
 
 
-def test_another_activity_is_named_with_its_line_and_the_event() -> None:
+def test_changed_activity_is_reported_with_line_and_event() -> None:
     async def changed(mission: Mission, _: Any) -> None:
         await mission.activity('drive', 1)
         await mission.sleep(2)
@@ -57,14 +57,14 @@ def test_another_activity_is_named_with_its_line_and_the_event() -> None:
     assert history_of(original)[event - 1].event.number == 3  # type: ignore[union-attr]
 
 
-def test_another_input_is_named() -> None:
+def test_changed_activity_input_is_reported_with_line() -> None:
     async def changed(mission: Mission, _: Any) -> None:
         await mission.activity('drive', 7)
 
     assert problem_of(changed).place == line(changed, 'drive')
 
 
-def test_another_order_is_named() -> None:
+def test_changed_step_order_is_reported_with_line() -> None:
     async def changed(mission: Mission, _: Any) -> None:
         await mission.sleep(2)
         await mission.activity('drive', 1)
@@ -74,7 +74,7 @@ def test_another_order_is_named() -> None:
     assert 'timer 1 of 2000 ms' in str(problem)
 
 
-def test_a_step_left_out_is_named_by_where_the_code_waits() -> None:
+def test_removed_step_is_reported_at_waiting_line() -> None:
     async def changed(mission: Mission, _: Any) -> None:
         await mission.activity('drive', 1)
         await mission.wait_signal('go')
@@ -84,14 +84,14 @@ def test_a_step_left_out_is_named_by_where_the_code_waits() -> None:
     assert 'asks for nothing and waits' in str(problem)
 
 
-def test_an_early_end_is_named() -> None:
+def test_early_return_is_reported_as_nondeterminism() -> None:
     async def changed(mission: Mission, _: Any) -> None:
         await mission.activity('drive', 1)
 
     assert 'asks for the end with null' in str(problem_of(changed))
 
 
-def test_the_line_in_a_helper_is_named() -> None:
+def test_divergence_in_helper_reports_helper_line() -> None:
     async def helper(mission: Mission) -> None:
         await mission.activity('push', 1)
 
@@ -101,7 +101,7 @@ def test_the_line_in_a_helper_is_named() -> None:
     assert problem_of(changed).place == line(helper, 'push')
 
 
-def test_the_line_of_a_compensation_is_named() -> None:
+def test_changed_compensation_is_reported_with_line() -> None:
     async def before(mission: Mission, _: Any) -> None:
         mission.compensate('undo', 1)
         raise ValueError('no')
@@ -113,7 +113,7 @@ def test_the_line_of_a_compensation_is_named() -> None:
     assert problem_of(changed, history_of(before)).place == line(changed, 'undo')
 
 
-def test_what_differs_from_run_to_run_is_found() -> None:
+def test_nondeterministic_value_is_detected_on_replay() -> None:
     rolls = iter(range(100))
 
     async def dice(mission: Mission, _: Any) -> None:
@@ -123,7 +123,7 @@ def test_what_differs_from_run_to_run_is_found() -> None:
     assert problem_of(dice, history_of(dice)).place == line(dice, 'next(rolls)')
 
 
-def test_times_and_retries_may_be_changed() -> None:
+def test_changed_timeouts_and_retries_are_not_nondeterminism() -> None:
     async def changed(mission: Mission, _: Any) -> None:
         await mission.activity('drive', 1, start_to_close=9, heartbeat=1)
         await mission.sleep(2)
@@ -135,7 +135,7 @@ def test_times_and_retries_may_be_changed() -> None:
     assert worker.problem is None and worker.closed
 
 
-def test_corrected_code_goes_on_where_the_wrong_one_stopped() -> None:
+def test_fixed_code_resumes_halted_mission() -> None:
     async def wrong(mission: Mission, _: Any) -> None:
         await mission.activity('drive', 1)
         await mission.activity('push')
@@ -147,7 +147,7 @@ def test_corrected_code_goes_on_where_the_wrong_one_stopped() -> None:
     assert worker.problem is None and worker.pending
 
 
-def test_code_under_way_is_taken_down_and_can_do_nothing_more() -> None:
+def test_diverged_code_is_torn_down_and_cannot_issue_commands() -> None:
     after: list[str] = []
 
     async def wrong(mission: Mission, _: Any) -> None:
@@ -165,7 +165,7 @@ def test_code_under_way_is_taken_down_and_can_do_nothing_more() -> None:
     assert after == ['taken down', 'refused']
 
 
-def test_a_history_that_has_no_beginning_is_no_history() -> None:
+def test_history_with_missing_or_duplicate_start_is_rejected() -> None:
     worker = Interpreter(original, 'm')
     worker.advance([Recorded(0, ActivityCompleted(1, 1, b'1'))])
     assert worker.problem is not None and 'begins with' in str(worker.problem)

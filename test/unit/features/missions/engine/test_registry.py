@@ -25,7 +25,7 @@ def grip(context: Any, given: Any) -> object:
     return given
 
 
-def test_what_is_registered_is_found() -> None:
+def test_registry_finds_registered_missions_and_activities() -> None:
     registry = Registry({'fetch': deliver}, {'grip': grip, 'join': 'os.path:join'})
     registry.add_mission(other)
     assert registry.missions == ('fetch', 'other')
@@ -47,7 +47,7 @@ def test_what_is_registered_is_found() -> None:
         ('x' * 200 + ':f', 'importing'),
     ],
 )
-def test_what_is_no_mission_is_refused(mission: Any, reason: str) -> None:
+def test_registry_rejects_invalid_mission_entry(mission: Any, reason: str) -> None:
     with pytest.raises(RegistryError, match=reason):
         Registry({'m': mission})
 
@@ -69,7 +69,7 @@ def test_wrong_signatures_and_names_are_refused() -> None:
         registry.add_mission(deliver)
 
 
-def test_a_fingerprint_tells_code_apart_and_is_the_same_at_every_boot(tmp_path: Path) -> None:
+def test_fingerprint_depends_on_code_and_is_stable_across_processes(tmp_path: Path) -> None:
     assert fingerprint(deliver) != fingerprint(other)
     module = tmp_path / 'printed.py'
     text = "async def f(m, x):\n    return x in {'a', 'b', 'c'} or g()\ndef g():\n    return 1\n"

@@ -91,7 +91,7 @@ def stir(play: Play, chance: Random) -> None:
 
 
 @seeds(25)
-def test_every_prefix_of_a_history_asks_for_the_same(seed: int) -> None:
+def test_replay_of_every_history_prefix_yields_same_commands(seed: int) -> None:
     """Live execution, replay after each event and replay in chunks yield the same commands."""
     lived = Play(wander, seed, world)
     stir(lived, Random(f'{seed}'))
@@ -113,7 +113,7 @@ def test_every_prefix_of_a_history_asks_for_the_same(seed: int) -> None:
 
 
 @seeds(10)
-def test_a_worker_that_dies_after_every_event_comes_to_the_same_end(seed: int) -> None:
+def test_worker_crash_after_every_event_gives_same_result(seed: int) -> None:
     """A worker killed after every event runs each activity as often as a live worker."""
     ends = []
     for crash in (False, True):
@@ -125,7 +125,7 @@ def test_a_worker_that_dies_after_every_event_comes_to_the_same_end(seed: int) -
 
 
 @seeds(10)
-def test_facts_between_a_command_and_its_turn_change_nothing(seed: int) -> None:
+def test_reordering_fact_before_unrelated_command_keeps_commands(seed: int) -> None:
     """Moving a fact before an unrelated command does not change the commands."""
     play = Play(wander, seed, world)
     stir(play, Random(f'{seed}'))

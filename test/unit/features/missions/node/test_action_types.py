@@ -12,7 +12,7 @@ TYPE = 'swarm_consensus/action/RunMission'
 
 
 @pytest.mark.parametrize(('more', 'field'), [('', ''), (' {input: $token}', 'input')])
-def test_an_entry_names_an_action_and_the_field_for_the_token(more: str, field: str) -> None:
+def test_action_entry_parses_action_and_token_field(more: str, field: str) -> None:
     found = f'action:/arm/work:{TYPE}{more}'
     assert action_of(f'w={found}', 'w', found) == ('/arm/work', RunMission, field)
 
@@ -20,12 +20,12 @@ def test_an_entry_names_an_action_and_the_field_for_the_token(more: str, field: 
 @pytest.mark.parametrize(
     ('found', 'reason'),
     [
-        (f'action:work:{TYPE} {{input: 5}}', 'where a text of the goal is to get the token'),
+        (f'action:work:{TYPE} {{input: 5}}', 'to put the token into a string field of the goal'),
         (f'action:work:{TYPE} {{timeout: $token}}', "no text 'timeout'; there are: mission, name"),
         ('action:work:swarm_consensus/action/None', 'there is no type'),
     ],
 )
-def test_what_is_wrong_is_said_with_what_to_write(found: str, reason: str) -> None:
+def test_invalid_action_entry_is_rejected_with_hint(found: str, reason: str) -> None:
     with pytest.raises(RegistryError) as caught:
         action_of(f'w={found}', 'w', found)
     assert reason in str(caught.value)

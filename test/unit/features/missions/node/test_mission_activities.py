@@ -42,7 +42,7 @@ class Threads:
         return self.told.get(timeout=WAIT_S)
 
 
-def test_what_it_returns_and_what_it_knows() -> None:
+def test_activity_gets_context_and_returns_result() -> None:
     def known(context: Any, given: Any) -> object:
         return [context.mission, context.attempt, context.token, context.repeated,
                 context.details, given]  # fmt: skip
@@ -62,7 +62,9 @@ def test_what_it_returns_and_what_it_knows() -> None:
         (SystemExit('out'), 'SystemExit', 'out'),
     ],
 )
-def test_what_it_raises_is_its_failure(error: BaseException, kind: str, message: str) -> None:
+def test_activity_exception_is_reported_as_failure(
+    error: BaseException, kind: str, message: str
+) -> None:
     def fails(context: Any, given: Any) -> object:
         raise error
 
@@ -73,7 +75,7 @@ def test_what_it_raises_is_its_failure(error: BaseException, kind: str, message:
     assert (ended.end, ended.kind, ended.message) == (EndKind.FAILED, kind, message)
 
 
-def test_that_it_cannot_know_how_far_it_came_is_no_failure() -> None:
+def test_activity_can_report_unknown_outcome() -> None:
     def lost(context: Any, given: Any) -> object:
         raise mission_activities.OutcomeUnknown('the gripper does not answer')
 
@@ -84,7 +86,7 @@ def test_that_it_cannot_know_how_far_it_came_is_no_failure() -> None:
     assert (ended.end, ended.message) == (EndKind.UNKNOWN, 'the gripper does not answer')
 
 
-def test_a_result_that_json_cannot_hold_is_a_failure() -> None:
+def test_non_json_activity_result_is_a_failure() -> None:
     threads = Threads(lambda context, given: object())
     threads.begin()
     ended = threads.next()
@@ -93,7 +95,7 @@ def test_a_result_that_json_cannot_hold_is_a_failure() -> None:
 
 
 @pytest.mark.parametrize('listens', ['wait', 'heartbeat'])
-def test_it_is_told_to_end_where_it_listens(listens: str) -> None:
+def test_activity_observes_cancellation(listens: str) -> None:
     going = threading.Event()
 
     def long(context: Any, given: Any) -> object:
@@ -115,7 +117,7 @@ def test_it_is_told_to_end_where_it_listens(listens: str) -> None:
     assert (ended.end, ended.message) == (EndKind.CANCELLED, 'enough')
 
 
-def test_after_the_end_of_the_robot_nothing_more_is_told() -> None:
+def test_no_activity_result_is_reported_after_shutdown() -> None:
     going, done = threading.Event(), threading.Event()
 
     def long(context: Any, given: Any) -> object:
@@ -131,7 +133,7 @@ def test_after_the_end_of_the_robot_nothing_more_is_told() -> None:
     assert threads.told.empty()
 
 
-def test_an_activity_sees_the_stop() -> None:
+def test_activity_observes_fleet_stop() -> None:
     robot = Threads(lambda context, given: context.stopped)
     for stopped in ('stopped: robot_1:1#1', ''):
         robot.threads.deliver(StoppedNotification(stopped))

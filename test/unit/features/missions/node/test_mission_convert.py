@@ -24,7 +24,7 @@ from swarm_consensus.features.missions.protocol.operations import (
 )
 
 
-def test_each_operation_is_read() -> None:
+def test_request_converts_to_each_mission_operation() -> None:
     request = srv.ChangeMission.Request(mission='m', name='n', payload='{"x":1}')
     for number, expected in (
         (request.BEGIN, BeginMission('m', 'n', b'{"x":1}')),
@@ -40,11 +40,11 @@ def test_each_operation_is_read() -> None:
     with pytest.raises(ValueError, match='the input is no JSON'):
         operation_from_request(request)
     request.operation = 9
-    with pytest.raises(ValueError, match='operation 9 is none'):
+    with pytest.raises(ValueError, match='operation 9 is invalid'):
         operation_from_request(request)
 
 
-def test_a_mission_and_its_history_are_told() -> None:
+def test_mission_state_and_history_convert_to_messages() -> None:
     view = MissionView(
         'm', 'n', MissionStatus.RUNNING, 2, 'r1', 3, 'p', True, 'why', 'K', b'[1]',
         (('drive', 2, 'r1'), ('grip', 1, '')), 9,
@@ -65,12 +65,12 @@ def test_a_mission_and_its_history_are_told() -> None:
     assert response.more and response.applied_index == 77
 
 
-def test_the_numbers_of_the_messages_are_those_of_the_code() -> None:
+def test_message_constants_match_mission_status_enum() -> None:
     for status in MissionStatus:
         assert getattr(msg.MissionState, status.name) == int(status)
 
 
-def test_every_event_has_words() -> None:
+def test_every_event_has_a_description() -> None:
     import typing
 
     for _, cls in FACTS + COMMANDS:

@@ -179,7 +179,7 @@ def end(
     return EndActivity(attempt(number, of), f'r{lease}', lease, how, b'7', kind, 'why')
 
 
-def test_a_mission_begins_once_with_its_worker(log: Log) -> None:
+def test_mission_begins_once_and_records_its_worker(log: Log) -> None:
     assert log.events() == [MissionStarted('deliver', b'{}', 1), WorkerChanged('r1', 1)]
     assert log.begin() is MissionResultStatus.EXISTS
     assert log.do(BeginMission('', 'x', b'')) is INVALID
@@ -188,7 +188,7 @@ def test_a_mission_begins_once_with_its_worker(log: Log) -> None:
     assert log.do(Signal('none', 'x', b'')) is MissionResultStatus.NOT_FOUND
 
 
-def test_of_two_that_believe_to_be_worker_only_the_newer_appends(log: Log) -> None:
+def test_replaced_worker_is_fenced_from_appending(log: Log) -> None:
     assert log.do(ClaimMission('m', 1, 'r2', 2, 0)) is FENCED
     log.revoke(1)
     assert log.do(ClaimMission('m', 1, 'r2', 2, 0)) is DONE
@@ -199,7 +199,7 @@ def test_of_two_that_believe_to_be_worker_only_the_newer_appends(log: Log) -> No
     assert log.events()[-2:] == [WorkerChanged('r2', 2), activity()]
 
 
-def test_a_claim_needs_a_lease_and_a_worker_that_is_gone(log: Log) -> None:
+def test_claim_requires_lease_and_absent_previous_worker(log: Log) -> None:
     log.revoke(1)
     assert log.do(ClaimMission('m', 1, 'r3', 3, 0)) is INVALID
     log.lease(3)
@@ -222,7 +222,7 @@ def test_commands_are_appended_once_and_in_order(log: Log) -> None:
     assert log.row().commands == 3
 
 
-def test_an_end_counts_only_where_the_code_has_seen_everything(log: Log) -> None:
+def test_mission_end_conflicts_if_worker_has_not_seen_all_events(log: Log) -> None:
     length = len(log.events())
     assert log.do(Signal('m', 'late', b'1')) is DONE
     assert log.append(MissionCompleted(1, b'x'), length=length) is CONFLICT
@@ -239,7 +239,7 @@ def test_an_end_counts_only_where_the_code_has_seen_everything(log: Log) -> None
         assert log.do(operation) is MissionResultStatus.CLOSED
 
 
-def test_an_attempt_is_begun_by_one_robot_and_ended_by_it(log: Log) -> None:
+def test_only_the_robot_that_started_an_attempt_can_end_it(log: Log) -> None:
     log.append(activity(1, robot='*'))
     assert log.do(end()) is CONFLICT, 'nobody has begun it'
     assert log.do(start(lease=9)) is FENCED
@@ -252,7 +252,7 @@ def test_an_attempt_is_begun_by_one_robot_and_ended_by_it(log: Log) -> None:
     assert log.events()[-1] == ActivityCompleted(1, 1, b'7')
 
 
-def test_who_may_run_an_activity(log: Log) -> None:
+def test_activity_start_is_limited_to_eligible_robots(log: Log) -> None:
     log.append(activity(1), activity(2, robot='r2'), activity(3), begun=(3,))
     assert log.do(start(1, lease=2)) is FENCED
     assert log.do(start(2, lease=1)) is FENCED
@@ -265,7 +265,7 @@ def test_who_may_run_an_activity(log: Log) -> None:
     ('delivery', 'final'),
     [(Delivery.IDEMPOTENT, False), (Delivery.AT_LEAST_ONCE, False), (Delivery.AT_MOST_ONCE, True)],
 )
-def test_what_a_robot_that_is_gone_had_begun_is_done_again_where_that_is_allowed(
+def test_lost_attempt_is_retried_only_if_policy_allows(
     log: Log, delivery: Delivery, final: bool
 ) -> None:
     log.append(activity(1, delivery=delivery, robot='*'))
@@ -286,9 +286,7 @@ def test_what_a_robot_that_is_gone_had_begun_is_done_again_where_that_is_allowed
     ('delivery', 'final'),
     [(Delivery.IDEMPOTENT, False), (Delivery.AT_LEAST_ONCE, False), (Delivery.AT_MOST_ONCE, True)],
 )
-def test_a_robot_that_does_not_know_how_far_it_came_is_as_one_that_is_gone(
-    log: Log, delivery: Delivery, final: bool
-) -> None:
+def test_unknown_outcome_counts_as_lost_attempt(log: Log, delivery: Delivery, final: bool) -> None:
     """An unknown outcome counts as a lost attempt, but the retry waits for the backoff."""
     log.append(activity(1, delivery=delivery, retry=Retry(3, 1000, 100, 1000)), begun=(1,))
     assert log.do(end(how=EndKind.UNKNOWN)) is DONE
@@ -329,7 +327,7 @@ def test_failures_are_retried_with_backoff_until_they_are_final(log: Log) -> Non
     assert log.events()[-1] == ActivityFailed(2, 1, 'Broken', 'why', True)
 
 
-def test_each_time_that_runs_out_is_told(log: Log) -> None:
+def test_each_activity_timeout_kind_is_recorded(log: Log) -> None:
     log.append(
         activity(1, schedule_to_start_ms=500),
         activity(2, start_to_close_ms=500, delivery=Delivery.AT_MOST_ONCE),
@@ -354,7 +352,7 @@ def test_each_time_that_runs_out_is_told(log: Log) -> None:
     assert log.do(start(3, of=2)) is DONE
 
 
-def test_a_timer_is_never_early(log: Log) -> None:
+def test_timer_never_fires_early(log: Log) -> None:
     log.append(TimerStarted(1, 1000))
     log.elapse(900)
     log.elapse(999)
@@ -364,7 +362,7 @@ def test_a_timer_is_never_early(log: Log) -> None:
     assert not log.missions.timers.any
 
 
-def test_timers_that_are_due_at_once_go_off_in_one_order() -> None:
+def test_simultaneous_timers_fire_in_deterministic_order() -> None:
     orders = []
     for names in ('abc', 'cab'):
         log = Log()
@@ -381,7 +379,7 @@ def test_timers_that_are_due_at_once_go_off_in_one_order() -> None:
     assert orders[0][1][0][-2:] == [TimerFired(2), TimerFired(1)]
 
 
-def test_cancellation_of_an_activity_waits_for_the_one_that_runs(log: Log) -> None:
+def test_cancelling_running_activity_waits_for_its_robot(log: Log) -> None:
     log.append(activity(1), activity(2))
     log.do(start(1))
     log.append(
@@ -393,14 +391,14 @@ def test_cancellation_of_an_activity_waits_for_the_one_that_runs(log: Log) -> No
     assert log.events()[-1] == ActivityCancelled(1)
 
 
-def test_who_says_cancelled_though_nobody_asked_has_failed(log: Log) -> None:
+def test_unrequested_cancellation_counts_as_failure(log: Log) -> None:
     log.append(activity(1, retry=Retry(attempts_max=1)))
     log.do(start(1))
     log.do(end(how=EndKind.CANCELLED, kind='Cancelled'))
     assert log.events()[-1] == ActivityFailed(1, 1, 'Cancelled', 'why', True)
 
 
-def test_a_child_lives_with_its_parent(log: Log) -> None:
+def test_child_mission_lifetime_is_bound_to_parent(log: Log) -> None:
     log.append(*(ChildStarted(n, 'dig', b'%d' % n) for n in (1, 2, 3)))
     child = log.row('m/1.1')
     assert log.events('m/1.1') == [MissionStarted('dig', b'1', 1, 'm', 1)]
@@ -418,7 +416,7 @@ def test_a_child_lives_with_its_parent(log: Log) -> None:
     assert isinstance(log.events('m/1.3')[-1], CancelRequested)
 
 
-def test_a_child_that_cannot_be_is_told_to_have_failed(log: Log) -> None:
+def test_child_that_cannot_start_is_reported_as_failed(log: Log) -> None:
     name = 'm' * bounds.ID_CHARACTERS_MAX
     log.begin(name)
     log.append(ChildStarted(1, 'dig', b''), mission=name)
@@ -426,7 +424,7 @@ def test_a_child_that_cannot_be_is_told_to_have_failed(log: Log) -> None:
     assert isinstance(told, ChildEnded) and told.kind == 'NotBegun'
 
 
-def test_a_new_run_has_a_new_history_and_the_same_worker(log: Log) -> None:
+def test_continue_as_new_resets_history_and_keeps_worker(log: Log) -> None:
     log.append(activity(1), TimerStarted(2, 5), ChildStarted(3, 'dig', b''), begun=(1,))
     old = log.row().history
     log.do(Signal('m', 's', b'1'))
@@ -445,7 +443,7 @@ def test_a_new_run_has_a_new_history_and_the_same_worker(log: Log) -> None:
     assert log.do(start(run=2)) is DONE
 
 
-def test_a_mission_that_was_asked_to_end_is_asked_again_in_its_new_run(log: Log) -> None:
+def test_cancel_request_carries_over_to_new_run(log: Log) -> None:
     log.do(CancelMission('m', 'enough'))
     log.do(CancelMission('m', 'enough'))
     assert log.events()[2:] == [CancelRequested('enough')]
@@ -453,7 +451,7 @@ def test_a_mission_that_was_asked_to_end_is_asked_again_in_its_new_run(log: Log)
     assert isinstance(log.events()[-1], CancelRequested)
 
 
-def test_a_mission_that_was_stopped_goes_on_with_other_code_only(log: Log) -> None:
+def test_halted_mission_resumes_only_with_different_code(log: Log) -> None:
     assert log.do(Halt('m', 1, 77, 'line 5')) is DONE
     assert log.row().status is MissionStatus.NONDETERMINISTIC and log.row().reason == 'line 5'
     assert log.append(activity(1)) is CONFLICT
@@ -468,7 +466,7 @@ def test_a_mission_that_was_stopped_goes_on_with_other_code_only(log: Log) -> No
     assert log.row().codes == ()
 
 
-def test_a_history_has_a_bound(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_history_size_is_bounded(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(bounds, 'HISTORY_EVENTS_MAX', 10)
     monkeypatch.setattr(bounds, 'HISTORY_EVENTS_LIMIT', 15)
     for _ in range(8):
@@ -481,7 +479,9 @@ def test_a_history_has_a_bound(log: Log, monkeypatch: pytest.MonkeyPatch) -> Non
     assert isinstance(last, MissionFailed) and 'continue_as_new' in last.message
 
 
-def test_missions_that_have_ended_make_room(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_finished_missions_are_evicted_for_new_ones(
+    log: Log, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(bounds, 'MISSIONS_MAX', 3)
     for name in 'ab':
         log.begin(name)
@@ -499,13 +499,13 @@ def test_missions_that_have_ended_make_room(log: Log, monkeypatch: pytest.Monkey
     assert log.missions.get('c') is None
 
 
-def test_all_missions_together_have_a_bound(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_total_size_of_missions_is_bounded(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(bounds, 'MISSIONS_BYTES_MAX', 3000)
     results = [log.do(BeginMission(f'n{n}', 'x', b'i' * 500)) for n in range(6)]
     assert results.count(DONE) == 4 and results[-1] is MissionResultStatus.FULL
 
 
-def test_missions_that_run_are_held_to_the_bound_of_all(
+def test_total_size_limit_applies_to_running_missions(
     log: Log, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """
@@ -581,7 +581,7 @@ def random_operation(log: Log, chance: Random) -> None:
 
 
 @seeds(8)
-def test_a_state_that_was_restored_goes_on_alike(seed: int) -> None:
+def test_restored_state_evolves_identically(seed: int) -> None:
     """Equal states always serialize to the same bytes, whether restored or not."""
     chance = Random(seed)
     first, second = Log(), Log()
@@ -600,7 +600,7 @@ def test_a_state_that_was_restored_goes_on_alike(seed: int) -> None:
             restore_state(second.state, image)
 
 
-def test_a_state_without_missions_has_the_image_that_it_always_had() -> None:
+def test_state_without_missions_keeps_legacy_image_format() -> None:
     log = Log()
     log.lease(1)
     assert type(log.state.image()).__name__ == 'StateImage'
@@ -608,7 +608,7 @@ def test_a_state_without_missions_has_the_image_that_it_always_had() -> None:
     assert type(log.state.image()).__name__ == 'StateImageWithMissions'
 
 
-def test_images_that_contradict_themselves_are_refused(log: Log) -> None:
+def test_inconsistent_mission_state_image_is_refused(log: Log) -> None:
     from dataclasses import replace
 
     log.append(activity(1), TimerStarted(2, 5))

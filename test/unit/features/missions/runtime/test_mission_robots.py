@@ -101,14 +101,14 @@ class Crew(MissionSwarm):
 
 
 @pytest.mark.parametrize('place', [0, 1, 2])
-def test_the_nearest_robot_does_all_of_it(place: int) -> None:
+def test_robot_block_runs_all_steps_on_nearest_robot(place: int) -> None:
     crew = Crew()
     crew.begin('r1', 'm', 'carry', {'at': [10.0 * place + 1, 0]})
     assert crew.finish('m') is MissionStatus.COMPLETED
     assert crew.result('m') == [f'r{place + 1}'] == crew.ran('m')
 
 
-def test_a_robot_is_with_one_mission_and_with_no_task_meanwhile() -> None:
+def test_reserved_robot_serves_one_mission_and_no_tasks() -> None:
     crew = Crew(takes_ms=300)
     for number in range(6):
         crew.begin('r1', f'm{number}', 'carry', {'at': [0, 0]})
@@ -128,7 +128,7 @@ def test_a_robot_is_with_one_mission_and_with_no_task_meanwhile() -> None:
 
 
 @pytest.mark.parametrize('victim', ['robot', 'leader', 'worker'])
-def test_a_restart_of_anybody_changes_nothing(victim: str) -> None:
+def test_robot_assignment_survives_restart_of_any_robot(victim: str) -> None:
     crew = Crew(seed=3, takes_ms=400)
     crew.begin('r1', 'm', 'carry', {'at': [21, 0]})
     crew.run_until(lambda: len(crew.jobs) == 2)
@@ -142,7 +142,7 @@ def test_a_restart_of_anybody_changes_nothing(victim: str) -> None:
     assert crew.result('m') == ['r3'] == crew.ran('m')
 
 
-def test_a_robot_that_stays_away_is_given_up_and_another_one_found() -> None:
+def test_absent_robot_is_replaced_after_timeout() -> None:
     crew = Crew(takes_ms=400)
     crew.begin('r1', 'm', 'carry', {'at': [21, 0], 'patience': 10})
     crew.run_until(lambda: len(crew.jobs) == 2)
@@ -151,7 +151,7 @@ def test_a_robot_that_stays_away_is_given_up_and_another_one_found() -> None:
     assert crew.result('m') == ['r3', 'it has been away for 10 s', 'r2']
 
 
-def test_a_robot_that_goes_off_duty_is_given_back() -> None:
+def test_off_duty_robot_is_released_and_replaced() -> None:
     crew = Crew(takes_ms=400)
     crew.begin('r1', 'm', 'carry', {'at': [21, 0]})
     crew.run_until(lambda: len(crew.jobs) == 2)
@@ -177,7 +177,7 @@ def paused_in_a_mission(patience: float) -> Crew:
         (20, set(), ['r3', 'it has been away for 10 s', 'r2']),
     ],
 )
-def test_a_mission_waits_for_a_paused_robot_within_its_patience(
+def test_mission_waits_for_paused_robot_until_patience_expires(
     pause_s: float, off_duty: set[str], result: list[str]
 ) -> None:
     crew = paused_in_a_mission(10)
@@ -188,7 +188,9 @@ def test_a_mission_waits_for_a_paused_robot_within_its_patience(
 
 
 @pytest.mark.parametrize(('patience', 'before_s'), [(0.1, 0.1), (10, 6)])
-def test_a_stop_uses_up_no_patience(patience: float, before_s: float) -> None:
+def test_fleet_stop_does_not_count_against_patience_timeout(
+    patience: float, before_s: float
+) -> None:
     crew = paused_in_a_mission(patience)
     crew.run(before_s)
     crew.world.put('r1', StopRequest(1, True, 0))
@@ -200,7 +202,7 @@ def test_a_stop_uses_up_no_patience(patience: float, before_s: float) -> None:
     assert crew.result('m') == ['r3']
 
 
-def test_a_paused_robot_keeps_its_task_until_it_reports_that_it_has_stopped() -> None:
+def test_paused_robot_keeps_task_until_it_reports_stopped() -> None:
     crew = Crew()
     crew.world.put('r2', TaskRequest(1, AddTask(Task('t', 0.0, 0.0)), 't', SECOND))
     crew.run_until(lambda: crew.outputs('r1', TaskGo))
@@ -213,7 +215,7 @@ def test_a_paused_robot_keeps_its_task_until_it_reports_that_it_has_stopped() ->
     assert crew.outputs('r2', TaskGo)
 
 
-def test_nobody_is_found_in_time() -> None:
+def test_robot_search_reports_waiting_and_times_out() -> None:
     """A mission reports that it is waiting for a robot, then times out."""
     crew = Crew()
     crew.begin('r1', 'm', 'impossible')
@@ -225,7 +227,7 @@ def test_nobody_is_found_in_time() -> None:
     assert crew.result('m') == 'no robot was found in time'
 
 
-def test_a_mission_that_is_cancelled_gives_its_robot_back() -> None:
+def test_cancelled_mission_releases_its_robot() -> None:
     crew = Crew(takes_ms=400)
     crew.begin('r1', 'm', 'carry', {'at': [21, 0]})
     crew.run_until(lambda: len(crew.jobs) == 2)
@@ -236,7 +238,7 @@ def test_a_mission_that_is_cancelled_gives_its_robot_back() -> None:
     assert crew.result('n') == ['r3']
 
 
-def test_clean_up_does_not_wait_for_a_robot_that_is_gone() -> None:
+def test_cleanup_does_not_wait_for_lost_robot() -> None:
     crew = Crew()
     crew.begin('r2', 'm', 'stubborn')
     crew.run_until(lambda: len(crew.jobs) == 1)
@@ -249,7 +251,7 @@ def test_clean_up_does_not_wait_for_a_robot_that_is_gone() -> None:
 
 
 @seeds(3)
-def test_whatever_happens_each_block_has_one_robot(seed: int) -> None:
+def test_robot_blocks_use_only_assigned_robots_despite_crashes(seed: int) -> None:
     """Despite crashes, every mission completes and steps run only on its assigned robots."""
     crew = Crew(4, seed, takes_ms=200)
     random = Random(seed)

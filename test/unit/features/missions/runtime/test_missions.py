@@ -91,7 +91,7 @@ def result(events: list[Event]) -> bytes:
 
 
 @pytest.mark.parametrize('robots', [1, 3])
-def test_a_mission_runs_to_its_end(robots: int) -> None:
+def test_mission_runs_to_completion(robots: int) -> None:
     swarm = MissionSwarm(code, robots)
     swarm.elect()
     key = swarm.begin('r1', 'm', 'ten_steps')
@@ -110,7 +110,7 @@ def test_a_mission_runs_to_its_end(robots: int) -> None:
 
 @pytest.mark.parametrize('step', range(10))
 @pytest.mark.parametrize('moment', ['begun', 'done'])
-def test_the_worker_dies_at_every_step_and_another_goes_on(step: int, moment: str) -> None:
+def test_mission_fails_over_after_worker_crash_at_any_step(step: int, moment: str) -> None:
     """Each token takes effect once, and no completed activity runs again."""
     swarm = MissionSwarm(code, seed=step, takes_ms=200)
     swarm.elect()
@@ -138,7 +138,7 @@ def test_the_worker_dies_at_every_step_and_another_goes_on(step: int, moment: st
     assert workers[0] == worker and (len(workers) == 2 or step == 9)
 
 
-def test_a_robot_that_reboots_takes_its_missions_up_again_at_once() -> None:
+def test_restarted_robot_resumes_its_missions_immediately() -> None:
     swarm = MissionSwarm(code, 1, takes_ms=500)
     swarm.elect()
     swarm.begin('r1', 'm', 'ten_steps', int(Delivery.AT_LEAST_ONCE))
@@ -153,7 +153,7 @@ def test_a_robot_that_reboots_takes_its_missions_up_again_at_once() -> None:
     assert swarm.jobs[3][2].repeated and swarm.jobs[3][2].token == swarm.jobs[2][2].token
 
 
-def test_what_must_not_run_twice_does_not() -> None:
+def test_at_most_once_activity_is_not_rerun_after_crash() -> None:
     swarm = MissionSwarm(code, takes_ms=300)
     swarm.elect()
     swarm.begin('r1', 'm', 'ten_steps', int(Delivery.AT_MOST_ONCE))
@@ -165,7 +165,7 @@ def test_what_must_not_run_twice_does_not() -> None:
     assert set(swarm.runs.values()) == {1}
 
 
-def test_a_worker_that_is_cut_off_is_replaced_and_appends_nothing() -> None:
+def test_partitioned_worker_is_replaced_and_fenced() -> None:
     swarm = MissionSwarm(code, takes_ms=400)
     swarm.elect()
     swarm.begin('r1', 'm', 'ten_steps')
@@ -188,7 +188,9 @@ def test_a_worker_that_is_cut_off_is_replaced_and_appends_nothing() -> None:
 
 
 @pytest.mark.parametrize('delivery', [Delivery.AT_MOST_ONCE, Delivery.AT_LEAST_ONCE])
-def test_what_ended_because_its_robot_was_cut_off_may_have_been_done(delivery: Delivery) -> None:
+def test_activity_interrupted_by_partition_is_retried_as_possible_repeat(
+    delivery: Delivery,
+) -> None:
     swarm = MissionSwarm(code, takes_ms=8000)
     swarm.elect()
     swarm.begin('r1', 'm', 'ten_steps', int(delivery))
@@ -213,7 +215,7 @@ def test_what_ended_because_its_robot_was_cut_off_may_have_been_done(delivery: D
         assert swarm.jobs[1][2].repeated and not swarm.jobs[2][2].repeated
 
 
-def test_timers_are_not_early_and_outlive_their_robot() -> None:
+def test_timers_never_fire_early_and_survive_worker_crash() -> None:
     swarm = MissionSwarm(code)
     swarm.elect()
     for number, robot in enumerate(swarm.robots):
@@ -251,7 +253,7 @@ def test_signals_queries_and_cancellation_reach_a_mission_from_any_robot() -> No
     assert swarm.stops, 'what ran was asked to end'
 
 
-def test_children_run_on_any_robot() -> None:
+def test_child_missions_are_spread_across_robots() -> None:
     swarm = MissionSwarm(code)
     swarm.elect()
     swarm.begin('r1', 'm', 'family', 8)
@@ -264,7 +266,7 @@ def test_children_run_on_any_robot() -> None:
     assert len(workers) > 1
 
 
-def test_activities_run_where_they_are_asked_to() -> None:
+def test_activities_run_on_requested_robot() -> None:
     swarm = MissionSwarm(code)
     swarm.elect()
     for robot in swarm.robots:
@@ -284,7 +286,7 @@ def test_activities_run_where_they_are_asked_to() -> None:
 
 
 @pytest.mark.parametrize(('heartbeat', 'most'), [(0, 12), (0.9, 30)])
-def test_many_signs_of_life_cost_few_commits(heartbeat: float, most: int) -> None:
+def test_frequent_heartbeats_cause_few_commits(heartbeat: float, most: int) -> None:
     """Progress reported 100 times per second causes only a few commits."""
 
     async def long(mission: Mission, _: Any) -> object:
@@ -319,7 +321,7 @@ def test_many_signs_of_life_cost_few_commits(heartbeat: float, most: int) -> Non
     assert result(swarm.events('m')) == b'7'
 
 
-def test_wrong_code_stops_a_mission_and_corrected_code_goes_on() -> None:
+def test_nondeterministic_code_halts_mission_and_fixed_code_resumes_it() -> None:
     async def right(mission: Mission, _: Any) -> object:
         await mission.activity('step', 1)
         await mission.activity('step', 2)
@@ -360,7 +362,7 @@ def test_wrong_code_stops_a_mission_and_corrected_code_goes_on() -> None:
     assert set(swarm.runs.values()) == {1}
 
 
-def test_only_a_robot_that_has_something_to_do_keeps_a_lease() -> None:
+def test_only_robots_with_active_missions_keep_a_lease() -> None:
     """A waiting mission costs one lease and the time commits; a finished one costs nothing."""
     swarm = MissionSwarm(code)
     swarm.elect()
@@ -380,7 +382,7 @@ def test_only_a_robot_that_has_something_to_do_keeps_a_lease() -> None:
     assert state.index == index, 'nothing is committed any more'
 
 
-def test_a_robot_that_comes_back_by_a_snapshot_goes_on() -> None:
+def test_missions_continue_after_snapshot_catch_up() -> None:
     """A robot learns from a snapshot which missions have ended and notifies its watchers."""
     swarm = MissionSwarm(code, snapshot_entries=40, trailing_entries=5)
     swarm.elect()
@@ -410,7 +412,7 @@ def test_a_robot_that_comes_back_by_a_snapshot_goes_on() -> None:
 
 
 @pytest.mark.parametrize('reboots', [False, True])
-def test_a_robot_whose_first_mission_comes_by_a_snapshot_is_no_longer_dormant(reboots) -> None:
+def test_first_mission_received_by_snapshot_wakes_dormant_feature(reboots) -> None:
     swarm = MissionSwarm(code, snapshot_entries=10, trailing_entries=0)
     leader = swarm.elect()
     away = next(robot for robot in swarm.robots if robot != leader)
@@ -430,7 +432,7 @@ def test_a_robot_whose_first_mission_comes_by_a_snapshot_is_no_longer_dormant(re
     assert not swarm.world.runtime(away).feature(MissionFeature).dormant
 
 
-def test_a_robot_without_code_serves_its_users_and_claims_nothing() -> None:
+def test_robot_without_mission_code_serves_requests_but_claims_nothing() -> None:
     swarm = MissionSwarm(lambda robot: code(robot) if robot == 'r2' else Registry())
     swarm.elect()
     key = swarm.begin('r1', 'm', 'ten_steps')
@@ -441,7 +443,7 @@ def test_a_robot_without_code_serves_its_users_and_claims_nothing() -> None:
     assert swarm.query('r2', 'm', 'done') == list(range(10))
 
 
-def test_a_mission_that_waits_for_what_may_never_come_says_so() -> None:
+def test_blocked_mission_reports_missing_code_or_robot() -> None:
     """A mission with a misspelled code name or an unknown robot reports why it is waiting."""
     swarm = MissionSwarm(code)
     swarm.elect()
@@ -470,7 +472,7 @@ async def hurried(mission: Mission, robot: Any) -> object:
     return 'it came'
 
 
-def test_a_step_at_a_robot_that_is_gone_ends_by_its_schedule_to_close() -> None:
+def test_step_on_lost_robot_hits_schedule_to_close_timeout() -> None:
     def more(robot: str) -> Registry:
         registry = code(robot)
         registry.add_mission(hurried)
@@ -495,7 +497,7 @@ async def waits_again(mission: Mission, robot: Any) -> object:
     return 'it came'
 
 
-def test_schedule_to_start_holds_for_every_attempt() -> None:
+def test_schedule_to_start_timeout_applies_to_every_attempt() -> None:
     """A step does not wait forever for a robot that started it and then crashed."""
 
     def more(robot: str) -> Registry:

@@ -23,7 +23,7 @@ from swarm_consensus.missions import Mission, Registry
 
 
 @seeds(6)
-def test_every_mission_ends_and_every_repetition_is_reported(seed: int) -> None:
+def test_missions_complete_under_faults_and_repeats_are_reported(seed: int) -> None:
     swarm = storm(seed, 6)
     for number in range(6):
         assert swarm.finish(f'm{number}', 120) is MissionStatus.COMPLETED, f'seed {seed}'
@@ -58,7 +58,7 @@ def test_every_mission_ends_and_every_repetition_is_reported(seed: int) -> None:
 
 
 @seeds(3)
-def test_each_activity_is_completed_once_whatever_happens(seed: int) -> None:
+def test_each_activity_completes_once_under_faults(seed: int) -> None:
     swarm = storm(100 + seed, 4)
     for number in range(4):
         swarm.finish(f'm{number}', 120)
@@ -75,7 +75,7 @@ def test_each_activity_is_completed_once_whatever_happens(seed: int) -> None:
         assert ended and set(ended.values()) == {1}, f'seed {seed}: {ended}'
 
 
-def test_the_storms_do_hit_missions() -> None:
+def test_injected_faults_affect_missions() -> None:
     """The injected faults really affect missions, so the other tests are meaningful."""
     lost, workers, twice = 0, 0, 0
     for seed in range(3):
@@ -90,7 +90,7 @@ def test_the_storms_do_hit_missions() -> None:
 
 
 @pytest.mark.parametrize('parallel', [16, 64])
-def test_two_hundred_missions_at_once(parallel: int) -> None:
+def test_two_hundred_concurrent_missions_run_each_activity_once(parallel: int) -> None:
     """All missions finish and run each activity once, with the default or a higher limit."""
 
     async def three(mission: Mission, number: Any) -> object:

@@ -54,7 +54,7 @@ class Fleet(MissionSwarm):
 
 
 @pytest.mark.parametrize('limit', ['start_to_close', 'schedule_to_close', 'heartbeat', 'within'])
-def test_a_step_is_cancelled_and_runs_again_without_using_up_time_or_retries(limit):
+def test_stop_interrupts_step_without_consuming_timeout_or_retries(limit):
     fleet = Fleet(snapshot_entries=10, trailing_entries=2)
     fleet.start(
         *(('parent',) if limit == 'within' else ('step', {limit: 6, 'robot': fleet.second}))
@@ -73,7 +73,7 @@ def test_a_step_is_cancelled_and_runs_again_without_using_up_time_or_retries(lim
     assert after.token == before.token and after.repeated and not before.repeated
 
 
-def test_a_timeout_runs_again_after_the_release():
+def test_step_timeout_resumes_after_stop_release():
     fleet = Fleet(takes_ms=100_000)
     fleet.start('step', {'start_to_close': 6})
     fleet.stop(10)
@@ -97,7 +97,7 @@ def test_no_step_starts_during_a_stop(name, given):
 
 
 @pytest.mark.parametrize('format_max', [12, 13])
-def test_at_most_once_fails_and_names_the_stop(format_max):
+def test_stop_fails_at_most_once_step_with_fleet_stop_error(format_max):
     fleet = Fleet(format_max=format_max)
     fleet.start('once')
     fleet.stop(5)
@@ -110,7 +110,7 @@ def test_at_most_once_fails_and_names_the_stop(format_max):
         assert end.kind == 'ActivityUnknownError'
 
 
-def test_sleeps_and_harmless_steps_go_on():
+def test_sleeps_and_harmless_steps_continue_during_stop():
     fleet = Fleet(mission_activities_max=1)
     fleet.start('chat')
     fleet.stop(10)

@@ -48,7 +48,7 @@ def replace_worker(swarm: MissionSwarm, mission: str) -> str:
     return worker
 
 
-def test_a_mission_goes_on_as_new_with_what_it_was_told_meanwhile() -> None:
+def test_continue_as_new_keeps_unread_signals_across_worker_crash() -> None:
     """Each run has a short history, inherits unread signals and survives a worker crash."""
 
     async def rounds(mission: Mission, given: Any) -> object:
@@ -83,7 +83,7 @@ def test_a_mission_goes_on_as_new_with_what_it_was_told_meanwhile() -> None:
     assert sum(isinstance(event, SignalReceived) for event in swarm.events('m')) <= 1
 
 
-def test_a_mission_that_began_with_old_code_keeps_to_it_and_a_new_one_has_the_new() -> None:
+def test_running_mission_keeps_old_version_and_new_mission_uses_new_one() -> None:
     async def before(mission: Mission, _: Any) -> object:
         first = await mission.activity('step', 'old')
         return [first, await mission.wait_signal('go')]
@@ -121,7 +121,7 @@ def test_a_mission_that_began_with_old_code_keeps_to_it_and_a_new_one_has_the_ne
 
 
 @pytest.mark.parametrize('killed', range(4))
-def test_what_was_done_is_undone_the_last_first_whoever_does_it(killed: int) -> None:
+def test_compensations_run_once_in_reverse_despite_worker_crash(killed: int) -> None:
     """Each compensation step takes effect once, even if the worker is killed during it."""
     undone: list[int] = []
 
@@ -161,7 +161,7 @@ def test_what_was_done_is_undone_the_last_first_whoever_does_it(killed: int) -> 
     assert len(undone) == 3
 
 
-def test_the_time_between_attempts_grows_and_outlives_the_worker() -> None:
+def test_retry_backoff_grows_and_survives_worker_crash() -> None:
     failures = iter(range(3))
 
     def act(name: str, given: Any) -> object:
@@ -192,7 +192,7 @@ def test_the_time_between_attempts_grows_and_outlives_the_worker() -> None:
     assert [job.attempt.attempt for _, _, job in swarm.jobs] == [1, 2, 3, 4]
 
 
-def test_children_and_parallel_steps_go_on_when_every_worker_dies_once() -> None:
+def test_children_and_parallel_steps_survive_crash_of_every_worker() -> None:
     async def parent(mission: Mission, _: Any) -> object:
         return await mission.gather(
             *[mission.child('part', number) for number in range(3)],

@@ -23,12 +23,12 @@ from swarm_consensus.features.models.messages import (
 )
 from swarm_consensus.features.models.node.config import models_from, trials_from
 from swarm_consensus.features.models.node.worker import ModelWorker, SharedModel
-from swarm_consensus.features.models.protocol.blobs import Blob, chunks_of, cut, join
-from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.exchange import Make, Ready
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
 from swarm_consensus.features.models.protocol.quantise import Encoding
 from swarm_consensus.inference.parameter_file import arrays_from_bytes, arrays_to_bytes, read_arrays
+from swarm_consensus.inference.parameters.blobs import Blob, chunks_of, cut, join
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 WEIGHTS = np.random.default_rng(0).normal(size=(100, 4)).astype(np.float32)
 INCARNATION = 7
@@ -78,8 +78,8 @@ def arrays(weights: np.ndarray) -> bytes:
     return arrays_to_bytes({'weights': weights})
 
 
-def test_what_is_in_force_can_be_read(place: Place) -> None:
-    with pytest.raises(ParametersError, match='not here yet'):
+def test_current_model_parameters_are_readable_once_ready(place: Place) -> None:
+    with pytest.raises(ParametersError, match='not arrived yet'):
         place.worker.in_force('signs')
     path = place.ready(0, place.initial)
     ready, found, architecture = place.worker.in_force('signs')
@@ -91,7 +91,7 @@ def test_what_is_in_force_can_be_read(place: Place) -> None:
         place.worker.in_force('stones')
 
 
-def test_a_contribution_is_the_difference_and_repeated_it_is_the_same(place: Place) -> None:
+def test_contribution_is_a_delta_and_is_idempotent(place: Place) -> None:
     place.ready(0, place.initial)
     base = place.initial.root.hex()
     manifest = place.worker.contribute('signs', arrays(WEIGHTS + 1), base, 5.0)
@@ -109,14 +109,14 @@ def test_a_contribution_is_the_difference_and_repeated_it_is_the_same(place: Pla
 @pytest.mark.parametrize(
     ('data', 'base', 'weight', 'message'),
     [
-        (b'no file', '', 1.0, 'no .npz file'),
+        (b'no file', '', 1.0, 'not a .npz file'),
         (arrays(WEIGHTS[:3]), '', 1.0, r'has shape \[3, 4\]'),
         (arrays(WEIGHTS * np.nan), '', 1.0, 'not finite'),
-        (arrays(WEIGHTS), 'ab' * 32, 1.0, 'train on from them'),
+        (arrays(WEIGHTS), 'ab' * 32, 1.0, 'continue training from those'),
         (arrays(WEIGHTS), '', 0.0, 'weight 0.0'),
     ],
 )
-def test_contributions_that_cannot_be_are_refused(
+def test_invalid_contributions_are_refused(
     place: Place, data: bytes, base: str, weight: float, message: str
 ) -> None:
     place.ready(0, place.initial)
@@ -125,7 +125,7 @@ def test_contributions_that_cannot_be_are_refused(
     assert not place.told
 
 
-def test_a_version_is_made_and_its_file_is_there_to_be_tried(place: Place) -> None:
+def test_merge_creates_candidate_version_with_trial_file(place: Place) -> None:
     place.ready(0, place.initial)
     manifest = place.worker.contribute('signs', arrays(WEIGHTS + 1), '', 1.0)
     job = Make(place.initial, (manifest,), Rule(), None)
@@ -142,7 +142,7 @@ def test_a_version_is_made_and_its_file_is_there_to_be_tried(place: Place) -> No
     assert place.told[-1] == ModelMade('signs', wanted, candidate.version.result)
 
 
-def test_what_cannot_be_made_is_told_with_the_reason(place: Place) -> None:
+def test_failed_merge_is_reported_with_reason(place: Place) -> None:
     place.ready(0, place.initial)
     manifest = place.worker.contribute('signs', arrays(WEIGHTS + 1), '', 1.0)
     few = Make(place.initial, (manifest,), Rule(RuleKind.TRIMMED_MEAN, 1), None)
@@ -153,10 +153,10 @@ def test_what_cannot_be_made_is_told_with_the_reason(place: Place) -> None:
     job = Make(place.initial, (manifest,), Rule(), None)
     assert place.worker.make(ModelJob('signs', job, 3, 0)) is None
     told = place.told[-1]
-    assert isinstance(told, ModelMade) and 'the update of r1 is not here' in told.reason
+    assert isinstance(told, ModelMade) and 'the update of r1 is missing' in told.reason
 
 
-def test_files_and_chunks_that_nothing_needs_go(place: Place, monkeypatch) -> None:
+def test_unused_files_and_chunks_are_garbage_collected(place: Place, monkeypatch) -> None:
     from swarm_consensus.features.models import chunks
 
     monkeypatch.setattr(chunks, 'YOUNG_S', 0.0)
@@ -175,15 +175,15 @@ def test_files_and_chunks_that_nothing_needs_go(place: Place, monkeypatch) -> No
     assert set(chunks_of(blob, place.chunks.read)) == set(parts)
 
 
-def test_damaged_parameters_are_told_and_not_run(place: Place) -> None:
+def test_corrupt_parameters_are_reported_and_not_loaded(place: Place) -> None:
     path = place.folder / 'chunks' / place.initial.root.hex()
     path.write_bytes(b'\0' + path.read_bytes()[1:])
-    with pytest.raises(ParametersError, match='not here as it should be'):
+    with pytest.raises(ParametersError, match='missing or corrupt'):
         place.ready(0, place.initial)
     assert place.told == [ModelDamaged('signs', place.initial)]
 
 
-def test_a_later_boot_finds_what_an_earlier_one_left(tmp_path: Path, file: Path) -> None:
+def test_stored_parameters_are_found_after_restart(tmp_path: Path, file: Path) -> None:
     one = Place(tmp_path / 'models', file)
     path = one.ready(0, one.initial)
     one.worker.end()
@@ -192,9 +192,7 @@ def test_a_later_boot_finds_what_an_earlier_one_left(tmp_path: Path, file: Path)
     two.worker.end()
 
 
-def test_parameters_whose_chunks_a_power_cut_tore_are_taken_from_their_file(
-    tmp_path: Path, file: Path
-) -> None:
+def test_torn_chunks_are_rebuilt_from_parameter_file(tmp_path: Path, file: Path) -> None:
     """Torn chunks are rebuilt from the file, since no other robot may have a copy."""
     one = Place(tmp_path / 'models', file)
     blob, parts = cut((WEIGHTS + 1).astype('<f4').tobytes())
@@ -210,7 +208,7 @@ def test_parameters_whose_chunks_a_power_cut_tore_are_taken_from_their_file(
     two.worker.end()
 
 
-def test_what_nobody_expected_is_handed_on(place: Place) -> None:
+def test_unexpected_worker_error_is_passed_to_callback(place: Place) -> None:
     seen = threading.Event()
 
     def fail() -> None:
@@ -227,7 +225,7 @@ def test_what_nobody_expected_is_handed_on(place: Place) -> None:
 # -- parameters ------------------------------------------------------------------------------------
 
 
-def test_models_are_read_from_their_files(file: Path) -> None:
+def test_model_settings_are_loaded_from_files(file: Path) -> None:
     model = shared(file)
     assert (model.name, model.encoding, model.rule) == ('signs', Encoding.FLOAT32, Rule())
     assert [tensor.name for tensor in model.architecture.tensors] == ['weights']
@@ -241,13 +239,13 @@ def test_models_are_read_from_their_files(file: Path) -> None:
         ({'model_files': []}, 'models names 1 models and model_files 0 files'),
         ({'models': ['a', 'a'], 'model_files': ['x', 'y']}, 'a name of its own'),
         ({'models': ['../a']}, "model name '../a'"),
-        ({'model_files': ['/nowhere.onnx']}, 'cannot be taken apart'),
+        ({'model_files': ['/nowhere.onnx']}, 'cannot be parsed'),
         ({'model_trim': 1}, 'weighted_mean 0'),
         ({'model_merge': 'trimmed_mean'}, 'leaves out at least 1'),
         ({'frame_bytes_max': 32_768}, 'must be at least 33268'),
     ],
 )
-def test_settings_that_cannot_be_say_what_to_change(
+def test_invalid_model_settings_are_rejected_with_advice(
     file: Path, changes: dict[str, Value], message: str
 ) -> None:
     given = values(models=['signs'], model_files=[str(file)]) | changes
@@ -255,7 +253,7 @@ def test_settings_that_cannot_be_say_what_to_change(
         models_from(given)
 
 
-def test_nodes_that_try_are_named_with_their_models() -> None:
+def test_trial_nodes_are_parsed_per_model() -> None:
     given = values(models=['a', 'b'], model_trials=['a/eye', 'a/ear'])
     assert trials_from(given) == {'a': frozenset({'eye', 'ear'}), 'b': frozenset()}
     for wrong in ('c/eye', 'a', 'a/'):
@@ -266,7 +264,7 @@ def test_nodes_that_try_are_named_with_their_models() -> None:
 # -- array files -----------------------------------------------------------------------------------
 
 
-def test_arrays_of_any_name_come_back() -> None:
+def test_npz_round_trips_arrays_of_any_name() -> None:
     given = {'file': np.ones(2), 'a/b:0': np.zeros((2, 3), np.float16), 's': np.array(1.5)}
     again = arrays_from_bytes(arrays_to_bytes(given))
     assert set(again) == set(given)
@@ -277,6 +275,6 @@ def test_arrays_of_any_name_come_back() -> None:
 
 
 @pytest.mark.parametrize('data', [b'', b'PK\3\4 nothing', b'\x93NUMPY\1\0', b'\x80\4K\1.'])
-def test_bytes_that_are_no_arrays_are_refused(data: bytes) -> None:
-    with pytest.raises(ParametersError, match='no .npz file'):
+def test_invalid_npz_bytes_are_rejected(data: bytes) -> None:
+    with pytest.raises(ParametersError, match='not a .npz file'):
         arrays_from_bytes(data)

@@ -8,18 +8,18 @@ from hypothesis import given
 from hypothesis import strategies as st
 import pytest
 
-from swarm_consensus.features.models.protocol.architecture import Architecture, Tensor
-from swarm_consensus.features.models.protocol.blobs import Blob
 from swarm_consensus.features.models.protocol.contributions import (
     ROBOTS_MAX,
     ContributionManifest,
     Contributions,
     manifest_from,
 )
-from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
 from swarm_consensus.features.models.protocol.quantise import Encoding
 from swarm_consensus.features.models.protocol.version import ModelVersion, version_from
+from swarm_consensus.inference.parameters.architecture import Architecture, Tensor
+from swarm_consensus.inference.parameters.blobs import Blob
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 ARCHITECTURE = Architecture([Tensor('w', (10, 30))])
 HASH = bytes.fromhex(ARCHITECTURE.hash)
@@ -47,7 +47,7 @@ MANIFESTS = st.builds(
 
 
 @given(st.lists(MANIFESTS, max_size=12), st.randoms(use_true_random=False))
-def test_the_same_manifests_in_any_order_and_number_are_one_state(heard, order):
+def test_manifest_join_is_order_independent_and_idempotent(heard, order):
     first = Contributions()
     for each in heard:
         first.join(each)
@@ -63,7 +63,7 @@ def test_the_same_manifests_in_any_order_and_number_are_one_state(heard, order):
         assert not second.join(each)
 
 
-def test_the_newer_version_stays():
+def test_newer_manifest_version_wins():
     state = Contributions()
     assert state.join(manifest(version=2))
     assert not state.join(manifest(version=1))
@@ -73,7 +73,7 @@ def test_the_newer_version_stays():
     assert newest is not None and newest.version == 3
 
 
-def test_two_tales_under_one_version_end_in_one_everywhere():
+def test_conflicting_manifests_with_same_version_converge():
     tales = [manifest(weight=1.0), manifest(weight=2.0)]
     states = [Contributions(), Contributions()]
     for state, order in zip(states, (tales, tales[::-1]), strict=True):
@@ -82,7 +82,7 @@ def test_two_tales_under_one_version_end_in_one_everywhere():
     assert states[0] == states[1]
 
 
-def test_robots_beyond_the_bound_change_nothing():
+def test_manifests_beyond_robot_limit_are_ignored():
     state = Contributions()
     for n in range(ROBOTS_MAX):
         assert state.join(manifest(f'r{n}'))
@@ -92,12 +92,12 @@ def test_robots_beyond_the_bound_change_nothing():
 
 
 @given(MANIFESTS)
-def test_a_manifest_comes_back_from_its_bytes(given):
+def test_manifest_round_trips(given):
     assert manifest_from(given.encoded()) == given
 
 
 @given(st.binary(max_size=200))
-def test_bytes_that_are_no_manifest_are_refused(data):
+def test_invalid_manifest_bytes_are_rejected(data):
     with pytest.raises(ParametersError):
         manifest_from(data)
     with pytest.raises(ParametersError):
@@ -105,7 +105,7 @@ def test_bytes_that_are_no_manifest_are_refused(data):
 
 
 @given(MANIFESTS, st.data())
-def test_damaged_bytes_are_refused_or_another_valid_manifest(given, data):
+def test_corrupt_manifest_is_rejected_or_decodes_to_different_manifest(given, data):
     raw = bytearray(given.encoded())
     raw[data.draw(st.integers(0, len(raw) - 1))] ^= 1 << data.draw(st.integers(0, 7))
     try:
@@ -135,7 +135,7 @@ def test_fields_out_of_bounds_are_refused(changes):
         replace(manifest(), **changes)
 
 
-def test_what_does_not_fit_the_architecture_is_refused_with_the_reason():
+def test_manifest_not_matching_architecture_is_refused_with_reason():
     assert manifest().objection(ARCHITECTURE) == ''
     assert (
         manifest(encoding=Encoding.INT8, update=Blob(308, bytes(32))).objection(ARCHITECTURE) == ''
@@ -159,11 +159,11 @@ def version(**changes) -> ModelVersion:
     return ModelVersion(**(fields | changes))
 
 
-def test_a_version_comes_back_from_its_bytes():
+def test_version_round_trips():
     assert version_from(version().encoded()) == version()
 
 
-def test_a_version_of_all_robots_that_there_may_be_fits_into_a_decision():
+def test_version_with_maximum_robots_fits_into_a_decision():
     robots = sorted(f'robot_{n}' for n in range(ROBOTS_MAX))
     many = version(contributions=tuple(manifest(name) for name in robots))
     # `value_bytes_max` defaults to 32,768.
@@ -182,7 +182,7 @@ def test_a_version_of_all_robots_that_there_may_be_fits_into_a_decision():
         {'contributions': (manifest('a'), manifest('b'), manifest('c', architecture=BASE))},
     ],
 )
-def test_versions_that_contradict_themselves_are_refused(changes):
+def test_inconsistent_versions_are_rejected(changes):
     with pytest.raises(ParametersError):
         version(**changes)
     raw = version().encoded()

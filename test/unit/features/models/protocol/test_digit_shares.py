@@ -40,7 +40,7 @@ def digits() -> Digits:
     return Digits.load(SEED)
 
 
-def test_shares_are_two_classes_each_and_all_of_the_data_together(digits: Digits) -> None:
+def test_data_shares_have_two_classes_each_and_cover_dataset(digits: Digits) -> None:
     for shares, owners in ((ALONE, 1), (SHARED, 4)):
         places = [digits.share(shares, robot) for robot in range(len(shares))]
         assert all(
@@ -53,7 +53,7 @@ def test_shares_are_two_classes_each_and_all_of_the_data_together(digits: Digits
 
 
 @pytest.mark.parametrize('encoding', [Encoding.FLOAT16, Encoding.INT8])
-def test_five_robots_of_two_classes_learn_all_ten(
+def test_five_robots_with_two_classes_each_learn_all_ten(
     digits: Digits, encoding: Encoding, figure
 ) -> None:
     whole, single = central(digits), alone(digits, ALONE)
@@ -68,7 +68,7 @@ def test_five_robots_of_two_classes_learn_all_ten(
     assert found.sent_bytes == 300 * 5 * 4 * found.update_bytes
 
 
-def test_a_poisoned_robot_costs_little_with_the_robust_merge(digits: Digits, figure) -> None:
+def test_robust_merge_limits_accuracy_loss_from_poisoned_robot(digits: Digits, figure) -> None:
     honest = exchange(digits, SHARED, 100, rule=TRIMMED).accuracy
     poisoned = exchange(digits, SHARED, 100, rule=TRIMMED, poisoned=3).accuracy
     unprotected = exchange(digits, SHARED, 40, rule=MEAN, poisoned=3, factor=-50.0).accuracy

@@ -10,11 +10,11 @@ import numpy as np
 import pytest
 from swarm_testing.model_swarm import ModelSwarm
 
-from swarm_consensus.features.models.protocol.architecture import Architecture, Tensor
-from swarm_consensus.features.models.protocol.blobs import Blob, cut
-from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
 from swarm_consensus.features.models.protocol.quantise import Encoding
+from swarm_consensus.inference.parameters.architecture import Architecture, Tensor
+from swarm_consensus.inference.parameters.blobs import Blob, cut
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 # Three chunks of parameters as float32.
 ARCHITECTURE = Architecture([Tensor('w', (100, 200)), Tensor('b', (300,))])
@@ -49,9 +49,7 @@ def learnt(net: ModelSwarm, seed: int) -> dict[str, np.ndarray]:
     rule=st.sampled_from([Rule(), TRIMMED]),
     encoding=st.sampled_from(Encoding),
 )
-def test_all_robots_run_the_same_bits_whatever_order_things_come_in(
-    seed, loss, late_max, rule, encoding
-):
+def test_models_are_bit_identical_for_any_message_order(seed, loss, late_max, rule, encoding):
     net = swarm(4, seed=seed, loss=loss, late_max=late_max, rule=rule, encoding=encoding)
     for number in range(3):
         net.round(learnt(net, seed % 999 + number), f'r{number:02}', 3)
@@ -61,7 +59,7 @@ def test_all_robots_run_the_same_bits_whatever_order_things_come_in(
     assert not any(robot.refused for robot in net.robots.values())
 
 
-def test_the_result_is_the_mean_of_what_was_learnt():
+def test_merged_model_is_mean_of_contributions():
     net = swarm(3, encoding=Encoding.FLOAT32)
     wanted = learnt(net, 1)
     net.round(wanted, 'r00', 3)
@@ -69,7 +67,7 @@ def test_the_result_is_the_mean_of_what_was_learnt():
     assert np.allclose(net.agreed(), mean, atol=1e-6)
 
 
-def test_error_feedback_goes_on_over_versions():
+def test_error_feedback_carries_over_versions():
     net = swarm(3, encoding=Encoding.INT8)
     # Every robot takes the same small step each round; rounding alone would lose most of it.
     step = np.full(ARCHITECTURE.count, 1e-4, np.float32)
@@ -80,7 +78,7 @@ def test_error_feedback_goes_on_over_versions():
     assert np.allclose(moved, 20 * 1e-4, atol=4e-4)
 
 
-def test_a_robot_that_was_away_gets_the_version_in_force():
+def test_returning_robot_fetches_current_version():
     net = swarm(4)
     net.round(learnt(net, 1), 'r00', 4)
     net.down.add('r03')
@@ -95,7 +93,7 @@ def test_a_robot_that_was_away_gets_the_version_in_force():
     assert late.made == made
 
 
-def test_a_robot_that_lost_its_memory_goes_on_from_its_disk():
+def test_restarted_robot_restores_model_from_disk():
     net = swarm(3)
     net.round(learnt(net, 1), 'r00', 3)
     before, bytes_before = net.agreed(), net.bytes
@@ -107,7 +105,7 @@ def test_a_robot_that_lost_its_memory_goes_on_from_its_disk():
     net.agreed()
 
 
-def test_a_robot_with_a_new_disk_gets_everything_from_the_others():
+def test_robot_with_new_disk_fetches_model_from_peers():
     net = swarm(3)
     net.round(learnt(net, 1), 'r00', 3)
     net.robots['r02'].kept.clear()
@@ -116,7 +114,7 @@ def test_a_robot_with_a_new_disk_gets_everything_from_the_others():
     net.agreed()
 
 
-def test_the_robots_that_made_it_may_be_gone():
+def test_model_is_available_after_its_contributors_leave():
     net = swarm(4)
     names = ['r00', 'r01', 'r02']
     net.down.add('r03')
@@ -128,7 +126,7 @@ def test_the_robots_that_made_it_may_be_gone():
     net.agreed()
 
 
-def test_contributions_that_do_not_come_in_time_are_not_waited_for():
+def test_late_contributions_do_not_block_new_version():
     net = swarm(4)
     net.down.add('r03')
     for robot in net.up:
@@ -148,12 +146,12 @@ def test_contributions_that_do_not_come_in_time_are_not_waited_for():
 
 
 def cut_of(robot, blob: Blob) -> list[bytes]:
-    from swarm_consensus.features.models.protocol.blobs import chunks_of
+    from swarm_consensus.inference.parameters.blobs import chunks_of
 
     return list(chunks_of(blob, robot.kept.get))
 
 
-def test_a_liar_among_those_that_serve_delays_and_cannot_do_more():
+def test_peer_serving_corrupt_chunks_only_delays_exchange():
     net = swarm(4)
     net.robots['r01'].lies = True
     net.down.add('r03')
@@ -163,7 +161,7 @@ def test_a_liar_among_those_that_serve_delays_and_cannot_do_more():
     net.agreed()
 
 
-def test_a_contribution_that_does_not_fit_is_refused_with_the_reason():
+def test_mismatched_contribution_is_refused_with_reason():
     net = swarm(2)
     robot = net.robots['r00']
     manifest = net.robots['r01'].contribute(INITIAL + 1)
@@ -178,7 +176,7 @@ def test_a_contribution_that_does_not_fit_is_refused_with_the_reason():
     assert not robot.transfer.wanted
 
 
-def test_a_contribution_whose_bytes_are_no_update_is_left_out():
+def test_contribution_with_invalid_update_is_excluded():
     net = swarm(4, encoding=Encoding.FLOAT16)
     for robot in net.up[:3]:
         robot.contribute(robot.vector + vector(3, 0.01))
@@ -205,7 +203,7 @@ def test_a_contribution_whose_bytes_are_no_update_is_left_out():
     net.agreed()
 
 
-def test_what_is_decided_and_no_version_changes_nothing():
+def test_invalid_decided_version_leaves_model_unchanged():
     net = swarm(3)
     net.round(learnt(net, 1), 'r00', 3)
     before = net.agreed()
@@ -234,7 +232,7 @@ def test_what_is_decided_and_no_version_changes_nothing():
     assert not np.array_equal(net.agreed(), before)
 
 
-def test_a_result_that_is_not_what_the_merge_gives_is_fetched_as_it_was_decided():
+def test_decided_result_is_fetched_if_local_merge_differs():
     net = swarm(3)
     for robot in net.up:
         robot.contribute(robot.vector + vector(5, 0.01))
@@ -248,7 +246,7 @@ def test_a_result_that_is_not_what_the_merge_gives_is_fetched_as_it_was_decided(
     net.decisions.append(replace(version, result=blob).encoded())
     net.run(lambda: all(map(net.follows, net.up)))
     assert np.array_equal(net.agreed(), other)
-    assert any('has another result' in text for text in net.robots['r01'].refused)
+    assert any('merge result differs' in text for text in net.robots['r01'].refused)
 
 
 def test_too_few_contributions_are_not_merged():
@@ -261,7 +259,7 @@ def test_too_few_contributions_are_not_merged():
         one.proposal()
 
 
-def test_contributions_to_what_is_no_longer_in_force_are_left_out():
+def test_contributions_to_outdated_version_are_excluded():
     net = swarm(3)
     for robot in net.up:
         robot.contribute(robot.vector + vector(5, 0.01))

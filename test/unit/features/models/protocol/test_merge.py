@@ -10,8 +10,8 @@ import numpy as np
 import pytest
 
 from swarm_consensus.features.models.protocol import merge as merging
-from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind, Update, merge
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 MEAN = Rule()
 
@@ -38,7 +38,7 @@ def updates(seed: int, robots: int, count: int) -> list[Update]:
     trim=st.integers(0, 3),
     order=st.randoms(use_true_random=False),
 )
-def test_the_order_in_which_contributions_came_changes_no_bit(seed, robots, count, trim, order):
+def test_merge_is_bit_identical_for_any_contribution_order(seed, robots, count, trim, order):
     base = np.random.default_rng(seed + 1).normal(size=count).astype(np.float32)
     came = updates(seed, max(robots, 2 * trim + 1), count)
     rule = trimmed(trim) if trim else MEAN
@@ -49,7 +49,7 @@ def test_the_order_in_which_contributions_came_changes_no_bit(seed, robots, coun
 
 
 @given(st.integers(0, 2**32))
-def test_the_slices_in_which_it_is_made_change_no_bit(seed):
+def test_merge_is_bit_identical_for_any_slice_size(seed):
     came, base = updates(seed, 7, 100), np.zeros(100, np.float32)
     whole = merge(base, came, trimmed(2))
     with pytest.MonkeyPatch.context() as patch:
@@ -57,7 +57,7 @@ def test_the_slices_in_which_it_is_made_change_no_bit(seed):
         assert merge(base, came, trimmed(2)).tobytes() == whole.tobytes()
 
 
-def test_the_bits_are_these():
+def test_merge_matches_golden_digests():
     # Every build, processor and NumPy version must produce the same bits.
     base = np.linspace(-1, 1, 1000).astype(np.float32)
     came = [Update(f'r{n}', 1.0 + n / 3, _waves(n + 1)) for n in range(7)]
@@ -74,7 +74,7 @@ def _digest(vector: np.ndarray) -> str:
     return hashlib.sha256(vector.astype('<f4').tobytes()).hexdigest()[:16]
 
 
-def test_the_mean_is_the_weighted_one_of_the_updates_on_the_base():
+def test_mean_adds_weighted_updates_to_base():
     base = np.array([1, 2], np.float32)
     came = [
         Update('a', 1.0, np.array([4, 0], np.float32)),
@@ -83,7 +83,7 @@ def test_the_mean_is_the_weighted_one_of_the_updates_on_the_base():
     assert merge(base, came, MEAN).tolist() == [2, 5]
 
 
-def test_the_trimmed_mean_leaves_out_the_extremes_of_each_coordinate():
+def test_trimmed_mean_drops_extremes_per_coordinate():
     came = [
         Update(f'r{n}', 1.0, np.array(row, np.float32))
         for n, row in enumerate([[1, 9], [2, -50], [3, 7], [1000, 8], [-1000, 6]])
@@ -98,7 +98,7 @@ def test_the_trimmed_mean_leaves_out_the_extremes_of_each_coordinate():
     more=st.integers(1, 6),
     lie=st.tuples(*[st.floats(width=32, allow_nan=False, allow_infinity=False)] * 3),
 )
-def test_liars_cannot_move_it_beyond_what_honest_robots_say(seed, trim, more, lie):
+def test_liars_cannot_move_trimmed_mean_outside_honest_range(seed, trim, more, lie):
     count = 20
     honest = updates(seed, trim + more, count)
     liars = [Update(f'liar{n}', 1e9, np.full(count, lie[n], np.float32)) for n in range(trim)]
@@ -107,7 +107,7 @@ def test_liars_cannot_move_it_beyond_what_honest_robots_say(seed, trim, more, li
     assert np.all(said.min(axis=0) <= made) and np.all(made <= said.max(axis=0))
 
 
-def test_one_liar_moves_the_mean_as_far_as_it_likes():
+def test_one_liar_can_skew_mean_but_not_trimmed_mean():
     honest = [Update(f'r{n}', 1.0, np.ones(3, np.float32)) for n in range(9)]
     liar = Update('x', 1e6, np.full(3, -1e6, np.float32))
     base = np.zeros(3, np.float32)
@@ -120,7 +120,7 @@ def test_one_liar_moves_the_mean_as_far_as_it_likes():
     [
         ([], MEAN, '0 contributions'),
         ([Update('a', 1.0, np.zeros(2, np.float32))] * 2, MEAN, 'two contributions of one robot'),
-        ([Update('a', 1.0, np.zeros(3, np.float32))], MEAN, 'another length'),
+        ([Update('a', 1.0, np.zeros(3, np.float32))], MEAN, 'differs in length'),
         (
             [Update(str(n), 1.0, np.zeros(2, np.float32)) for n in range(4)],
             trimmed(2),
@@ -129,7 +129,7 @@ def test_one_liar_moves_the_mean_as_far_as_it_likes():
         ([Update('a', 1.0, np.full(2, 3e38, np.float32))], MEAN, 'not finite'),
     ],
 )
-def test_what_cannot_be_merged_is_refused(came, rule, message):
+def test_invalid_merge_input_is_rejected(came, rule, message):
     with pytest.raises(ParametersError, match=message):
         merge(np.full(2, 3e38, np.float32), came, rule)
 
@@ -138,6 +138,6 @@ def test_what_cannot_be_merged_is_refused(came, rule, message):
     ('kind', 'trim'),
     [(RuleKind.WEIGHTED_MEAN, 1), (RuleKind.TRIMMED_MEAN, 0), (RuleKind.TRIMMED_MEAN, -1)],
 )
-def test_rules_that_contradict_themselves_are_refused(kind, trim):
+def test_inconsistent_merge_rules_are_rejected(kind, trim):
     with pytest.raises(ParametersError):
         Rule(kind, trim)

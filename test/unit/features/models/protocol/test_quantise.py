@@ -7,7 +7,6 @@ from hypothesis import strategies as st
 import numpy as np
 import pytest
 
-from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.quantise import (
     BLOCK,
     LEVELS,
@@ -16,6 +15,7 @@ from swarm_consensus.features.models.protocol.quantise import (
     decode,
     encode,
 )
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 LOSSY = [Encoding.FLOAT16, Encoding.INT8]
 FLOATS = st.floats(width=32, allow_nan=False, allow_infinity=False)
@@ -30,7 +30,7 @@ def updates(seed: int, count: int, number: int) -> np.ndarray:
 
 
 @given(st.lists(FLOATS, min_size=1, max_size=3 * BLOCK), st.sampled_from(Encoding))
-def test_any_update_can_be_encoded_and_has_the_size_that_is_said(values, encoding):
+def test_encoded_update_has_declared_size_and_bounded_error(values, encoding):
     vector = np.array(values, np.float32)
     data = encode(vector, encoding)
     assert len(data) == encoding.size(vector.size)
@@ -62,14 +62,14 @@ def test_any_update_can_be_encoded_and_has_the_size_that_is_said(values, encodin
         (np.array([3e38], '<f4').tobytes() + b'\x01\x7f', Encoding.INT8, 2),
     ],
 )
-def test_bytes_that_are_no_update_are_refused(data, encoding, count):
+def test_invalid_update_bytes_are_rejected(data, encoding, count):
     with pytest.raises(ParametersError):
         decode(data, encoding, count)
 
 
 @settings(max_examples=30)
 @given(st.integers(0, 2**32), st.sampled_from(LOSSY), st.integers(1, 600))
-def test_the_sum_of_what_is_told_tracks_the_sum_of_what_was_meant(seed, encoding, count):
+def test_error_feedback_bounds_cumulative_quantization_error(seed, encoding, count):
     number = 40
     meant = updates(seed, count, number)
     feedback = ErrorFeedback(count)
@@ -88,7 +88,7 @@ def test_the_sum_of_what_is_told_tracks_the_sum_of_what_was_meant(seed, encoding
     assert max(error.max() for error in errors) <= step * 1.1 + rounding.max()
 
 
-def test_steps_too_small_for_the_encoding_arrive_all_the_same():
+def test_error_feedback_delivers_updates_below_quantization_step():
     # One value in the block is large, so the others are far below half an INT8 step.
     update = np.full(BLOCK, 0.001, np.float32)
     update[0] = 1.0
@@ -103,7 +103,7 @@ def test_steps_too_small_for_the_encoding_arrive_all_the_same():
     assert np.allclose(told[1:], 0.1, atol=0.005)
 
 
-def test_the_error_of_what_nobody_took_is_not_fed_back():
+def test_error_of_unmerged_update_is_not_fed_back():
     count = 10
     update = np.linspace(0.001, 1, count).astype(np.float32)
     feedback = ErrorFeedback(count)

@@ -15,14 +15,6 @@ from hypothesis import strategies as st
 import numpy as np
 import pytest
 
-from swarm_consensus.features.models.protocol.blobs import (
-    CHUNK_BYTES,
-    HASH_BYTES,
-    Blob,
-    chunk_hash,
-    cut,
-    join,
-)
 from swarm_consensus.features.models.protocol.effects import Arrived, MalformedBlob
 from swarm_consensus.features.models.protocol.messages import (
     HASHES_MAX,
@@ -32,6 +24,14 @@ from swarm_consensus.features.models.protocol.messages import (
     Message,
 )
 from swarm_consensus.features.models.protocol.transfer import BlobTransfer, TransferConfig
+from swarm_consensus.inference.parameters.blobs import (
+    CHUNK_BYTES,
+    HASH_BYTES,
+    Blob,
+    chunk_hash,
+    cut,
+    join,
+)
 
 CONFIG = TransferConfig(answer_ticks=8, lacking_ticks=16)
 
@@ -151,7 +151,7 @@ def give(robot: Robot, data: bytes) -> Blob:
     late_max=st.sampled_from([1, 5, 30]),
     reboots=st.lists(st.integers(1, 200), max_size=3),
 )
-def test_a_blob_arrives_whatever_the_network_does(seed, size, loss, repeat, late_max, reboots):
+def test_blob_arrives_despite_network_faults(seed, size, loss, repeat, late_max, reboots):
     net = swarm(3, seed, loss=loss, repeat=repeat, late_max=late_max)
     data = content(size, seed % 1000)
     blob = give(net.robots['r0'], data)
@@ -176,7 +176,7 @@ def test_a_blob_arrives_whatever_the_network_does(seed, size, loss, repeat, late
     assert reader.transfer.counters.wrong_hash == 0
 
 
-def test_without_loss_every_chunk_travels_once_to_each():
+def test_each_chunk_is_sent_once_per_robot_without_loss():
     # Use a long timeout: at first, all requests queue at the only robot that has the blob.
     net = swarm(4, config=TransferConfig(answer_ticks=40))
     data = content(200 * CHUNK_BYTES)
@@ -191,7 +191,7 @@ def test_without_loss_every_chunk_travels_once_to_each():
     assert sum(served) == 3 * len(net.robots['r0'].kept) and served[0] < sum(served)
 
 
-def test_what_another_blob_has_too_is_not_asked_for_again():
+def test_chunks_shared_between_blobs_are_not_requested_twice():
     net = swarm(2)
     shared = content(20 * CHUNK_BYTES)
     first = give(net.robots['r0'], shared + content(CHUNK_BYTES, 1))
@@ -207,7 +207,7 @@ def test_what_another_blob_has_too_is_not_asked_for_again():
     assert reader.told[-1] == Arrived(first) and sum(reader.asked_for.values()) == 24
 
 
-def test_the_robot_that_made_it_may_be_gone():
+def test_blob_is_fetched_after_its_creator_leaves():
     net = swarm(3)
     data = content(10 * CHUNK_BYTES)
     blob = give(net.robots['r0'], data)
@@ -219,7 +219,7 @@ def test_the_robot_that_made_it_may_be_gone():
     assert join(blob, net.robots['r2'].kept.get) == data
 
 
-def test_a_source_that_dies_half_way_is_replaced():
+def test_source_that_crashes_mid_transfer_is_replaced():
     net = swarm(3, config=TransferConfig(answer_ticks=8, lacking_ticks=16, serve_per_tick=1))
     data = content(40 * CHUNK_BYTES)
     blob = give(net.robots['r0'], data)
@@ -233,7 +233,7 @@ def test_a_source_that_dies_half_way_is_replaced():
 
 @settings(max_examples=30)
 @given(seed=st.integers(0, 2**32), size=st.integers(1, 10 * CHUNK_BYTES))
-def test_a_liar_delays_and_cannot_do_more(seed, size):
+def test_source_sending_corrupt_chunks_only_delays_transfer(seed, size):
     net = swarm(4, seed, late_max=5)
     data = content(size, seed % 1000)
     blob = give(net.robots['r0'], data)
@@ -252,7 +252,7 @@ def test_a_liar_delays_and_cannot_do_more(seed, size):
     assert counters.by_robot == {'r3': counters.wrong_hash}
 
 
-def test_chunks_that_nobody_asked_for_are_dropped_and_counted():
+def test_unsolicited_chunks_are_dropped_and_counted():
     robot = Robot('r0', 0)
     chunk = content(100)
     robot.transfer.receive('r1', Chunk(chunk_hash(chunk, leaf=True), chunk))
@@ -270,7 +270,7 @@ def test_chunks_that_nobody_asked_for_are_dropped_and_counted():
     assert robot.told == [Arrived(blob)]
 
 
-def test_a_blob_that_contradicts_itself_is_given_up_and_others_are_not():
+def test_malformed_blob_is_abandoned_without_affecting_others():
     net = swarm(2)
     honest = content(3 * CHUNK_BYTES)
     blob = give(net.robots['r0'], honest)
@@ -298,7 +298,7 @@ def test_a_blob_that_contradicts_itself_is_given_up_and_others_are_not():
     )
 
 
-def test_a_node_of_wrong_length_is_given_up():
+def test_blob_with_wrong_node_length_is_abandoned():
     # The node matches its hash but lists two chunks, and the blob needs three.
     node = chunk_hash(b'a', leaf=True) + chunk_hash(b'b', leaf=True)
     root = chunk_hash(node, leaf=False)
@@ -313,7 +313,7 @@ def test_a_node_of_wrong_length_is_given_up():
     assert robot.transfer.idle
 
 
-def test_windows_bound_what_is_under_way_and_shrink_when_chunks_are_late():
+def test_request_window_is_bounded_and_shrinks_on_timeout():
     config = TransferConfig(answer_ticks=5, window_max=6)
     robot = Robot('r1', 0, config)
     node = b''.join(content(HASH_BYTES, n) for n in range(500))
@@ -333,7 +333,7 @@ def test_windows_bound_what_is_under_way_and_shrink_when_chunks_are_late():
     assert robot.transfer.counters.timeouts > 0
 
 
-def test_an_answer_that_a_chunk_is_not_held_has_another_asked_at_once():
+def test_chunk_not_held_response_triggers_request_to_next_source():
     robot = Robot('r1', 0)
     blob = cut(b'abc')[0]
     robot.transfer.want(blob, ['r0'])
@@ -355,7 +355,7 @@ def test_an_answer_that_a_chunk_is_not_held_has_another_asked_at_once():
     assert 2 <= asked <= 10
 
 
-def test_what_others_ask_for_is_queued_with_a_bound_and_a_turn_for_each():
+def test_serve_queue_is_bounded_and_fair():
     config = TransferConfig(serve_per_tick=2, served_per_robot_max=3, served_robots_max=2)
     robot = Robot('r0', 0, config)
     blob = give(robot, content(8 * CHUNK_BYTES))
@@ -376,7 +376,7 @@ def test_what_others_ask_for_is_queued_with_a_bound_and_a_turn_for_each():
     assert robot.transfer.idle and robot.transfer.counters.served == 6
 
 
-def test_more_blobs_than_may_wait_are_refused_and_a_few_are_fetched_at_once():
+def test_pending_blobs_and_concurrent_fetches_are_limited():
     config = TransferConfig(waiting_max=3, active_max=2)
     robot = Robot('r1', 0, config)
     blobs = [cut(content(10, n))[0] for n in range(4)]
@@ -389,6 +389,6 @@ def test_more_blobs_than_may_wait_are_refused_and_a_few_are_fetched_at_once():
     assert robot.transfer.want(blobs[3], ['r0'])
 
 
-def test_a_window_that_no_message_could_ask_for_is_refused():
+def test_oversized_request_window_is_rejected():
     with pytest.raises(ValueError, match='window_max is 65'):
         TransferConfig(window_max=HASHES_MAX + 1)

@@ -19,15 +19,7 @@ from swarm_consensus.features.models.messages import (
     ModelReady,
     ModelReport,
 )
-from swarm_consensus.features.models.protocol.architecture import (
-    Architecture,
-    Tensor,
-    from_bytes,
-    to_bytes,
-)
-from swarm_consensus.features.models.protocol.blobs import Blob, cut, join
 from swarm_consensus.features.models.protocol.contributions import ContributionManifest
-from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
 from swarm_consensus.features.models.protocol.messages import ContributionNotification
 from swarm_consensus.features.models.protocol.model_work import ContributionError, contribute, make
@@ -36,6 +28,14 @@ from swarm_consensus.features.models.protocol.version import ModelVersion, versi
 from swarm_consensus.features.models.runtime import feature as model_feature
 from swarm_consensus.features.models.runtime.feature import ModelFeature
 from swarm_consensus.features.models.runtime.setup import ModelSetup
+from swarm_consensus.inference.parameters.architecture import (
+    Architecture,
+    Tensor,
+    from_bytes,
+    to_bytes,
+)
+from swarm_consensus.inference.parameters.blobs import Blob, cut, join
+from swarm_consensus.inference.parameters.errors import ParametersError
 from swarm_consensus.simulation.network import Faults
 
 # Three chunks of parameters.
@@ -122,7 +122,7 @@ class ModelSwarm(Swarm):
             self.propose(robot, 'v', 'model/net', expected=job.revision, value=version.encoded())
 
 
-def test_what_robots_contribute_becomes_the_same_model_at_all():
+def test_contributions_merge_into_same_model_on_all_robots():
     swarm = ModelSwarm(faults=Faults(loss=0.1))
     swarm.elect()
     for number, robot in enumerate(swarm.robots):
@@ -142,7 +142,7 @@ def test_what_robots_contribute_becomes_the_same_model_at_all():
         assert report.wanted == 0 and report.chunks.wrong_hash == 0
 
 
-def test_the_leader_merges_by_itself_once_enough_is_there():
+def test_leader_merges_automatically_with_enough_contributions():
     swarm = ModelSwarm(merge_at=3)
     leader = swarm.elect()
     for robot in swarm.robots[:2]:
@@ -161,7 +161,7 @@ def test_the_leader_merges_by_itself_once_enough_is_there():
     assert np.allclose(swarm.vector('r3'), INITIAL + 1, atol=1e-3)
 
 
-def test_a_robot_that_reboots_and_one_that_was_away_catch_up():
+def test_restarted_and_returning_robots_catch_up():
     swarm = ModelSwarm(4, merge_at=3)
     swarm.elect()
     swarm.world.crash('r4')
@@ -178,7 +178,7 @@ def test_a_robot_that_reboots_and_one_that_was_away_catch_up():
     assert len({swarm.vector(robot).tobytes() for robot in swarm.robots}) == 1
 
 
-def test_decided_parameters_outlive_a_stop_of_the_whole_swarm():
+def test_decided_parameters_survive_full_swarm_shutdown():
     """Decided parameters survive a full shutdown, even if a robot waits long for its peers."""
     swarm = ModelSwarm(merge_at=3)
     swarm.elect()
@@ -200,7 +200,7 @@ def test_decided_parameters_outlive_a_stop_of_the_whole_swarm():
     assert used.chunks >= set(cut(decided)[1]) and not FIRST_CHUNKS.keys() & used.chunks
 
 
-def test_parameters_that_nobody_has_any_more_are_said_to_lack(monkeypatch):
+def test_unavailable_decided_parameters_are_reported(monkeypatch):
     monkeypatch.setattr(model_feature, 'LACKING_NS', 2 * SECOND)
     swarm = ModelSwarm(merge_at=3)
     swarm.elect()
@@ -216,7 +216,7 @@ def test_parameters_that_nobody_has_any_more_are_said_to_lack(monkeypatch):
     assert lack.startswith('model net: revision 1 was decided but has not arrived within 2 s')
 
 
-def test_a_contribution_of_nan_is_left_out_and_said():
+def test_nan_contribution_is_excluded_and_reported():
     swarm = ModelSwarm(4, rule=Rule(RuleKind.TRIMMED_MEAN, 1))
     swarm.elect()
     for robot in swarm.robots[:3]:
@@ -239,7 +239,7 @@ def test_a_contribution_of_nan_is_left_out_and_said():
     assert np.allclose(swarm.vector('r4'), INITIAL + 1, atol=1e-3)
 
 
-def test_nobody_tells_the_contribution_of_another():
+def test_forged_or_malformed_contribution_is_dropped():
     swarm = ModelSwarm()
     swarm.elect()
     manifest = swarm.contribute('r1', INITIAL + 1)
@@ -255,7 +255,7 @@ def test_nobody_tells_the_contribution_of_another():
 @pytest.mark.parametrize(
     ('model', 'least', 'reason'), [('net', 1, '0 contributions'), ('sky', 1, "no model 'sky'")]
 )
-def test_a_merge_that_cannot_be_is_answered_with_the_reason(model, least, reason):
+def test_impossible_merge_request_is_refused_with_reason(model, least, reason):
     swarm = ModelSwarm()
     swarm.elect()
     swarm.world.put('r1', ModelMergeRequest(5, model, least))
@@ -264,7 +264,7 @@ def test_a_merge_that_cannot_be_is_answered_with_the_reason(model, least, reason
     assert answer.key == 5 and reason in answer.reason
 
 
-def test_models_cost_nothing_while_nothing_happens():
+def test_idle_models_add_no_traffic():
     without, with_model = Swarm(), ModelSwarm()
     sent = []
     for swarm in (without, with_model):

@@ -25,7 +25,7 @@ def told(changes: ObjectChanges, *things: MapObject) -> list[tuple[str, str, str
     return [(each.kind.value, each.id, each.object.id) for each in changes.take(found(*things))]
 
 
-def test_objects_appear_move_and_go() -> None:
+def test_changes_report_appeared_moved_and_gone_objects() -> None:
     changes = ObjectChanges(0.1)
     assert told(changes, thing(1), thing(2)) == [
         ('appeared', 'object_1', 'object_1'),
@@ -40,7 +40,7 @@ def test_objects_appear_move_and_go() -> None:
     assert told(changes, thing(2, label='jug')) == [('gone', 'object_1', 'object_1')]
 
 
-def test_who_follows_an_object_learns_its_new_id() -> None:
+def test_object_id_change_is_reported_as_renamed() -> None:
     """Renames are reported when two partitions that named the same objects rejoin."""
     changes = ObjectChanges(0.1)
     told(changes, thing(1), thing(5), thing(7))
@@ -55,7 +55,7 @@ def test_who_follows_an_object_learns_its_new_id() -> None:
 
 
 @pytest.mark.parametrize('moved', [-1.0, float('nan'), float('inf')])
-def test_a_distance_that_is_none_is_refused(moved: float) -> None:
+def test_invalid_movement_threshold_is_rejected(moved: float) -> None:
     with pytest.raises(ValueError, match='moved is'):
         ObjectChanges(moved)
 

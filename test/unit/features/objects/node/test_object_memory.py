@@ -21,7 +21,7 @@ def reopened(folder: Path, warnings: list[str]) -> tuple[Remembered, ...]:
         memory.close()
 
 
-def test_what_is_known_is_there_again(tmp_path: Path) -> None:
+def test_objects_persist_across_restart(tmp_path: Path) -> None:
     warnings: list[str] = []
     memory = ObjectMemory(warnings.append)
     assert memory.open(tmp_path) == ()
@@ -32,7 +32,7 @@ def test_what_is_known_is_there_again(tmp_path: Path) -> None:
     assert warnings == []
 
 
-def test_a_thing_that_moves_is_written_now_and_then(tmp_path: Path) -> None:
+def test_saving_of_moving_object_is_rate_limited(tmp_path: Path) -> None:
     memory = ObjectMemory(print)
     memory.open(tmp_path)
     memory.save((CUP,), 100.0)
@@ -55,7 +55,7 @@ def test_a_thing_that_moves_is_written_now_and_then(tmp_path: Path) -> None:
         b'{"version": 1, "objects": [[1, "a", NaN, 2, 3]]}',
     ],
 )  # fmt: skip
-def test_a_damaged_file_is_put_aside_and_named(tmp_path: Path, data: bytes) -> None:
+def test_corrupt_file_is_set_aside_with_warning(tmp_path: Path, data: bytes) -> None:
     (tmp_path / FILE).write_bytes(data)
     warnings: list[str] = []
     assert reopened(tmp_path, warnings) == ()
@@ -64,7 +64,7 @@ def test_a_damaged_file_is_put_aside_and_named(tmp_path: Path, data: bytes) -> N
     assert not (tmp_path / FILE).exists()
 
 
-def test_a_folder_that_cannot_be_written_is_named_once(tmp_path: Path) -> None:
+def test_unwritable_directory_warns_once(tmp_path: Path) -> None:
     warnings: list[str] = []
     memory = ObjectMemory(warnings.append)
     memory.open(tmp_path / 'missing')

@@ -29,7 +29,7 @@ MAP = LikelyObjects(
 )
 
 
-def test_all_that_the_map_knows_is_in_the_message() -> None:
+def test_object_map_message_contains_all_fields() -> None:
     message = deserialize_message(map_to_serialized(MAP, 'map', 0), ObjectMap)
     assert (message.header.stamp.sec, message.header.stamp.nanosec) == (7, 5_000)
     assert message.header.frame_id == 'map'
@@ -49,13 +49,13 @@ def test_all_that_the_map_knows_is_in_the_message() -> None:
     assert (third.x, third.size_z) == (6.0, 0.25)
 
 
-def test_a_map_with_nothing_in_it_is_one() -> None:
+def test_empty_object_map_serializes() -> None:
     message = deserialize_message(map_to_serialized(None, 'map', 5_000_000_001), ObjectMap)
     assert (message.header.stamp.sec, message.header.stamp.nanosec) == (5, 1)
     assert message.objects == []
 
 
-def test_the_detections_have_the_same_ids_and_labels() -> None:
+def test_detection_message_matches_object_ids_and_labels() -> None:
     message = deserialize_message(detections_to_serialized(MAP, 'map'), Detection3DArray)
     assert [each.id for each in message.detections] == ['object_3', 'object_4', 'object_21']
     assert [each.hypothesis.class_id for each in message.detections[0].results] == ['jug', 'cup']

@@ -66,7 +66,7 @@ def read(*detections: Any) -> Look:
 
 
 @pytest.mark.parametrize('labels', [NAMES, ()])
-def test_boxes_are_what_the_generated_code_makes(labels) -> None:
+def test_box_serialization_matches_generated_code(labels) -> None:
     for frame in NAMES:
         expected = Detection2DArray()
         expected.header.frame_id = frame
@@ -83,7 +83,7 @@ def test_boxes_are_what_the_generated_code_makes(labels) -> None:
         assert deserialize_message(data, Detection2DArray) == expected
 
 
-def test_detections_that_the_generated_code_makes_are_read() -> None:
+def test_detections_serialized_by_generated_code_are_parsed() -> None:
     random = Random(1)
     for frame in NAMES:
         messages = []
@@ -104,12 +104,12 @@ def test_detections_that_the_generated_code_makes_are_read() -> None:
         assert np.array_equal(look.sizes, [[1.0, 2.0, 3.0]] * len(NAMES))
 
 
-def test_a_message_without_detections_is_one() -> None:
+def test_empty_detection_message_is_parsed() -> None:
     look = read()
     assert look.positions.shape == (0, 3) and look.covariances.shape == (0, 3, 3)
 
 
-def test_a_driver_that_gives_only_boxes_and_one_that_gives_them_in_pixels_are_understood() -> None:
+def test_box_only_and_pixel_box_detections_are_parsed() -> None:
     look = read(
         detection(hypothesis('cup', 0.5), centre=(1.0, 2.0, 3.0), size=(0.1, 0.2, 0.3)),
         detection(hypothesis('cup', 0.5, 0.2, 0.1, 2.0), centre=(320.0, 240.0), size=(90.0, 60.0)),
@@ -120,7 +120,7 @@ def test_a_driver_that_gives_only_boxes_and_one_that_gives_them_in_pixels_are_un
     assert look.scores[2] == {}
 
 
-def test_a_box_may_be_turned_and_a_quaternion_that_is_none_turns_nothing() -> None:
+def test_box_rotation_is_parsed_and_invalid_quaternion_is_identity() -> None:
     half = math.sqrt(0.5)
     turned, none = detection(), detection()
     place(turned.bbox.center.orientation, 0.0, 0.0, half, half)
@@ -130,7 +130,7 @@ def test_a_box_may_be_turned_and_a_quaternion_that_is_none_turns_nothing() -> No
     assert np.array_equal(look.turns[1], np.eye(3))
 
 
-def test_what_is_written_is_what_the_generated_code_reads() -> None:
+def test_serialized_detections_are_readable_by_generated_code() -> None:
     for name in NAMES:
         things = Things(
             name, 7_000_000_005, [name, '2'],
@@ -157,7 +157,7 @@ def test_what_is_written_is_what_the_generated_code_reads() -> None:
         assert np.array_equal(look.positions, things.positions)
 
 
-def test_the_scores_of_a_track_add_up_to_the_probability_that_it_exists() -> None:
+def test_track_scores_sum_to_existence_probability() -> None:
     tracks = Tracks(
         np.array([17]), np.arange(6.0)[None], np.eye(6)[None], np.ones((1, 3)), np.zeros(1),
         np.array([0.8]), np.array([1]), np.array([2]), ('cup', 'jug', 'cat'),
@@ -200,7 +200,7 @@ def test_the_covariance_of_a_pose_is_read(kind: Any) -> None:
 
 
 @pytest.mark.parametrize('seed', range(10))
-def test_whatever_comes_is_read_or_refused(seed: int) -> None:
+def test_arbitrary_bytes_are_parsed_or_raise_perception_error(seed: int) -> None:
     random = Random(seed)
     cup = detection(hypothesis('cup', 0.5, 1.0, 2.0, 3.0), hypothesis('jug', 0.25))
     wholes = (

@@ -46,7 +46,7 @@ def find(one: Landmarks, other: Landmarks) -> Alignment | None:
 
 
 @seeds(40)
-def test_it_finds_the_transform_by_the_objects_that_both_know(seed: int) -> None:
+def test_alignment_finds_transform_from_shared_objects(seed: int) -> None:
     room = Room(seed)
     mine, theirs = (room.random.permutation(20)[:15] for _ in range(2))
     heading, shift = room.random.uniform(-3.0, 3.0), room.random.normal(0.0, 5.0, 2)
@@ -60,14 +60,14 @@ def test_it_finds_the_transform_by_the_objects_that_both_know(seed: int) -> None
 
 
 @seeds(40)
-def test_it_refuses_to_match_two_rooms(seed: int) -> None:
+def test_alignment_rejects_unrelated_rooms(seed: int) -> None:
     one, other = Room(seed), Room(seed + 1_000_000)
     assert find(
         one.known(np.arange(15), 1.0, np.ones(2)), other.known(np.arange(15), 0.0, np.zeros(2))
     ) is None  # fmt: skip
 
 
-def test_it_refuses_a_place_that_looks_like_two_others() -> None:
+def test_alignment_rejects_ambiguous_match() -> None:
     """Alignment fails if three tables with identical objects make the match ambiguous."""
     table = np.array([[0.0, 0.0], [1.3, 0.0], [0.4, 1.1], [1.6, 0.9], [0.9, 2.0], [2.0, 2.2]])
     beliefs = np.full((6, 4), 0.03)
@@ -88,7 +88,7 @@ def test_it_refuses_a_place_that_looks_like_two_others() -> None:
     assert np.linalg.norm(found.shift) < 0.1
 
 
-def test_too_few_objects_say_nothing_nor_do_those_that_may_be_anywhere() -> None:
+def test_alignment_fails_with_too_few_or_uncertain_objects() -> None:
     room = Room(3, 4)
     one = room.known(np.arange(4), 1.0, np.ones(2))
     other = room.known(np.arange(4), 0.0, np.zeros(2))

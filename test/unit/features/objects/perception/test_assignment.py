@@ -12,7 +12,7 @@ from swarm_consensus.features.objects.perception.assignment import assign
 
 
 @seeds(400, groups=1)
-def test_no_other_assignment_is_worth_more(seed: int) -> None:
+def test_assignment_is_optimal(seed: int) -> None:
     random = Random(seed)
     rows, columns, share = random.randint(1, 9), random.randint(1, 9), random.random()
     pairs = [

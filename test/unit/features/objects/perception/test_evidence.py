@@ -61,13 +61,13 @@ class Robots:
 
 @pytest.mark.parametrize('degrees', [0.0, None])
 @pytest.mark.parametrize(('score', 'mapped'), [(0.3, 0.0), (0.6, 0.6), (0.9, 0.9)])
-def test_a_still_robot_is_as_sure_as_its_detector(score, mapped, degrees):
+def test_stationary_robot_confidence_equals_detector_score(score, mapped, degrees):
     robots = Robots().look({'cup': score}, degrees, images=100)
     assert robots.tracked() == pytest.approx(score, abs=1e-4)
     assert robots.mapped() == pytest.approx(mapped, abs=0.03)
 
 
-def test_a_new_direction_or_distance_adds_evidence_and_a_known_one_does_not():
+def test_only_a_new_viewpoint_adds_evidence():
     robots = Robots().look({'cup': 0.6})
     assert robots.look({'cup': 0.6}, 25.0).tracked() == pytest.approx(0.6, abs=1e-4)
     second = robots.look({'cup': 0.6}, 90.0).tracked()
@@ -81,25 +81,25 @@ def test_other_robots_add_evidence():
     assert one + 0.1 < two < three and three > 0.8
 
 
-def test_guesses_stay_undecided_from_all_sides_and_all_robots():
+def test_low_scores_stay_undecided_across_viewpoints_and_robots():
     robots = Robots(5)
     for degrees in range(0, 720, 60):
         robots.look({'cup': 0.3}, degrees, images=3)
     assert 0.3 < robots.tracked() < 0.55 and robots.mapped() < 0.8
 
 
-def test_a_long_look_from_one_side_does_not_outvote_another_side():
+def test_long_observation_from_one_viewpoint_does_not_outweigh_another():
     robots = Robots().look({'jug': 0.9}, images=100).look({'cup': 0.9}, 180.0)
     assert robots.tracked('cup') == pytest.approx(robots.tracked('jug'))
     assert robots.mapped('cup') < 0.6 and robots.mapped('jug') < 0.6
 
 
-def test_the_map_follows_when_the_scores_fall():
+def test_map_confidence_drops_with_detection_scores():
     robots = Robots(2).look({'cup': 0.95})
     assert robots.mapped() > 0.95
     assert robots.look({'cup': 0.55}, images=120).mapped() < 0.8
 
 
 @pytest.mark.parametrize('score', [0.0, 30.0, 1e308])
-def test_an_object_without_a_usable_score_is_on_the_map_and_not_sure(score):
+def test_object_without_usable_score_is_mapped_with_low_confidence(score):
     assert 0.5 < Robots().look({'cup': score}).mapped() < 0.6

@@ -84,7 +84,7 @@ def test_a_far_map_equals_the_map_at_the_origin(origin, along_m, tmp_path):
     assert np.abs(apart).max() < 1e-3
 
 
-def test_the_placement_of_a_robot_in_a_far_map_is_not_clipped():
+def test_robot_placement_in_far_map_is_not_clipped():
     shift = np.array([691_234.567, 9_334_567.891])
     placed = placement((0, ''), 0, Alignment(0.3, shift, (), 0.1, 0.01))
     (received,) = decode_page(encode_page(MapPage(0, frame=1, placed=(placed,)))).placed
@@ -101,7 +101,7 @@ def test_the_placement_of_a_robot_in_a_far_map_is_not_clipped():
         ('covariances', (0, 1, 1), 1e7),
     ],
 )
-def test_what_no_page_holds_is_counted_and_the_rest_is_shared(field, index, number):
+def test_out_of_range_tracks_are_counted_and_the_rest_is_shared(field, index, number):
     tracker, problems = Tracker(TrackerSettings()), Problems()
     covariances = np.repeat(1e-3 * np.eye(3)[None], len(THINGS), axis=0)
     scores = [{'cone': 0.9}] * len(THINGS)
@@ -140,7 +140,7 @@ for body in sys.argv[1:]:
 """
 
 
-def test_the_second_release_writes_the_same_bytes_and_drops_wide_pages(repository, tmp_path):
+def test_second_release_encodes_same_bytes_and_drops_wide_pages(repository, tmp_path):
     narrow = [encode_page(page).hex() for at in (0, 2**31 - 1, -(2**31)) for page in pages_at(at)]
     wide = [encode_page(page).hex() for at in (2**31, -(2**31) - 1) for page in pages_at(at)]
     printed = subprocess.check_output(

@@ -10,7 +10,7 @@ from swarm_consensus.features.objects.perception.gaussians import distance_and_d
 
 
 @pytest.mark.parametrize('shape', [(0,), (7,), (2, 5)])
-def test_they_are_those_of_the_libraries(shape: tuple[int, ...]) -> None:
+def test_inverse_distance_and_density_match_numpy_and_scipy(shape: tuple[int, ...]) -> None:
     random = np.random.default_rng(1)
     roots, apart = random.normal(size=(*shape, 3, 3)), random.normal(size=(*shape, 3))
     covariances = roots @ roots.swapaxes(-1, -2)
@@ -23,7 +23,7 @@ def test_they_are_those_of_the_libraries(shape: tuple[int, ...]) -> None:
         assert density[each] == pytest.approx(multivariate_normal.logpdf(place, cov=covariance))
 
 
-def test_a_place_that_is_known_only_across_a_ray_keeps_its_digits() -> None:
+def test_elongated_covariance_keeps_numerical_precision() -> None:
     ray, across = np.array([1.0, 2.0, 2.0]) / 3.0, np.array([0.0, 1.0, -1.0]) / np.sqrt(2.0)
     covariance = 0.01**2 * np.eye(3) + 900.0**2 * np.outer(ray, ray)
     apart = np.array([900.0 * ray, 0.02 * across])

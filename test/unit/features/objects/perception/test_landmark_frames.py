@@ -38,7 +38,7 @@ def frames_of(team: Team, place: int, now_us: int = NOW_US) -> Frames:
     return frames
 
 
-def test_a_robot_without_a_map_finds_that_of_another_one() -> None:
+def test_robot_without_map_aligns_to_peers_map_frame() -> None:
     team = team_of(2)
     team.robots[0].map.place(0, IN_MAP)
     for _ in range(4):
@@ -50,7 +50,7 @@ def test_a_robot_without_a_map_finds_that_of_another_one() -> None:
     assert abs(way.heading - 2.0) < 0.03
 
 
-def test_the_first_robot_founds_a_frame_and_the_older_one_counts() -> None:
+def test_first_robot_creates_frame_and_older_frame_wins() -> None:
     team = team_of(3)
     for _ in range(4):
         team.look(room(1))
@@ -69,7 +69,7 @@ def test_the_first_robot_founds_a_frame_and_the_older_one_counts() -> None:
         assert placed is not None and frame_name(placed) == (7, 'robot_3')
 
 
-def test_robots_in_two_places_claim_nothing_and_say_why() -> None:
+def test_ambiguous_alignment_is_refused_with_reason() -> None:
     team = team_of(2)
     for _ in range(4):
         team.look(room(1), {0})
@@ -80,7 +80,7 @@ def test_robots_in_two_places_claim_nothing_and_say_why() -> None:
         assert frames.mates == ()
 
 
-def test_the_last_two_of_many_robots_find_each_other_while_the_others_fit_to_nobody() -> None:
+def test_matching_peer_is_found_among_many_unmatched_robots() -> None:
     team = team_of(6)
     for _ in range(3):
         for place in range(4):

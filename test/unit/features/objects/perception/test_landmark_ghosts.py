@@ -78,13 +78,13 @@ class Robot:
 # -- evidence -------------------------------------------------------------------------------------
 
 
-def test_a_repeated_weak_guess_stays_weak() -> None:
+def test_repeated_low_score_does_not_raise_existence_probability() -> None:
     robot = Robot()
     robot.see(ROOM[:1], 100, score=0.3)
     assert robot.tracks().existence == pytest.approx([0.3], abs=0.02)
 
 
-def test_a_still_robot_believes_a_high_score() -> None:
+def test_stationary_robot_accepts_high_detection_score() -> None:
     robot = Robot()
     robot.see(ROOM[:1], 100, score=0.9)
     assert robot.tracks().existence == pytest.approx([0.9], abs=0.02)
@@ -100,7 +100,7 @@ def test_a_new_viewpoint_adds_evidence() -> None:
     assert 0.7 < existence < 0.85
 
 
-def test_a_label_is_as_certain_as_its_scores_however_often_it_is_repeated() -> None:
+def test_repeated_detections_do_not_raise_label_confidence() -> None:
     slam = LandmarkSlam(SlamSettings())
     for image in range(100):
         scores = [{'cup': 0.5, 'box': 0.3}]
@@ -113,7 +113,7 @@ def test_a_label_is_as_certain_as_its_scores_however_often_it_is_repeated() -> N
 # -- one robot ------------------------------------------------------------------------------------
 
 
-def test_one_long_step_is_as_uncertain_as_many_short_ones() -> None:
+def test_odometry_uncertainty_is_independent_of_step_size() -> None:
     whole, parts = LandmarkFilter(OdometryError()), LandmarkFilter(OdometryError())
     whole.move(OdometryStep().then(5.0, 0.0, 0.0))
     for _ in range(50):
@@ -121,7 +121,7 @@ def test_one_long_step_is_as_uncertain_as_many_short_ones() -> None:
     assert whole.pose_covariance == pytest.approx(parts.pose_covariance, rel=0.05)
 
 
-def test_a_turn_without_detections_does_not_move_what_was_seen_before_it() -> None:
+def test_turn_without_detections_keeps_landmark_positions() -> None:
     robot = Robot()
     robot.see([], 1)
     robot.see([('cup', (4.0, 0.0))], 3)
@@ -153,7 +153,7 @@ def test_two_neighbours_remain_two_objects_although_each_is_often_missed(seed: i
     assert len(robot.places()) == 2
 
 
-def test_an_inexact_landmark_is_not_reported_if_the_team_has_its_object_beside_it() -> None:
+def test_uncertain_landmark_near_team_object_is_not_reported() -> None:
     robot = Robot()
     robot.see(ROOM[:4], 6)
     robot.see([('cup', (7.2, 0.0))], 3, error=0.6)
@@ -171,7 +171,7 @@ def test_inexact_landmarks_that_are_detected_together_are_no_duplicates() -> Non
 
 
 @pytest.mark.parametrize(('images', 'remains'), [(16, False), (240, True)])
-def test_a_thing_that_rested_only_briefly_is_given_up_sooner(images: int, remains: bool) -> None:
+def test_briefly_stationary_landmark_is_dropped_sooner(images: int, remains: bool) -> None:
     robot = Robot()
     robot.see([('cup', (3.0, 0.0))], images)
     robot.time_s += 30.0
@@ -179,7 +179,7 @@ def test_a_thing_that_rested_only_briefly_is_given_up_sooner(images: int, remain
     assert len(robot.places()) == remains
 
 
-def test_landmarks_of_the_team_correct_the_drift_in_a_place_that_is_new_to_a_robot() -> None:
+def test_team_landmarks_correct_drift_in_unvisited_area() -> None:
     near, far = ROOM[:4], [(label, (x + 10.0, y)) for label, (x, y) in ROOM[:5]]
     robot = Robot()
     robot.see(near, 40)
@@ -230,7 +230,7 @@ class Pair:
         return [len(robot.map.objects() or ()) for robot in self.robots]
 
 
-def test_a_robot_that_was_seen_before_the_frames_were_aligned_is_no_object() -> None:
+def test_robot_seen_before_alignment_is_not_mapped_as_object() -> None:
     pair = Pair()
     pair.see([[('box', pair.positions[1].tolist())], []], 12)
     pair.positions[1] += (3.0, 0.0)
@@ -238,14 +238,14 @@ def test_a_robot_that_was_seen_before_the_frames_were_aligned_is_no_object() -> 
     assert pair.counts() == [len(ROOM)] * 2
 
 
-def test_a_bend_in_the_map_of_one_robot_does_not_duplicate_objects() -> None:
+def test_map_distortion_does_not_duplicate_objects() -> None:
     bent = [(label, (x + 0.45, y)) for label, (x, y) in ROOM[-2:]]
     pair = Pair()
     pair.see([ROOM, [*ROOM[:-2], *bent]], 22)
     assert pair.counts() == [len(ROOM)] * 2
 
 
-def test_robots_align_without_waiting_until_new_objects_are_judged() -> None:
+def test_robots_align_before_new_objects_are_confirmed() -> None:
     pair = Pair()
     pair.see([ROOM[:1], ROOM[:1]], 12)
     pair.see([ROOM, ROOM], 8)
@@ -258,7 +258,7 @@ def test_robots_align_by_objects_with_moderate_scores() -> None:
     assert pair.counts() == [len(ROOM)] * 2
 
 
-def test_the_path_of_a_robot_outlasts_its_frame() -> None:
+def test_robot_path_survives_frame_change() -> None:
     robot, paths = Robot(), TeamPaths('robot_1')
     robot.see([('box', (2.0, 0.0)), ('cup', (5.0, 0.0))], 8)
     # The other robot waits at the box, drives to the cup, turns left and starts a new frame.
@@ -272,7 +272,7 @@ def test_the_path_of_a_robot_outlasts_its_frame() -> None:
     assert paths.among(tracks).tolist() == [True, False]
 
 
-def test_three_robots_align_by_objects_of_which_no_two_have_enough_in_common() -> None:
+def test_three_robots_align_without_sufficient_pairwise_overlap() -> None:
     def mates(views: Sequence[Sequence[int]]) -> tuple[str, ...]:
         team = Team(len(views))
         for robot in team.robots:

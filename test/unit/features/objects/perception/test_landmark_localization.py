@@ -28,7 +28,7 @@ def errors_of(team: OdometryTeam, way: Alignment) -> Floats:
     return np.linalg.norm(places - [robot.pose[:2] for robot in team.robots], axis=1)
 
 
-def test_robots_find_one_frame_which_outlasts_the_robot_that_founded_it() -> None:
+def test_common_frame_survives_loss_of_founding_robot() -> None:
     team = OdometryTeam(3, seed=1)
     team.go(6.0)
     for robot in team.robots:
@@ -70,7 +70,7 @@ def test_both_parts_of_a_split_team_keep_the_frame() -> None:
     assert {robot.map.frame for robot in team.robots} == {frame}
 
 
-def test_a_robot_alone_knows_the_frame_of_an_earlier_boot() -> None:
+def test_lone_robot_relocalizes_in_saved_frame_after_restart() -> None:
     team = OdometryTeam(2, seed=4)
     team.go(50.0)
     way = truth_of(team)

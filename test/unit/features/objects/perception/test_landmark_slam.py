@@ -96,7 +96,7 @@ def _after(pose: Floats, way: float, turn: float) -> Floats:
 
 
 @pytest.mark.parametrize('seed', [0, 1, 2])
-def test_it_knows_where_it_is_far_better_than_its_odometry(seed: int) -> None:
+def test_slam_is_more_accurate_than_odometry(seed: int) -> None:
     drive = Drive(seed)
     drive.go(400.0)
     errors = drive.errors()
@@ -107,7 +107,7 @@ def test_it_knows_where_it_is_far_better_than_its_odometry(seed: int) -> None:
     assert np.linalg.norm(drive.odometry[:2] - drive.pose[:2]) > 5.0
 
 
-def test_it_finds_its_way_again_when_its_wheels_have_slipped() -> None:
+def test_slam_recovers_from_wheel_slip() -> None:
     drive = Drive(2)
     drive.go(200.0)
     drive.pose = drive.pose + (0.1, -0.1, 0.5)
@@ -120,13 +120,13 @@ def test_it_finds_its_way_again_when_its_wheels_have_slipped() -> None:
     assert np.linalg.norm(here - drive.pose[:2]) < 0.5
 
 
-def test_team_mates_that_drive_by_are_no_landmarks() -> None:
+def test_passing_robots_are_not_used_as_landmarks() -> None:
     drive = Drive(7, mates=4)
     drive.go(200.0)
     assert (drive.errors() < 0.3).mean() > 0.8
 
 
-def test_a_new_map_begins_where_the_robot_is_and_uses_no_number_again() -> None:
+def test_new_map_resets_pose_and_does_not_reuse_landmark_numbers() -> None:
     drive = Drive(3)
     drive.go(60.0)
     before = set(drive.slam.tracks(0).numbers.tolist())
@@ -139,7 +139,7 @@ def test_a_new_map_begins_where_the_robot_is_and_uses_no_number_again() -> None:
     assert after and not before & after
 
 
-def test_without_anything_to_see_it_follows_its_odometry() -> None:
+def test_slam_follows_odometry_without_detections() -> None:
     slam = LandmarkSlam(SlamSettings())
     slam.move(1.0, 0.0, math.pi / 2.0)
     slam.look(1.0, np.zeros((0, 2)), np.zeros((0, 2, 2)), [])
@@ -147,7 +147,7 @@ def test_without_anything_to_see_it_follows_its_odometry() -> None:
     assert slam.pose == pytest.approx([0.5, 2.0, math.pi / 2.0])
 
 
-def test_things_that_stand_in_one_place_are_landmarks_all_the_same() -> None:
+def test_colocated_objects_are_separate_landmarks() -> None:
     """Objects at the same position, such as a cup on a table, are separate landmarks."""
     slam = LandmarkSlam(SlamSettings())
     for step in range(60):

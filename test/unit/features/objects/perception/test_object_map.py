@@ -60,7 +60,7 @@ def find(objects: LikelyObjects, wanted: Thing, reach: float = 0.15) -> int:
 
 
 @seeds(4, groups=2)
-def test_all_robots_have_each_thing_once_whatever_is_lost_late_or_repeated(seed: int) -> None:
+def test_each_object_is_mapped_once_despite_network_faults(seed: int) -> None:
     random = np.random.default_rng(seed)
     things = [
         (label, place)
@@ -79,7 +79,7 @@ def test_all_robots_have_each_thing_once_whatever_is_lost_late_or_repeated(seed:
         find(objects, each)
 
 
-def test_several_robots_are_nearer_to_the_truth_than_one() -> None:
+def test_fusing_several_robots_reduces_position_error() -> None:
     things = [thing('cup', x, y, 0.5) for x in range(-4, 4) for y in range(-4, 4)]
     truth = np.array([place for _, place in things])
 
@@ -94,7 +94,7 @@ def test_several_robots_are_nearer_to_the_truth_than_one() -> None:
 
 
 @pytest.mark.parametrize('along_m', [0.1, 10.0, 1_600.0])
-def test_a_place_that_is_known_only_across_a_line_counts_across_it(along_m: float) -> None:
+def test_elongated_covariances_fuse_at_their_intersection(along_m: float) -> None:
     """Two elongated covariances fuse at their intersection, however long they are."""
     lines = np.array([(3.0, 1.0, 2.0), (-1.0, 2.0, 0.5)])
     lines /= np.linalg.norm(lines, axis=1, keepdims=True)
@@ -114,7 +114,7 @@ def test_a_place_that_is_known_only_across_a_line_counts_across_it(along_m: floa
     np.testing.assert_allclose(found.positions[0], place, atol=1e-3)
 
 
-def test_after_a_split_one_id_remains_and_the_other_is_its_alias() -> None:
+def test_merge_after_partition_keeps_one_id_and_aliases_the_other() -> None:
     team = Team(4)
     team.sides = (team.names[:2], team.names[2:])
     for _ in range(6):
@@ -133,7 +133,7 @@ def test_after_a_split_one_id_remains_and_the_other_is_its_alias() -> None:
         assert max(first, second) in identity.aliases
 
 
-def test_a_robot_that_starts_again_finds_the_ids_that_it_knew() -> None:
+def test_object_ids_survive_restart() -> None:
     """Object ids survive a restart of the whole swarm, when no peer can supply them."""
     team = Team(2)
     for _ in range(6):
@@ -149,7 +149,7 @@ def test_a_robot_that_starts_again_finds_the_ids_that_it_knew() -> None:
     assert find(after, CUP) == find(before, CUP)
 
 
-def test_a_thing_that_one_robot_invents_is_outvoted_by_two_that_look_there() -> None:
+def test_false_object_is_outvoted_by_two_observers() -> None:
     team = Team(3)
     ghost = thing('cup', 0.0, -3.0, 0.5)
     for _ in range(6):
@@ -163,7 +163,9 @@ def test_a_thing_that_one_robot_invents_is_outvoted_by_two_that_look_there() -> 
 
 
 @pytest.mark.parametrize('off', [(0.3, 0.0, 0.0), (0.0, 1.5, 0.0)])
-def test_a_robot_whose_places_are_off_is_named_and_moves_nothing(off: tuple[float, ...]) -> None:
+def test_robot_with_position_offset_is_flagged_and_does_not_shift_map(
+    off: tuple[float, ...],
+) -> None:
     random = np.random.default_rng(5)
     things = [(('cup', 'bowl', 'box')[n % 3], (random.random(3) - 0.5) * 8.0) for n in range(12)]
     team = Team(4)
@@ -178,7 +180,7 @@ def test_a_robot_whose_places_are_off_is_named_and_moves_nothing(off: tuple[floa
         find(objects, each, 0.1)
 
 
-def test_a_robot_that_invents_most_of_what_it_says_is_named_and_not_believed() -> None:
+def test_robot_with_mostly_false_objects_is_flagged_and_ignored() -> None:
     random = np.random.default_rng(6)
     ghosts = [('cup', (random.random(3) - 0.5) * 8.0) for _ in range(20)]
     team = Team(3)
@@ -191,7 +193,7 @@ def test_a_robot_that_invents_most_of_what_it_says_is_named_and_not_believed() -
     assert 'are not there' in doubt.reason
 
 
-def test_a_robot_that_floods_is_named_and_what_it_sends_is_bounded() -> None:
+def test_flooding_robot_is_flagged_and_rate_limited() -> None:
     team = Team(3)
     for _ in range(4):
         team.look([CUP, CHAIR])
@@ -206,7 +208,7 @@ def test_a_robot_that_floods_is_named_and_what_it_sends_is_bounded() -> None:
     find(team.robots[0].objects(), CUP)
 
 
-def test_robots_that_say_where_their_frames_are_have_one_map_with_one_that_has_a_map() -> None:
+def test_robots_join_shared_map_once_their_frames_are_placed() -> None:
     random = np.random.default_rng(8)
     things = [(('cup', 'bowl', 'box')[n % 3], (random.random(3) - 0.5) * 8.0) for n in range(9)]
     team = Team(3)
@@ -231,7 +233,7 @@ def test_robots_that_say_where_their_frames_are_have_one_map_with_one_that_has_a
         find(objects, each)
 
 
-def test_a_thing_that_is_taken_away_is_gone_and_has_its_id_when_it_comes_back() -> None:
+def test_removed_object_disappears_and_regains_id_on_return() -> None:
     team = Team(3)
     for _ in range(6):
         team.look([CUP, CHAIR])
@@ -244,7 +246,7 @@ def test_a_thing_that_is_taken_away_is_gone_and_has_its_id_when_it_comes_back() 
     assert find(assert_same(team), CUP) == known
 
 
-def test_a_robot_that_is_gone_is_forgotten_and_one_at_rest_is_not() -> None:
+def test_offline_robot_is_forgotten_but_stationary_robot_is_not() -> None:
     team = Team(3)
     for _ in range(6):
         team.look([CUP], {1})
@@ -262,7 +264,7 @@ def test_a_robot_that_is_gone_is_forgotten_and_one_at_rest_is_not() -> None:
         assert not team.robots[0].receive(gone, number, now_ns)
 
 
-def test_a_thing_that_moves_keeps_its_id() -> None:
+def test_moving_object_keeps_its_id() -> None:
     team = Team(3)
     start = find_after(team, CUP)
     label, place = CUP
@@ -275,7 +277,7 @@ def test_a_thing_that_moves_keeps_its_id() -> None:
     assert len(objects) == 2
 
 
-def test_a_thing_that_one_robot_has_lost_keeps_its_id_with_whoever_sees_it() -> None:
+def test_object_lost_by_one_robot_keeps_id_with_another_observer() -> None:
     """The stale track of a robot that lost an object does not become a second object."""
     team = Team(2)
     start = find_after(team, CUP)
@@ -297,7 +299,7 @@ def lost_on_its_way(team: Team, seers: set[int]) -> tuple[int, NDArray[np.float6
     return start, place
 
 
-def test_a_lost_thing_is_where_the_robot_expects_it_that_saw_it_last() -> None:
+def test_lost_object_position_comes_from_last_observer() -> None:
     team = Team(3)
     start, _ = lost_on_its_way(team, {1})
     objects = assert_same(team)
@@ -305,7 +307,7 @@ def test_a_lost_thing_is_where_the_robot_expects_it_that_saw_it_last() -> None:
 
 
 @pytest.mark.parametrize(('away', 'same'), [(1.0, True), (12.0, False)])
-def test_a_thing_that_all_have_lost_has_its_id_with_whoever_sees_it_next(away, same) -> None:
+def test_object_lost_by_all_robots_regains_id_when_seen_again(away, same) -> None:
     team = Team(3)
     start, place = lost_on_its_way(team, {1})
     found = 'cup', place + [0.0, away, 0.0]
@@ -314,7 +316,7 @@ def test_a_thing_that_all_have_lost_has_its_id_with_whoever_sees_it_next(away, s
     assert (find(assert_same(team), found, 0.3) == start) is same
 
 
-def test_a_thing_that_has_stopped_beside_a_lost_one_keeps_its_id_between_glimpses() -> None:
+def test_object_stopped_near_lost_object_keeps_id_between_detections() -> None:
     team = Team(1)
     stops, lost = np.array([0.0, 0.0, 0.0]), np.array([0.0, 5.0, 0.0])
     for step in range(30):
@@ -328,7 +330,7 @@ def test_a_thing_that_has_stopped_beside_a_lost_one_keeps_its_id_between_glimpse
     assert find(assert_same(team), ('cup', stops)) == start
 
 
-def test_what_robots_agree_on_already_changes_nothing() -> None:
+def test_track_grouping_is_the_same_with_and_without_ids() -> None:
     """Tracks are grouped into the same objects with and without their ids."""
     team = Team(4)
     things = [thing('cup', x, y, 0.5) for x in (0.0, 0.25, 2.0) for y in (0.0, 0.4, 3.0)]
@@ -353,7 +355,7 @@ def find_after(team: Team, wanted: Thing) -> int:
     return find(assert_same(team), wanted)
 
 
-def test_team_mates_are_no_objects_and_take_none_with_them() -> None:
+def test_teammates_are_filtered_without_removing_nearby_objects() -> None:
     team = Team(3)
     for step in range(40):
         x = -4.0 + 0.2 * step
@@ -366,7 +368,7 @@ def test_team_mates_are_no_objects_and_take_none_with_them() -> None:
     find(objects, CUP)
 
 
-def test_what_robots_say_of_still_things_takes_few_bytes() -> None:
+def test_stationary_objects_use_little_bandwidth() -> None:
     things = [thing('cup', x, y, 0.5) for x in range(-5, 5) for y in range(-2, 3)]
     team = Team(2)
     for _ in range(20):
@@ -378,7 +380,7 @@ def test_what_robots_say_of_still_things_takes_few_bytes() -> None:
     assert len(assert_same(team)) == len(things)
 
 
-def test_too_many_tracks_are_bounded_and_the_rest_is_told() -> None:
+def test_track_count_is_bounded_and_overflow_is_reported() -> None:
     random = np.random.default_rng(3)
     things = [('cup', place) for place in (random.random((700, 3)) - 0.5) * 100.0]
     team = Team(1)
@@ -402,14 +404,15 @@ TRACK = TrackReport(
         (MapPage(0, ('cup',), (TRACK, TRACK)), 'twice'),
         (MapPage(0, ('cup',), (replace(TRACK, velocity=(1,)),)), 'velocity'),
         (MapPage(0, ('cup',), (replace(TRACK, size=(1,)),)), 'size'),
-        (MapPage(0, ('cup',), (replace(TRACK, skews=(0, 0, 2**31 - 1)),)), 'anywhere'),
-        (MapPage(0, ('cup',), (replace(TRACK, velocity=(0, 0, 0, 2**31 - 1)),)), 'anywhere'),
+        (MapPage(0, ('cup',), (replace(TRACK, skews=(0, 0, 2**31 - 1)),)), 'position uncertainty'),
+        (
+            MapPage(0, ('cup',), (replace(TRACK, velocity=(0, 0, 0, 2**31 - 1)),)),
+            'position uncertainty',
+        ),
         (MapPage(0, pose=(1, 2)), 'pose'),
     ],
 )
-def test_a_page_that_says_nothing_clear_is_refused_and_loses_nothing(
-    page: MapPage, reason: str
-) -> None:
+def test_invalid_page_is_rejected_without_changing_map(page: MapPage, reason: str) -> None:
     team = Team(2)
     for _ in range(3):
         team.look([CUP])
@@ -418,7 +421,7 @@ def test_a_page_that_says_nothing_clear_is_refused_and_loses_nothing(
     assert len(team.robots[0].objects()) == 1
 
 
-def test_what_is_out_of_bounds_does_not_even_leave_or_arrive() -> None:
+def test_out_of_bounds_page_fails_to_encode_and_decode() -> None:
     with pytest.raises(EncodeError, match='MapPage'):
         encode_page(MapPage(0, denied=(Denial(0, 0, 0),)))
     with pytest.raises(MalformedError):

@@ -44,7 +44,7 @@ def places(*points: tuple[float, float, float]) -> NDArray[np.float64]:
 @pytest.mark.parametrize(
     ('moving', 'lasting'), [(False, 0.0), (False, 0.8), (True, 0.0), (True, 0.5)]
 )
-def test_the_covariance_of_places_holds(moving: bool, lasting: float) -> None:
+def test_position_covariance_is_consistent_with_errors(moving: bool, lasting: float) -> None:
     """The normalised estimation error squared is within its 99.9 % chi-square bounds."""
     squares = []
     for seed in range(15):
@@ -64,7 +64,7 @@ def test_the_covariance_of_places_holds(moving: bool, lasting: float) -> None:
 
 
 @seeds(12)
-def test_it_beats_a_nearest_neighbour_among_false_and_missed_detections(seed: int) -> None:
+def test_tracker_beats_nearest_neighbour_with_false_and_missed_detections(seed: int) -> None:
     sensing = Sensing(detected=0.8, false=3.0, label_error=0.1)
     scene, ours, plain = Scene(seed, 20, 8, sensing=sensing), tracker(), NearestNeighbour()
     scores = []
@@ -103,13 +103,13 @@ def swaps_in_a_crossing(seed: int) -> bool:
 
 
 @seeds(1)
-def test_things_that_cross_keep_their_numbers(seed: int) -> None:
+def test_crossing_objects_keep_their_track_numbers(seed: int) -> None:
     # Occasionally both objects are detected where they would be if they had turned back.
     assert sum(swaps_in_a_crossing(20 * seed + scene) for scene in range(20)) <= 1
 
 
 @seeds(20)
-def test_labels_that_are_wrong_one_time_in_ten_come_out_right(seed: int) -> None:
+def test_tracker_corrects_ten_percent_label_noise(seed: int) -> None:
     scene = Scene(seed, 15, sensing=Sensing(label_error=0.1))
     tracks = watch(scene, tracker(), 40)
     pairs = best_pairs(tracks.states[:, :3], scene.positions, 0.3)
@@ -128,7 +128,7 @@ def test_labels_that_are_wrong_one_time_in_ten_come_out_right(seed: int) -> None
 AHEAD = FieldOfView(np.zeros(3), np.eye(3), math.radians(60.0), math.radians(45.0), 8.0)
 
 
-def test_what_is_taken_away_is_gone_and_what_is_hidden_is_not() -> None:
+def test_removed_object_is_dropped_but_occluded_object_is_kept() -> None:
     scene = Scene(1, 3, view=AHEAD, size=0.4)
     # The second object is isolated; the third will move in front of the first.
     scene.positions = places((6.0, 0.0, 0.0), (4.0, 1.5, 0.0), (3.0, -1.5, 0.0))
@@ -154,7 +154,7 @@ def test_what_is_taken_away_is_gone_and_what_is_hidden_is_not() -> None:
     assert np.linalg.norm(place - scene.positions[0]) < 0.05
 
 
-def test_what_is_out_of_view_is_expected_where_it_stood() -> None:
+def test_out_of_view_object_keeps_its_position() -> None:
     scene = Scene(2, 1, view=AHEAD)
     scene.positions = places((4.0, 0.0, 0.0))
     ours = tracker()
@@ -170,7 +170,7 @@ def test_what_is_out_of_view_is_expected_where_it_stood() -> None:
     assert list(tracks.numbers) == [number]
 
 
-def test_what_moves_on_behind_something_is_the_same_when_it_comes_out() -> None:
+def test_moving_object_keeps_track_number_through_occlusion() -> None:
     scene = Scene(3, 2, 1, view=AHEAD, size=0.6, motion=STRAIGHT)
     scene.positions = places((5.0, -2.0, 0.0), (2.5, 0.0, 0.0))
     scene.velocities = places((0.0, 1.0, 0.0), (0.0, 0.0, 0.0))
@@ -181,7 +181,7 @@ def test_what_moves_on_behind_something_is_the_same_when_it_comes_out() -> None:
     assert list(before.numbers) == list(after.numbers)
 
 
-def test_things_that_nobody_knows_to_be_in_view_stay() -> None:
+def test_tracks_are_kept_if_field_of_view_is_unknown() -> None:
     scene = Scene(4, 5)
     ours = tracker()
     watch(scene, ours, 20)
@@ -194,7 +194,7 @@ def test_things_that_nobody_knows_to_be_in_view_stay() -> None:
     assert len(ours.tracks(scene.stamp_ns, SURE).numbers) == 5
 
 
-def test_a_size_is_kept_where_a_detection_has_none_and_follows_those_that_have() -> None:
+def test_track_size_updates_only_from_detections_with_size() -> None:
     scene, ours = Scene(4, 1, sensing=Sensing(detected=1.0)), tracker()
     for size in ((0.0, 0.0, 0.0), (0.4, 0.4, 1.0), (0.0, 0.0, 0.0), (0.5, 0.4, 1.0)):
         scene.step()
@@ -202,7 +202,7 @@ def test_a_size_is_kept_where_a_detection_has_none_and_follows_those_that_have()
     assert np.allclose(ours.tracks(scene.stamp_ns).sizes, [[0.42, 0.4, 1.0]])
 
 
-def test_after_it_has_forgotten_it_gives_no_number_twice() -> None:
+def test_track_numbers_are_not_reused_after_reset() -> None:
     scene, ours = Scene(4, 3, sensing=Sensing(detected=1.0)), tracker()
     before = watch(scene, ours, 10)
     ours.forget()
@@ -229,7 +229,7 @@ def tracking_error(seed: int, *, slow_sensor: bool) -> float:
 
 
 @seeds(1)
-def test_detections_of_a_slow_sensor_come_late_and_count_all_the_same(seed: int) -> None:
+def test_late_detections_from_slow_sensor_improve_accuracy(seed: int) -> None:
     # In one scene a false track can cost more than the second sensor gains.
     scenes = range(4 * seed, 4 * seed + 4)
     both = sum(tracking_error(scene, slow_sensor=True) for scene in scenes)
@@ -241,7 +241,7 @@ def one(scene: Scene, **changes: object) -> Detections:
 
 
 @pytest.mark.parametrize(('shift_s', 'counter'), [(-31.0, 'late'), (3.0, 'future')])
-def test_stamps_far_from_the_clock_are_refused_and_do_no_harm(shift_s: float, counter: str) -> None:
+def test_detections_with_skewed_timestamps_are_rejected(shift_s: float, counter: str) -> None:
     scene = Scene(5, 4, sensing=Sensing(detected=1.0))
     ours = tracker()
     watch(scene, ours, 20)
@@ -263,7 +263,7 @@ def test_stamps_far_from_the_clock_are_refused_and_do_no_harm(shift_s: float, co
         (np.diag([1e9, 1.0, 1.0]), 'can be used'),
     ],
 )
-def test_a_nonsensical_covariance_is_refused_and_the_other_detections_are_not(
+def test_invalid_covariance_rejects_only_its_own_detection(
     covariance: NDArray[np.float64], text: str
 ) -> None:
     scene = Scene(6, 4, sensing=Sensing(detected=1.0))
@@ -280,9 +280,7 @@ def test_a_nonsensical_covariance_is_refused_and_the_other_detections_are_not(
 
 @pytest.mark.filterwarnings('error')
 @pytest.mark.parametrize(('across', 'along'), [(0.01, 900.0), (0.001, 100.0)])
-def test_a_thing_of_which_only_the_direction_is_known_stays_one(
-    across: float, along: float
-) -> None:
+def test_bearing_only_object_stays_one_track(across: float, along: float) -> None:
     ours, ray = tracker(), np.array([1.0, 2.0, 3.0]) / math.sqrt(14.0)
     covariance = across**2 * np.eye(3) + along**2 * np.outer(ray, ray)
     for look in range(1, 21):
@@ -304,7 +302,7 @@ def test_an_impossible_position_is_refused(value: float) -> None:
     assert len(ours) == 3
 
 
-def test_a_flood_of_false_detections_does_not_push_out_what_is_known() -> None:
+def test_false_detection_flood_does_not_evict_known_tracks() -> None:
     scene = Scene(8, 10)
     ours = tracker(tracks_max=30)
     known = set(watch(scene, ours, 20).numbers)
@@ -314,7 +312,7 @@ def test_a_flood_of_false_detections_does_not_push_out_what_is_known() -> None:
     assert known <= set(ours.tracks(scene.stamp_ns).numbers)
 
 
-def test_all_is_forgotten_where_the_clock_goes_back() -> None:
+def test_tracks_are_reset_when_clock_jumps_back() -> None:
     """Tracks are reset when the clock jumps back, and their numbers are not reused."""
     scene = Scene(9, 4)
     ours = tracker()

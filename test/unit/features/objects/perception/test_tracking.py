@@ -73,7 +73,7 @@ def tracks_of(found: object) -> FrameTracks:
     return found
 
 
-def test_what_is_ahead_of_the_camera_is_found_in_the_map() -> None:
+def test_camera_detection_is_transformed_into_map_frame() -> None:
     found = tracks_of(Robot(pose_deviation=0.0, pose_turn=0.0).see(AHEAD, times=5))
     assert (found.frame, found.stamp_ns) == ('map', 100 * S + 5 * PERIOD_NS)
     assert found.tracks.labels == ('cup',)
@@ -83,7 +83,7 @@ def test_what_is_ahead_of_the_camera_is_found_in_the_map() -> None:
     assert deviations.argmax() == 1 and deviations.argmin() == 0
 
 
-def test_a_box_is_as_large_in_the_map_however_it_is_turned() -> None:
+def test_box_size_in_map_is_independent_of_rotation() -> None:
     turned = np.array([[[0.6, -0.8, 0.0], [0.8, 0.6, 0.0], [0.0, 0.0, 1.0]]])
     sizes = np.array([[0.3, 0.3, 0.9]])
     # In the frame of the camera an upright box has its height along y.
@@ -92,7 +92,7 @@ def test_a_box_is_as_large_in_the_map_however_it_is_turned() -> None:
     assert np.allclose(found.tracks.sizes, [[0.3, 0.3, 0.9]])
 
 
-def test_odometry_serves_while_there_is_no_map_and_then_all_begins_anew() -> None:
+def test_tracking_uses_odom_frame_until_map_appears_then_resets() -> None:
     robot = Robot(map_frame='')
     before = tracks_of(robot.see(AHEAD, times=3))
     assert before.frame == 'r/odom'
@@ -103,14 +103,14 @@ def test_odometry_serves_while_there_is_no_map_and_then_all_begins_anew() -> Non
     assert np.allclose(after.tracks.states[0, :3], [2.0, 3.0, 0.0], atol=1e-6)
 
 
-def test_a_named_frame_is_waited_for_and_no_other_taken() -> None:
+def test_configured_frame_has_no_fallback_when_transform_is_missing() -> None:
     robot = Robot(map_frame='', frame='/world')
     assert robot.see(AHEAD, times=8) is None
     assert robot.tracking.problems.counts['no_transform'] == 3
-    assert 'nothing was heard of world' in robot.tracking.problems.reasons['no_transform']
+    assert 'no transform was received for world' in robot.tracking.problems.reasons['no_transform']
 
 
-def test_a_thing_that_is_reported_under_two_labels_is_one() -> None:
+def test_detections_of_one_object_with_two_labels_are_merged() -> None:
     beside = (0.01, 0.5, 2.01)
     scores = [{'cup': 0.4}, {'jug': 0.6}, {'cup': 0.9}]
     found = tracks_of(Robot().see(AHEAD, beside, (0.1, 0.5, 2.0), times=5, scores=scores))
@@ -121,7 +121,7 @@ def test_a_thing_that_is_reported_under_two_labels_is_one() -> None:
     assert shares['jug'] > shares['cup'] > 0.1
 
 
-def test_two_things_with_one_label_stay_two_however_close_they_are() -> None:
+def test_close_objects_with_same_label_stay_separate() -> None:
     found = tracks_of(Robot().see(AHEAD, (0.02, 0.5, 2.0), times=3))
     assert len(found.tracks.numbers) == 2
 
@@ -129,7 +129,7 @@ def test_two_things_with_one_label_stay_two_however_close_they_are() -> None:
 # -- late transforms -------------------------------------------------------------------------------
 
 
-def test_detections_wait_for_a_transform_that_is_on_its_way() -> None:
+def test_detections_wait_for_pending_transform() -> None:
     robot = Robot()
     robot.see(AHEAD)
     robot.now_ns += PERIOD_NS
@@ -144,7 +144,7 @@ def test_detections_wait_for_a_transform_that_is_on_its_way() -> None:
     assert not robot.tracking.problems.counts
 
 
-def test_they_do_not_wait_for_ever_nor_without_bound() -> None:
+def test_transform_wait_has_timeout_and_bounded_queue() -> None:
     robot = Robot(wait_s=0.5)
     robot.see(AHEAD)
     ahead = robot.look(AHEAD, AHEAD, stamp_ns=robot.now_ns + 1)
@@ -157,7 +157,7 @@ def test_they_do_not_wait_for_ever_nor_without_bound() -> None:
     assert 'r/odom' in robot.tracking.problems.reasons['no_transform']
 
 
-def test_what_is_older_than_all_transforms_does_not_wait() -> None:
+def test_detection_older_than_transform_buffer_is_dropped_immediately() -> None:
     robot = Robot()
     robot.see(AHEAD, times=3)
     robot.tracking.add(robot.look(AHEAD, stamp_ns=99 * S), robot.now_ns)
@@ -165,7 +165,7 @@ def test_what_is_older_than_all_transforms_does_not_wait() -> None:
     assert 'the oldest' in robot.tracking.problems.reasons['no_transform']
 
 
-def test_it_goes_on_when_a_simulation_begins_anew() -> None:
+def test_tracking_continues_after_simulation_clock_reset() -> None:
     robot = Robot()
     robot.see(AHEAD, times=30)
     robot.now_ns = 5 * S
@@ -176,14 +176,14 @@ def test_it_goes_on_when_a_simulation_begins_anew() -> None:
 # -- pose uncertainty ------------------------------------------------------------------------------
 
 
-def test_an_uncertain_heading_moves_what_is_far_sideways() -> None:
+def test_heading_uncertainty_adds_lateral_variance_at_range() -> None:
     pose = np.zeros((6, 6))
     pose[5, 5] = 0.1**2
     found = spread(np.array([[11.0, 5.0, 0.0]]), np.array([1.0, 5.0, 0.0]), pose)
     assert np.allclose(found, np.diag([0, 1.0, 0]))
 
 
-def test_the_pose_of_the_robot_makes_places_less_certain() -> None:
+def test_robot_pose_covariance_increases_position_uncertainty() -> None:
     def deviations(covariance: np.ndarray | None, frame: str = 'map') -> np.ndarray:
         robot = Robot(pose_deviation=0.0, pose_turn=0.0)
         if covariance is not None:
@@ -199,14 +199,14 @@ def test_the_pose_of_the_robot_makes_places_less_certain() -> None:
     assert np.array_equal(deviations(np.eye(6) * 0.01, 'r/odom'), plain)
 
 
-def test_of_places_in_the_map_itself_it_is_not_known_where_they_were_seen_from() -> None:
+def test_map_frame_detection_ignores_robot_heading_uncertainty() -> None:
     robot = Robot(pose_deviation=0.1, pose_turn=0.5)
     found = tracks_of(robot.see((50.0, 0.0, 0.0), frame='map'))
     assert np.allclose(found.tracks.states[0, :3], [50.0, 0.0, 0.0])
     assert np.sqrt(found.tracks.covariances[0, 1, 1]) == pytest.approx(math.hypot(0.1, 0.02))
 
 
-def test_axes_that_nobody_measures_and_covariances_that_nobody_knows_do_no_harm() -> None:
+def test_pose_covariance_handles_unmeasured_axes_and_unknown_values() -> None:
     pose = OwnPose(0.05, 0.02)
     pose.give('/map', np.diag([0.04, 0.04, 1e6, 1e6, 1e6, 0.01]))
     assert np.allclose(np.diagonal(pose.covariance('map')), [0.04, 0.04, 0, 0, 0, 0.01])
@@ -216,9 +216,9 @@ def test_axes_that_nobody_measures_and_covariances_that_nobody_knows_do_no_harm(
 
 
 @pytest.mark.parametrize('bad', [np.diag([1.0, -1, 0, 0, 0, 0]), np.full((6, 6), math.nan)])
-def test_a_covariance_of_the_pose_that_is_none_is_refused(bad: np.ndarray) -> None:
+def test_invalid_pose_covariance_is_rejected(bad: np.ndarray) -> None:
     pose = OwnPose(0.05, 0.02)
-    with pytest.raises(PerceptionError, match='the covariance of the pose is none'):
+    with pytest.raises(PerceptionError, match='the covariance of the pose is invalid'):
         pose.give('map', bad)
     assert not pose.is_given('map')
 
@@ -233,25 +233,25 @@ def test_a_covariance_of_the_pose_that_is_none_is_refused(bad: np.ndarray) -> No
         ([1e6] * 6, [0.0025, 0.0025, 0, 0, 0, 0.0004]),
     ],
 )
-def test_an_unknown_axis_of_the_pose_is_not_exact(given: list[float], used: list[float]) -> None:
+def test_unknown_pose_axis_is_not_treated_as_exact(given: list[float], used: list[float]) -> None:
     pose = OwnPose(0.05, 0.02)
     pose.give('map', np.diag(given))
     assert np.allclose(pose.covariance('map'), np.diag(used))
 
 
-def test_a_position_left_at_zero_is_no_object_at_the_sensor() -> None:
+def test_zero_position_detection_is_rejected() -> None:
     robot = Robot()
     assert len(tracks_of(robot.see((0.0, 0.0, 0.0), AHEAD)).tracks.states) == 1
     assert robot.tracking.problems.counts == {'bad_position': 1}
 
 
-def test_a_place_without_covariance_is_not_exact_near_the_origin_of_the_map() -> None:
+def test_detection_without_covariance_near_map_origin_keeps_uncertainty() -> None:
     robot = Robot(pose_deviation=0.0)
     found = tracks_of(robot.see((0.1, 0.0, 0.0), frame='map', covariances=np.zeros((1, 3, 3))))
     assert np.sqrt(found.tracks.covariances[0, 0, 0]) == pytest.approx(0.25)
 
 
-def test_a_robot_that_is_lost_puts_nothing_into_its_map() -> None:
+def test_delocalized_robot_adds_no_tracks() -> None:
     robot = Robot()
     robot.tracking.pose.give('map', np.diag([100.0, 100.0, 0.0, 0.0, 0.0, 3.0]))
     assert robot.see(AHEAD) is None
@@ -262,7 +262,7 @@ def test_a_robot_that_is_lost_puts_nothing_into_its_map() -> None:
 
 
 @pytest.mark.parametrize(('frame', 'left'), [('r/cam', 0), ('r/base_link', 0), ('', 1)])
-def test_what_is_gone_is_given_up_where_the_camera_is_known(frame: str, left: int) -> None:
+def test_missing_object_is_dropped_if_camera_is_known(frame: str, left: int) -> None:
     """
     A missing object is dropped if the camera is known, also with positions in the robot frame.
     """
@@ -275,7 +275,7 @@ def test_what_is_gone_is_given_up_where_the_camera_is_known(frame: str, left: in
 
 
 @pytest.mark.parametrize(('height', 'left'), [(0.2, 0), (1.5, 1)])
-def test_a_thing_whose_foot_the_picture_cuts_off_is_not_given_up(height: float, left: int) -> None:
+def test_object_cut_off_by_bottom_image_edge_is_kept(height: float, left: int) -> None:
     robot = Robot()
     robot.tracking.know_camera('r/cam', 1.0, 1.0)
     # At this distance the camera sees 0.48 m up and down; height is along its y axis.
@@ -284,7 +284,7 @@ def test_a_thing_whose_foot_the_picture_cuts_off_is_not_given_up(height: float, 
     assert len(tracks_of(robot.see(times=60)).tracks.numbers) == left
 
 
-def test_a_thing_is_not_given_up_because_its_detection_was_no_use() -> None:
+def test_rejected_detection_does_not_count_as_missed_object() -> None:
     robot = Robot()
     robot.tracking.know_camera('r/cam', 1.0, 1.0)
     robot.see(AHEAD, times=10)
@@ -303,7 +303,7 @@ def test_a_thing_is_not_given_up_because_its_detection_was_no_use() -> None:
     [
         ({'frame': ''}, 'no_frame', 'without a frame_id'),
         ({'stamp_ns': 0}, 'no_stamp', 'without a stamp'),
-        ({'frame': 'elsewhere'}, 'no_transform', 'nothing was heard of elsewhere'),
+        ({'frame': 'elsewhere'}, 'no_transform', 'no transform was received for elsewhere'),
         ({'positions': np.array([[math.nan, 0, 1]])}, 'bad_position', 'nan'),
         ({'covariances': np.diag([1.0, 1.0, math.inf])[None]}, 'bad_covariance', 'no covariance'),
         ({'scores': [{'cup': -0.5, 'jug': 1.0}]}, 'bad_score', '-0.5'),
@@ -311,7 +311,7 @@ def test_a_thing_is_not_given_up_because_its_detection_was_no_use() -> None:
         ({'scores': [{'c' * 257: 1.0}]}, 'bad_label', '257 characters'),
     ],
 )
-def test_what_cannot_be_used_is_counted_and_the_rest_goes_on(
+def test_invalid_detections_are_counted_and_tracking_continues(
     changes: dict[str, object], counter: str, text: str
 ) -> None:
     robot = Robot(wait_s=0.0)
@@ -325,18 +325,18 @@ def test_what_cannot_be_used_is_counted_and_the_rest_goes_on(
 
 
 @pytest.mark.parametrize('size', [1e9, 1e200])
-def test_a_size_that_no_thing_has_counts_as_not_known(size: float) -> None:
+def test_invalid_size_is_treated_as_unknown(size: float) -> None:
     found = tracks_of(Robot().see(AHEAD, times=3, sizes=np.full((1, 3), size)))
     assert (found.tracks.sizes == 0.0).all()
 
 
-def test_places_without_a_covariance_are_as_uncertain_as_they_are_far() -> None:
+def test_default_covariance_grows_with_range() -> None:
     robot = Robot(deviation=0.1, pose_deviation=0.0, pose_turn=0.0)
     found = tracks_of(robot.see((0.0, 0.0, 4.0), covariances=np.zeros((1, 3, 3))))
     assert np.sqrt(np.diagonal(found.tracks.covariances[0])[:3]) == pytest.approx([0.4] * 3)
 
 
-def test_of_a_flood_the_best_are_taken() -> None:
+def test_detection_limit_keeps_highest_scores() -> None:
     robot = Robot()
     places = [(x * 0.1, 0.0, 5.0) for x in range(DETECTIONS_MAX + 7)]
     scores = [{'cup': 0.1 if place < 7 else 0.9} for place in range(len(places))]

@@ -16,7 +16,7 @@ def look(stamp_ns: int, ahead_m: float) -> Look:
     return Look('base_link', stamp_ns, place, shape * 0.01, [{'cup': 0.9}], np.ones((1, 3)), shape)
 
 
-def test_the_detections_of_a_slow_model_are_tracked_where_the_robot_was() -> None:
+def test_late_detections_use_robot_pose_at_capture_time() -> None:
     """Detections that are 28 s late are placed correctly while the robot drives at 0.05 m/s."""
     tracking, found = Tracking(TrackingSettings()), None
     for tick in range(1, 9_000):
@@ -30,7 +30,7 @@ def test_the_detections_of_a_slow_model_are_tracked_where_the_robot_was() -> Non
     assert found.tracks.states[:, 0] == pytest.approx([5.0], abs=0.01)
 
 
-def test_tracks_follow_the_robot_to_the_map_of_another_floor() -> None:
+def test_tracking_switches_to_new_map_frame() -> None:
     tracking = Tracking(TrackingSettings())
     for tenth in range(1, 40):
         frame, now_ns = f'floor_{1 + tenth // 20}/map', tenth * S // 10

@@ -133,7 +133,7 @@ def scenario(seed: int, odometry_only: bool) -> Team:
 
 
 @pytest.mark.parametrize('odometry_only', [False, True], ids=['map', 'odometry'])
-def test_robots_end_with_one_map_and_a_seed_repeats_exactly(odometry_only: bool) -> None:
+def test_robots_converge_on_one_map_deterministically_per_seed(odometry_only: bool) -> None:
     team, again = scenario(1, odometry_only), scenario(1, odometry_only)
     first, *others = (robot.objects() for robot in team.robots.values())
     assert others == [first, first]
@@ -174,7 +174,7 @@ def test_beliefs_come_from_tracks_only_if_landmarks_are_too_old(limit_s: int) ->
         assert len(subjects) == 8 and min(ages) >= 9 * SECOND
 
 
-def test_tracks_wait_for_the_saved_ids_and_are_shared_without_a_new_detection() -> None:
+def test_tracks_wait_for_saved_ids_and_are_shared_without_new_detection() -> None:
     robot = Robot('r1', 1, odometry_only=False)
     for second in range(1, 9):
         assert robot.look(range(3), second * SECOND) == []
@@ -183,6 +183,6 @@ def test_tracks_wait_for_the_saved_ids_and_are_shared_without_a_new_detection() 
     assert isinstance(effects.inputs[0], ObjectPagesUpdate) and len(effects.objects) == 3
 
 
-def test_the_orchestration_imports_no_ros() -> None:
+def test_mapper_does_not_import_ros() -> None:
     program = f'import sys, {ObjectMapper.__module__}; sys.exit("rclpy" in sys.modules)'
     subprocess.run([sys.executable, '-c', program], check=True)

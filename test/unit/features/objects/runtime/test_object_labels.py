@@ -60,7 +60,7 @@ def decided(choice: str, status: Status = Status.DECIDED) -> Decision:
     )
 
 
-def test_a_robot_says_what_it_sees_in_the_labels_of_the_subject_and_not_too_often() -> None:
+def test_label_beliefs_use_subject_labels_and_are_rate_limited() -> None:
     labels = ObjectLabels(THING)
     seen = tracks((0.2, 0.8, 0.0001), (0.1, 0.1, 0.8), (0.5, 0.5, 0.0001))
     # The third track is not on the map yet; the second most likely has another label.
@@ -103,7 +103,7 @@ TRACK = replace(
 )
 
 
-def test_a_landmark_takes_the_stamp_of_a_track_only_with_its_evidence() -> None:
+def test_landmark_takes_track_stamp_together_with_its_evidence() -> None:
     found = located(LANDMARK).with_current_labels(TRACK)
     assert (found.last_seen_ns.tolist(), found.existence.tolist()) == ([SEEN_NS], [0.8])
     assert np.exp(found.log_beliefs[0]) == pytest.approx([0.2, 0.7, 0.0])
@@ -134,7 +134,7 @@ def test_a_landmark_without_a_matching_track_keeps_its_old_stamp(other: Tracks) 
     assert (found.log_beliefs == LANDMARK.log_beliefs).all()
 
 
-def test_what_is_decided_stands_in_the_map_whatever_the_object_is_called_by_now() -> None:
+def test_decided_label_is_shown_in_map_after_object_id_changes() -> None:
     labels = ObjectLabels(THING)
     assert labels.open(MAP) == ['thing/object_3', 'thing/object_4', 'thing/object_7']
     assert labels.hear('thing/object_7', decided('jug'))

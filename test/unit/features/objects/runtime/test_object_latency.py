@@ -49,7 +49,7 @@ def confirmed(robot: Member) -> int:
 
 
 @seeds(4, groups=2)
-def test_a_confirmed_object_is_in_all_maps_after_the_network_delay(seed: int) -> None:
+def test_confirmed_object_reaches_all_maps_within_network_delay(seed: int) -> None:
     """Neither the runtime's next wake-up nor the rate limit of a page delays a new object."""
     random, swarm = Random(seed), Swarm(3, seed, objects=True)
     robots = {name: Member(name, NAMES) for name in NAMES}
@@ -71,7 +71,7 @@ def test_a_confirmed_object_is_in_all_maps_after_the_network_delay(seed: int) ->
 
 
 @seeds(8, groups=2)
-def test_objects_that_wait_for_the_budget_appear_without_another_image(seed: int) -> None:
+def test_budget_delayed_objects_are_sent_without_another_image(seed: int) -> None:
     """A copy of the unnamed track on the first page would hide its object."""
     random, budget = Random(seed), 2_000.0
     robot = Member('r1', NAMES, publisher=PublisherSettings(bytes_per_s=budget))

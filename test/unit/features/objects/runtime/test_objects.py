@@ -23,7 +23,7 @@ def pages(swarm: Swarm, robot: str) -> dict[tuple[str, int], bytes]:
     }
 
 
-def test_the_newest_pages_reach_all_robots_through_loss_and_through_others() -> None:
+def test_newest_pages_reach_all_robots_despite_loss_and_via_relay() -> None:
     swarm = Swarm(3, faults=Faults(loss=0.3), objects=True)
     swarm.elect()
     swarm.run(12.0)
@@ -38,7 +38,7 @@ def test_the_newest_pages_reach_all_robots_through_loss_and_through_others() -> 
     assert not pages(swarm, 'r1')
 
 
-def test_pages_wait_until_all_members_know_what_they_are() -> None:
+def test_pages_are_withheld_until_all_members_support_the_format() -> None:
     swarm = Swarm(3, objects=True, own={'r3': {'format_max': 2}})
     swarm.elect()
     swarm.world.put('r1', ObjectPagesUpdate(((0, b'early'),)))
@@ -46,7 +46,7 @@ def test_pages_wait_until_all_members_know_what_they_are() -> None:
     assert not pages(swarm, 'r2')
 
 
-def test_wide_pages_wait_for_their_format_and_the_robot_reports_it() -> None:
+def test_wide_pages_wait_for_format_support_and_are_reported() -> None:
     def waiting() -> list[bool]:
         return [each.waiting for *_, each in swarm.told if isinstance(each, WidePagesNotification)]
 
@@ -65,7 +65,7 @@ def test_wide_pages_wait_for_their_format_and_the_robot_reports_it() -> None:
     assert (pages(swarm, 'r3')['r1', 0], waiting()) == (wide, [True, False])
 
 
-def test_what_is_no_page_is_counted_and_left_out() -> None:
+def test_invalid_page_is_counted_and_dropped() -> None:
     swarm = Swarm(3, objects=True)
     swarm.elect()
     swarm.run(8.0)

@@ -104,21 +104,21 @@ MEMORIES = {
 
 
 @pytest.mark.parametrize('loss', [0.0, 0.3])
-def test_the_best_of_all_come_in_their_order(loss: float) -> None:
+def test_team_recall_returns_best_matches_in_score_order(loss: float) -> None:
     for seed in range(20):
         answer = Team(MEMORIES, loss, seed).ask('a', ticks=400)
         assert texts(answer) == ['b90', 'c70', 'b60']
         assert (answer.key, answer.coverage.answered) == (7, ('a', 'b', 'c'))
 
 
-def test_only_the_best_of_all_travel() -> None:
+def test_only_top_ranked_memories_are_transferred() -> None:
     team = Team(MEMORIES)
     team.ask('a')
     travelled = [each.memory for each in team.sent if isinstance(each, MemoryNotification)]
     assert sorted(each.text for each in travelled if each) == ['b60', 'b90', 'c70']
 
 
-def test_a_robot_that_is_gone_is_named_and_the_others_answer() -> None:
+def test_offline_robot_is_reported_silent_and_others_answer() -> None:
     team = Team(MEMORIES)
     team.down.add('b')
     answer = team.ask('a')
@@ -126,7 +126,7 @@ def test_a_robot_that_is_gone_is_named_and_the_others_answer() -> None:
     assert (answer.coverage.answered, answer.coverage.silent) == (('a', 'c'), ('b',))
 
 
-def test_a_robot_that_goes_before_it_has_told_its_memories_is_named() -> None:
+def test_robot_lost_before_sending_memories_is_reported_silent() -> None:
     team = Team({'a': [(1, 'a1', 0)], 'b': [(2, 'b2', 0)]})
     team.robots['b'].fetched = lambda *_: None  # type: ignore[method-assign]
     answer = team.ask('a')
@@ -134,7 +134,7 @@ def test_a_robot_that_goes_before_it_has_told_its_memories_is_named() -> None:
     assert answer.coverage.silent == ('b',)
 
 
-def test_what_several_remember_counts_as_one_and_any_of_them_can_tell_it() -> None:
+def test_shared_memory_is_deduplicated_and_fetched_from_any_holder() -> None:
     team = Team(
         {'a': [(5, 'own', 0)], 'b': [(9, 'event', 77)], 'c': [(9, 'event', 77), (3, 'c3', 0)]}
     )
@@ -146,7 +146,7 @@ def test_what_several_remember_counts_as_one_and_any_of_them_can_tell_it() -> No
     assert (texts(answer)[0], answer.findings.memories[0].robot) == ('event', 'c')
 
 
-def test_scores_by_words_do_not_push_out_those_of_a_model() -> None:
+def test_keyword_scores_do_not_displace_embedding_results() -> None:
     team = Team({'a': [(30, 'a', 0), (20, 'a2', 0)], 'b': [(9999, 'b', 0), (9998, 'b2', 0)]})
     team.by_words.add('b')
     answer = team.ask('a', count=2)
@@ -154,7 +154,7 @@ def test_scores_by_words_do_not_push_out_those_of_a_model() -> None:
     assert answer.coverage.by_words == ('b',)
 
 
-def test_a_flood_of_questions_is_cut_and_counted() -> None:
+def test_query_flood_is_limited_and_counted() -> None:
     robot = TeamRecall('a', 1, REPEAT)
     for number in range(100):
         robot.receive('b', RecallQuestion(number, Query('x')))
@@ -164,7 +164,7 @@ def test_a_flood_of_questions_is_cut_and_counted() -> None:
     assert len(robot.take_effects()) == 1
 
 
-def test_repeats_and_wishes_make_only_so_much_work() -> None:
+def test_duplicate_and_unoffered_fetch_requests_are_bounded() -> None:
     robot = TeamRecall('a', 1, REPEAT)
     robot.searched('b', RecallReply(1, False, (Found(77, 5),)))
     robot.take_effects()
@@ -186,7 +186,7 @@ def test_repeats_and_wishes_make_only_so_much_work() -> None:
         (MemoryNotification(1, 0, Memory(0, 'note', 'x', 1)), 3, 2**62),
     ],
 )
-def test_places_and_times_that_cannot_be_are_malformed(
+def test_invalid_positions_and_times_are_malformed(
     message: object, field: int, bad: object
 ) -> None:
     plain = msgspec.msgpack.decode(MESSAGES.encode(message))
@@ -196,7 +196,7 @@ def test_places_and_times_that_cannot_be_are_malformed(
         MESSAGES.decode(msgspec.msgpack.encode(plain))
 
 
-def test_answers_that_nobody_asked_for_change_nothing() -> None:
+def test_unsolicited_responses_are_ignored() -> None:
     robot = TeamRecall('a', 1, REPEAT)
     robot.ask(1, Question(Query('x')), ['a', 'b'], (), 100)
     robot.take_effects()

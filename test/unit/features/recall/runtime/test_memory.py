@@ -41,9 +41,7 @@ def objects() -> Counter[str]:
     return Counter(type(each).__qualname__ for each in gc.get_objects())
 
 
-def test_what_has_ended_is_forgotten_long_before_its_deadline(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_finished_requests_are_freed_before_their_deadline(monkeypatch: pytest.MonkeyPatch) -> None:
     """Finished requests are freed early; the small history tables are full before counting."""
     monkeypatch.setattr(watch_module, 'EVENTS_MAX', 100)
     monkeypatch.setattr(ledger_module, 'HISTORY_MAX', 100)

@@ -41,21 +41,21 @@ def team() -> Iterator[Team]:
         yield team
 
 
-def test_the_team_answers_as_one(team: Team) -> None:
+def test_recall_merges_results_from_all_robots(team: Team) -> None:
     answer = team.recall('r2', Query('red box'))
     assert answer.status is Status.DECIDED
     assert texts(answer) == ['red box', 'blue box', 'red door']
     assert answer.coverage.answered == ('r1', 'r2', 'r3')
 
 
-def test_only_the_robots_that_are_named_answer(team: Team) -> None:
+def test_recall_queries_only_selected_robots(team: Team) -> None:
     answer = team.recall('r2', Query('red box'), robots=('r3',))
     assert (texts(answer), answer.coverage.answered) == (['red door'], ('r3',))
     answer = team.recall('r2', Query(), robots=('r9',))
     assert answer.reason == "there is no robot 'r9'; there are r1, r2, r3"
 
 
-def test_a_robot_that_is_gone_is_named(team: Team) -> None:
+def test_offline_robot_is_reported_silent(team: Team) -> None:
     team.swarm.world.crash('r1')
     answer = team.recall('r2', Query('red'))
     assert (texts(answer), answer.coverage.silent) == (['red door'], ('r1',))
@@ -67,7 +67,7 @@ def test_a_robot_that_is_gone_is_named(team: Team) -> None:
     assert answer.status is Status.UNKNOWN and 'no answer from r1' in answer.reason
 
 
-def test_a_robot_without_memories_says_so_and_keeps_nobody_waiting() -> None:
+def test_recall_is_refused_when_memory_is_disabled() -> None:
     swarm = Swarm(3)
     swarm.elect()
     swarm.world.put('r1', RecallRequest(1, Question(Query('x')), SECOND))
@@ -80,7 +80,7 @@ def test_a_robot_without_memories_says_so_and_keeps_nobody_waiting() -> None:
 # -- sketches -------------------------------------------------------------------------------------
 
 
-def test_a_robot_that_cannot_know_is_not_asked(team: Team) -> None:
+def test_robot_ruled_out_by_sketch_is_skipped(team: Team) -> None:
     team.swarm.run(35.0)
     answer = team.recall('r2', Query('doors'))
     assert (texts(answer), answer.coverage.skipped) == (['red door'], ('r1',))
@@ -89,7 +89,7 @@ def test_a_robot_that_cannot_know_is_not_asked(team: Team) -> None:
     assert asked == ['r3']
 
 
-def test_what_was_just_remembered_is_found_in_spite_of_sketches_and_losses() -> None:
+def test_new_memory_is_found_despite_stale_sketch_and_frame_loss() -> None:
     with closing(Team(loss=0.3)) as team:
         for word in 'apple brick cable drill easel flask'.split():
             team.swarm.run(10.0)
@@ -119,7 +119,7 @@ BEST = (Found(1, SCORE),)
         ({'found': (), 'failed': True}, {}, 'silent'),
     ],
 )
-def test_a_robot_with_a_bad_answer_is_named_and_pushes_out_no_good_one(
+def test_bad_response_is_reported_and_does_not_displace_good_results(
     team: Team, reply: dict[str, Any], told: dict[str, Any] | None, named_as: str
 ) -> None:
     def spoiled(result: MemorySearched | MemoryFetched) -> MemorySearched | MemoryFetched:
@@ -176,9 +176,7 @@ def about_memories(team: Team, robot: str) -> list[Any]:
         KindRules(shared_after_ns=3_600 * SECOND),
     ],
 )
-def test_all_frames_are_the_same_to_the_byte_with_and_without_what_is_private(
-    rules: KindRules,
-) -> None:
+def test_private_memories_do_not_affect_any_sent_frame(rules: KindRules) -> None:
     without, with_ = (asked_everything(rules, each, ('r2', 'r3')) for each in (False, True))
     assert with_.frames == without.frames
     assert any(b'red box' in frame.batch for frame in with_.frames)
@@ -186,19 +184,19 @@ def test_all_frames_are_the_same_to_the_byte_with_and_without_what_is_private(
     assert bool(sketches) != bool(rules.shared_after_ns)
 
 
-def test_the_same_questions_do_bring_out_what_is_not_private() -> None:
+def test_same_queries_reveal_memory_that_is_not_private() -> None:
     heard = b''.join(frame.batch for frame in asked_everything(KindRules(), True, ('r2',)).frames)
     assert SECRET.text.encode() in heard and SECRET.picture in heard
 
 
-def test_neither_its_owner_nor_a_friend_gives_a_secret_away_by_asking() -> None:
+def test_queries_by_owner_or_trusted_peer_do_not_leak_private_memory() -> None:
     rules = KindRules(shared_with=('r2',))
     without, with_ = (asked_everything(rules, each, ('r1', 'r2')) for each in (False, True))
     assert about_memories(with_, 'r3') == about_memories(without, 'r3') != []
     assert SECRET.text in str(about_memories(with_, 'r2'))
 
 
-def test_among_friends_steps_follow_secrets_too() -> None:
+def test_relation_steps_follow_private_memories_for_trusted_peers() -> None:
     with closing(Team({'secret': KindRules(shared_with=('r2',))})) as team:
         team.remember('r1', SECRET)
         answer = team.recall('r2', Query(), 'in(box_1)', robots=('r1', 'r2'))

@@ -72,7 +72,7 @@ def team() -> Iterator[Team]:
         (Query(near=(0.0, 0.0, 2.0), latest=True, count=3), [], 'box_2 shelf_1 dock'),
     ],
 )
-def test_steps_lead_to_the_same_things_whoever_asks(
+def test_relation_steps_give_same_result_on_every_robot(
     team: Team, query: Query, steps: list[str], things: str
 ) -> None:
     for robot in team.stores:
@@ -81,21 +81,19 @@ def test_steps_lead_to_the_same_things_whoever_asks(
         assert (answer.findings.things, answer.findings.truncated) == (tuple(things.split()), False)
 
 
-def test_what_several_saw_of_an_object_is_one_memory_unless_its_history_is_asked_for(
-    team: Team,
-) -> None:
+def test_sightings_of_one_object_are_merged_unless_history_is_requested(team: Team) -> None:
     (joined,) = team.recall('r3', Query('red')).findings.memories
     assert (joined.memory.place, joined.robot, joined.robots) == ((20.0, 0.0), 'r2', ('r1', 'r2'))
     assert texts(team.recall('r3', Query(about=('cone_1',)))) == ['cone, is gone', 'cone']
 
 
 @pytest.mark.parametrize('start', ['box_9', 'elephant'])
-def test_a_start_that_nobody_knows_is_refused(team: Team, start: str) -> None:
+def test_unknown_start_of_relation_steps_is_refused(team: Team, start: str) -> None:
     answer = team.recall('r1', ALL, f'on({start})')
     assert answer.status is Status.REFUSED and f"about '{start}'" in answer.reason
 
 
-def test_a_step_that_reaches_too_much_says_so() -> None:
+def test_oversized_step_result_is_marked_truncated() -> None:
     with closing(Team()) as team:
         team.remember('r2', *(memory('box', f'box_{n}', on='shelf') for n in range(120)))
         findings = team.recall('r1', ALL, 'on(shelf)', 'under').findings
@@ -112,6 +110,6 @@ def test_a_step_that_reaches_too_much_says_so() -> None:
         ([f'on({"x" * 300})'], 'up to 200'),
     ],
 )
-def test_what_is_no_step_is_refused(steps: list[str], reason: str) -> None:
+def test_invalid_relation_step_is_rejected(steps: list[str], reason: str) -> None:
     with pytest.raises(ValueError, match=reason):
         parse_steps(steps)

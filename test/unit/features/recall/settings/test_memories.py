@@ -11,7 +11,7 @@ from swarm_consensus.core.settings.swarm_file import parse_swarm
 HEAD = 'swarm: team\nrobots: [scout, carrier]\nconsensus: {memory: true}\nmemories:\n'
 
 
-def test_rules_are_parameters_of_the_node() -> None:
+def test_memory_rules_become_node_parameters() -> None:
     text = HEAD + '  note: {shared_with: [scout], keep: 2 h}\n'
     text += '  object: {private_area: [0, 0, 4, 3]}\n'
     parameters = compose(parse_swarm(text, '/somewhere/swarm.yaml'))[0].parameters
@@ -31,6 +31,6 @@ def test_rules_are_parameters_of_the_node() -> None:
         (HEAD + '  note: {shared_with: [Scout]}\n', 'no robot "Scout"; did you mean "scout"'),
     ],
 )
-def test_rules_that_would_not_do_what_is_meant_are_refused(text: str, problem: str) -> None:
+def test_invalid_memory_rules_are_rejected(text: str, problem: str) -> None:
     with pytest.raises(SwarmFileError, match=problem):
         parse_swarm(text, '/somewhere/swarm.yaml')

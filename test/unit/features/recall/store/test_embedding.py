@@ -42,7 +42,7 @@ def best(store: MemoryStore, text: str) -> str:
     return TEXTS[found[0].number - 1] if found else ''
 
 
-def test_a_score_that_a_text_does_not_have_is_found_out(store: MemoryStore) -> None:
+def test_overstated_similarity_score_is_detected(store: MemoryStore) -> None:
     score = store.search(Query('a greasy spill'), '', 0)[0].score
     claims = [
         ClaimedScore('honest', TEXTS[2], score, False),
@@ -51,7 +51,7 @@ def test_a_score_that_a_text_does_not_have_is_found_out(store: MemoryStore) -> N
     assert store.overstated('a greasy spill', claims) == ('liar',)
 
 
-def test_other_words_for_the_same_find_it(store: MemoryStore) -> None:
+def test_semantic_search_matches_synonyms(store: MemoryStore) -> None:
     questions = (
         *('crimson crate', 'who has to charge'),
         *('where is it slippery', 'what lets warm air in'),
@@ -60,7 +60,7 @@ def test_other_words_for_the_same_find_it(store: MemoryStore) -> None:
     assert best(store, 'quantum chromodynamics') == ''
 
 
-def test_with_another_model_all_memories_are_found_anew(folder: Path, tmp_path: Path) -> None:
+def test_memories_are_reindexed_after_model_change(folder: Path, tmp_path: Path) -> None:
     path = tmp_path / 'memories.db'
     store = MemoryStore(path, {}, None, '', 100)
     store.add([Memory(0, 'note', text, 0) for text in TEXTS])
@@ -70,10 +70,10 @@ def test_with_another_model_all_memories_are_found_anew(folder: Path, tmp_path: 
     store.close()
 
 
-def test_a_folder_without_a_model_is_refused_with_what_it_needs(tmp_path: Path) -> None:
+def test_directory_without_model_is_rejected_with_required_files(tmp_path: Path) -> None:
     with pytest.raises(LanguageModelError, match=r'needs tokenizer\.json and one of model\.onnx'):
         Embedder(tmp_path)
     (tmp_path / 'tokenizer.json').write_text('{}')
     (tmp_path / 'model.onnx').write_text('no model')
-    with pytest.raises(LanguageModelError, match='is no sentence transformer'):
+    with pytest.raises(LanguageModelError, match='is not a sentence transformer'):
         Embedder(tmp_path)

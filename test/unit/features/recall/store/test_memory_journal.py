@@ -66,7 +66,9 @@ def test_a_damaged_journal_is_reported_and_keeps_the_other_memories(tmp_path: Pa
         assert store.read([1, 2, 3], '', 0, True) == {1: memory(1), 2: None, 3: memory(3)}
 
 
-def test_a_failed_write_undoes_only_itself(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_write_rolls_back_only_its_own_memories(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def fail(_: int) -> None:
         raise OSError(errno.EIO, 'Input/output error')
 
@@ -81,7 +83,7 @@ def test_a_failed_write_undoes_only_itself(tmp_path: Path, monkeypatch: pytest.M
         assert_holds(store, 3)
 
 
-def test_a_backup_has_the_memories_of_the_journal(tmp_path: Path) -> None:
+def test_backup_includes_journaled_memories(tmp_path: Path) -> None:
     with closing(opened(tmp_path / 'r')) as store:
         store.add([memory(1)])
         log = (tmp_path / 'r' / f'{FILE}-wal').read_bytes()

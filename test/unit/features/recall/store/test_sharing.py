@@ -13,7 +13,9 @@ from swarm_consensus.features.recall.store.database import MemoryStore
 
 
 @pytest.mark.parametrize('rule', ['door_code', 'Door_Code'])
-def test_another_spelling_is_neither_shared_nor_kept(tmp_path: Path, rule: str) -> None:
+def test_sharing_and_retention_rules_apply_to_any_spelling_of_kind(
+    tmp_path: Path, rule: str
+) -> None:
     kinds = ('door_code', 'Door code', ' DOOR-CODE ', 'door_code\u200b', 'door')
     rules = {rule: KindRules(shared=False, keep_ns=10)}
     with closing(MemoryStore(tmp_path / 'memories', rules, None, '', 100)) as store:

@@ -30,7 +30,7 @@ def told(
     return [(each.text, each.place[0], each.time_ns // SECOND - START_S) for each in found]
 
 
-def test_an_object_is_remembered_when_it_appears_moves_changes_and_goes() -> None:
+def test_sighting_is_stored_when_object_appears_moves_changes_or_disappears() -> None:
     robot = ObjectSightings('a')
     assert told(robot, 1, box(0)) == []
     assert told(robot, 2, box(1)) == [('red box, object_1', 1.0, 1)]
@@ -42,7 +42,7 @@ def test_an_object_is_remembered_when_it_appears_moves_changes_and_goes() -> Non
     assert told(robot, 8, box(0, 3.0)) == [('red box, object_1', 3.0, 8)]
 
 
-def test_the_last_sight_is_remembered_and_keeps_its_time_when_others_know_better() -> None:
+def test_last_sighting_keeps_its_timestamp_when_peers_relabel_object() -> None:
     robot = ObjectSightings('a')
     told(robot, 1, box(1))
     assert told(robot, 2, box(2)) == told(robot, 3, box(2)) == []
@@ -53,7 +53,7 @@ def test_the_last_sight_is_remembered_and_keeps_its_time_when_others_know_better
     assert told(robot, 20, box(20, 1.0, 'crate')) == [('crate, object_1', 1.0, 20)]
 
 
-def test_an_old_id_leads_to_the_new_one() -> None:
+def test_old_object_id_links_to_new_id() -> None:
     robot = ObjectSightings('a')
     robot.take([box(1)], SECOND, SECOND)
     new, old = robot.take([replace(box(1), id='object_0', aliases=('object_1',))], SECOND, SECOND)
@@ -72,7 +72,9 @@ def test_an_old_id_leads_to_the_new_one() -> None:
         ({'size': (0.0, 0.0, 0.0)}, []),
     ],
 )
-def test_relations_follow_from_the_boxes(how: dict[str, Any], names: list[str]) -> None:
+def test_spatial_relations_are_derived_from_bounding_boxes(
+    how: dict[str, Any], names: list[str]
+) -> None:
     cart = ObjectSighting('cart', '', (0.0, 0.0, 0.5), size=(1.0, 1.0, 1.0), moves=True)
     cup = replace(ObjectSighting('cup', '', (0.1, 0.1, 1.1), size=(0.2, 0.2, 0.2)), **how)
     assert relations_of(cup, [cart, cup]) == [Relation(name, 'cart') for name in names]

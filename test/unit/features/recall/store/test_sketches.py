@@ -39,7 +39,7 @@ def knows(sketch: Sketch, query: Query) -> bool:
     return may_know(sketch, query, dict(word_stems(query.text)), UNICODE)
 
 
-def test_a_sketch_hides_nothing_and_rules_out_most_of_the_rest() -> None:
+def test_sketch_has_no_false_negatives_and_few_false_positives() -> None:
     random = Random(1)
 
     def word() -> str:
@@ -71,7 +71,7 @@ def test_a_sketch_hides_nothing_and_rules_out_most_of_the_rest() -> None:
     assert fitting > 100 and spared > 0.9 * empty
 
 
-def test_what_is_forgotten_leaves_the_sketch() -> None:
+def test_forgotten_memory_is_removed_from_sketch() -> None:
     with opened(note=KindRules(keep_ns=SECOND)) as store:
         sketcher = Sketcher(store)
         store.add([memory('oil'), memory('gate', kind='task')])
@@ -82,7 +82,7 @@ def test_what_is_forgotten_leaves_the_sketch() -> None:
     assert knows(after, Query('gate'))
 
 
-def test_a_sketch_is_not_used_once_it_is_old_withdrawn_or_of_another_boot() -> None:
+def test_expired_withdrawn_or_previous_boot_sketch_is_not_used() -> None:
     exchange = SketchExchange(1, lambda _: None)
     exchange.receive('b', 1, SketchNotification(1, SKETCH))
     exchange.pass_time(LIFETIME)
@@ -96,7 +96,7 @@ def test_a_sketch_is_not_used_once_it_is_old_withdrawn_or_of_another_boot() -> N
     assert exchange.held('b') is None
 
 
-def test_a_robot_that_has_lost_a_sketch_gets_it_again() -> None:
+def test_lost_sketch_is_resent() -> None:
     sent = []
     exchange = SketchExchange(1, lambda send: sent.append(type(send.message)))
     exchange.publish(['b'], SKETCH)

@@ -64,11 +64,13 @@ def texts(store: MemoryStore, query: Query, asker: str = '', now_ns: int = 5 * S
         (Query('"red" OR * ; --'), ['two red boxes fell over', 'red box']),
     ],
 )
-def test_all_that_is_given_must_fit(store: MemoryStore, query: Query, expected: list[str]) -> None:
+def test_search_requires_all_query_filters_to_match(
+    store: MemoryStore, query: Query, expected: list[str]
+) -> None:
     assert texts(store, query) == expected
 
 
-def test_it_is_the_same_after_a_reboot(store: MemoryStore, tmp_path: Path) -> None:
+def test_memories_persist_across_restart(store: MemoryStore, tmp_path: Path) -> None:
     before = texts(store, Query('red box'))
     store.close()
     again = opened(tmp_path)
@@ -76,7 +78,7 @@ def test_it_is_the_same_after_a_reboot(store: MemoryStore, tmp_path: Path) -> No
     assert again.add([NOTES[0]]) == [5]
 
 
-def test_relations_and_pictures_outlast_a_reboot_and_go_with_their_memory(tmp_path: Path) -> None:
+def test_relations_and_images_persist_and_are_deleted_with_their_memory(tmp_path: Path) -> None:
     full = replace(NOTES[0], confidence=0.5, relations=(Relation('on', 'shelf'),), picture=b'JPEG')
     store = opened(tmp_path)
     store.add([full, NOTES[1]])
@@ -90,7 +92,7 @@ def test_relations_and_pictures_outlast_a_reboot_and_go_with_their_memory(tmp_pa
     assert store._connection.execute('SELECT * FROM details').fetchall() == []
 
 
-def test_an_event_is_remembered_once(store: MemoryStore) -> None:
+def test_duplicate_event_is_stored_once(store: MemoryStore) -> None:
     event = Memory(0, 'task', 'done', SECOND, event='task/1')
     assert store.add([event, event]) == [5, 5]
     assert store.add([event]) == [5]
@@ -109,7 +111,7 @@ def test_an_event_is_remembered_once(store: MemoryStore) -> None:
         (KindRules(shared_after_ns=2 * SECOND), ['red box']),
     ],
 )
-def test_others_know_only_what_the_rules_allow(
+def test_sharing_rules_limit_what_peers_can_read(
     tmp_path: Path, rules: KindRules, known: list[str]
 ) -> None:
     store = opened(tmp_path, {'note': rules})
@@ -120,13 +122,13 @@ def test_others_know_only_what_the_rules_allow(
     assert [memory is not None for memory in told.values()] == [True, len(known) == 2]
 
 
-def test_what_has_no_place_may_have_been_in_the_private_area(tmp_path: Path) -> None:
+def test_memory_without_position_is_private_if_private_area_is_set(tmp_path: Path) -> None:
     store = opened(tmp_path, {'note': KindRules(private_area=(7.0, 7.0, 8.0, 8.0))})
     store.add(NOTES)
     assert 'the gate is closed' not in texts(store, Query(), 'robot_2')
 
 
-def test_what_is_too_old_or_too_much_is_forgotten_for_good(tmp_path: Path) -> None:
+def test_retention_permanently_deletes_old_and_excess_memories(tmp_path: Path) -> None:
     store = opened(tmp_path, {'object': KindRules(keep_ns=4 * SECOND)}, count_max=3)
     store.add(NOTES)
     assert store.forget(6 * SECOND - 1) == 1
@@ -138,7 +140,7 @@ def test_what_is_too_old_or_too_much_is_forgotten_for_good(tmp_path: Path) -> No
     assert texts(again, Query('blue')) == []
 
 
-def test_a_file_of_a_newer_version_is_left_alone(store: MemoryStore, tmp_path: Path) -> None:
+def test_store_file_of_newer_version_is_refused(store: MemoryStore, tmp_path: Path) -> None:
     store._connection.execute('PRAGMA user_version = 99')
     store.close()
     with pytest.raises(MemoryStoreError, match='newer version'):
@@ -177,9 +179,7 @@ def ask(worker: MemoryWorker, text: str) -> Any:
 SETTINGS = MemorySettings('', {}, 100)
 
 
-def test_a_worker_finds_what_it_was_just_told_and_writes_the_rest_at_its_end(
-    tmp_path: Path,
-) -> None:
+def test_worker_reads_own_writes_and_flushes_on_shutdown(tmp_path: Path) -> None:
     warnings: list[str] = []
     worker = MemoryWorker(tmp_path, SETTINGS, warnings.append, lambda _: None, raise_it)
     worker.add(NOTES[0])
@@ -195,7 +195,7 @@ def test_a_worker_finds_what_it_was_just_told_and_writes_the_rest_at_its_end(
     assert warnings == []
 
 
-def test_what_is_added_just_as_the_thread_takes_its_turn_is_not_lost(tmp_path, monkeypatch):
+def test_memory_added_during_worker_wakeup_is_not_lost(tmp_path, monkeypatch):
     worker = MemoryWorker(tmp_path, SETTINGS, lambda _: None, lambda _: None, raise_it)
     put = Turns.put
 
@@ -210,7 +210,7 @@ def test_what_is_added_just_as_the_thread_takes_its_turn_is_not_lost(tmp_path, m
     worker.close()
 
 
-def test_a_damaged_file_is_set_aside_and_a_new_one_begins(tmp_path: Path) -> None:
+def test_corrupt_store_file_is_set_aside_and_recreated(tmp_path: Path) -> None:
     (tmp_path / FILE).write_bytes(b'no database, but long enough to be one' * 100)
     warnings: list[str] = []
     worker = MemoryWorker(tmp_path, SETTINGS, warnings.append, lambda _: None, raise_it)
@@ -223,7 +223,7 @@ def test_a_damaged_file_is_set_aside_and_a_new_one_begins(tmp_path: Path) -> Non
     assert len(warnings) == 1 and str(aside) in warnings[0]
 
 
-def test_a_missing_model_is_told_and_words_serve(tmp_path: Path) -> None:
+def test_missing_model_warns_and_falls_back_to_keyword_search(tmp_path: Path) -> None:
     warnings: list[str] = []
     settings = MemorySettings(str(tmp_path / 'nowhere'), {}, 100)
     worker = MemoryWorker(tmp_path, settings, warnings.append, lambda _: None, raise_it)
@@ -232,10 +232,10 @@ def test_a_missing_model_is_told_and_words_serve(tmp_path: Path) -> None:
     written.wait()
     assert ask(worker, 'red') == ['red box']
     worker.close()
-    assert 'there is no such folder' in warnings[0]
+    assert 'there is no such directory' in warnings[0]
 
 
-def test_where_nothing_can_be_written_whoever_waits_is_told_why(tmp_path: Path) -> None:
+def test_unwritable_store_returns_error_to_waiting_callers(tmp_path: Path) -> None:
     (tmp_path / FILE).mkdir()
     worker = MemoryWorker(tmp_path, SETTINGS, lambda _: None, lambda _: None, raise_it)
     written = Asked()
@@ -245,7 +245,7 @@ def test_where_nothing_can_be_written_whoever_waits_is_told_why(tmp_path: Path) 
     worker.close()
 
 
-def test_a_word_that_was_asked_for_finds_what_is_new_and_not_what_is_forgotten(tmp_path):
+def test_repeated_word_query_reflects_added_and_forgotten_memories(tmp_path):
     store = opened(tmp_path, count_max=3)
     store.add(NOTES[:3])
     assert texts(store, Query('"red"')) == ['red box']

@@ -81,7 +81,9 @@ def store() -> Iterator[MemoryStore]:
 
 
 @pytest.mark.parametrize(('question', 'note'), QUESTIONS)
-def test_a_question_finds_its_note_first(store: MemoryStore, question: str, note: str) -> None:
+def test_keyword_query_ranks_matching_note_first(
+    store: MemoryStore, question: str, note: str
+) -> None:
     assert best(store, question) == [note]
 
 
@@ -123,7 +125,7 @@ def test_index_sketch_and_score_check_agree_on_any_text() -> None:
                 )
 
 
-def test_other_robots_are_asked_and_believed() -> None:
+def test_team_keyword_recall_queries_matching_peers_and_accepts_scores() -> None:
     with closing(Team()) as team:
         team.remember('r1', *map(memory, ASKED))
         team.remember('r3', memory('nothing happened'))

@@ -17,7 +17,7 @@ def parsed(*words: str) -> argparse.Namespace:
     return parser.parse_args(list(words))
 
 
-def test_what_is_not_given_asks_for_nothing() -> None:
+def test_state_arguments_have_neutral_defaults() -> None:
     arguments = parsed('put', 'k', 'v', '--robot', 'r')
     assert (arguments.action, arguments.key, arguments.value) == ('put', 'k', 'v')
     assert not arguments.all and arguments.timeout == 5.0
@@ -39,7 +39,7 @@ def test_wrong_usage_is_exit_code_2(
     assert 'usage:' in capsys.readouterr().err
 
 
-def test_every_type_has_its_line() -> None:
+def test_every_shared_type_is_printed_as_a_row() -> None:
     register = SharedItem('k', SharedKind.REGISTER, (b'text',))
     assert state.row(register) == 'register  k  text'
     assert state.row(SharedItem('k', SharedKind.COUNTER, (), -3)) == 'counter   k  -3'

@@ -37,18 +37,18 @@ ITEMS = (
 
 
 @pytest.mark.parametrize('item', ITEMS)
-def test_an_item_survives_the_way_through_a_message(item: SharedItem) -> None:
+def test_item_round_trips_through_message(item: SharedItem) -> None:
     assert shared_convert.item_from_message(shared_convert.item_to_message(item)) == item
 
 
-def test_a_count_beyond_what_a_message_can_say_is_its_bound() -> None:
+def test_counter_is_clamped_to_int64_in_message() -> None:
     message = shared_convert.item_to_message(SharedItem('k', SharedKind.COUNTER, (), 2**70))
     assert message.count == 2**63 - 1
     message = shared_convert.item_to_message(SharedItem('k', SharedKind.COUNTER, (), -(2**70)))
     assert message.count == -(2**63)
 
 
-def test_each_operation_of_the_service_is_one_of_the_protocol() -> None:
+def test_service_operations_map_to_protocol_operations() -> None:
     for action in Action:
         assert getattr(SharedChange.Request, action.name) == action
         request = SharedChange.Request(
@@ -59,11 +59,11 @@ def test_each_operation_of_the_service_is_one_of_the_protocol() -> None:
         )
     for kind in SharedKind:
         assert getattr(ItemMessage, kind.name) == kind
-    with pytest.raises(ValueError, match='0 is no operation'):
+    with pytest.raises(ValueError, match='0 is not an operation'):
         shared_convert.operation_from_request(SharedChange.Request())
 
 
-def test_a_reading_gives_each_type_by_its_name() -> None:
+def test_reading_exposes_each_shared_type_by_attribute() -> None:
     response = SharedRead.Response(status=int(Status.DECIDED))
     response.items = [shared_convert.item_to_message(item) for item in ITEMS]
     reading = reading_from(response).raise_for_status()
@@ -73,7 +73,7 @@ def test_a_reading_gives_each_type_by_its_name() -> None:
     assert (empty.value, empty.values, empty.elements, empty.count) == (None, (), frozenset(), 0)
 
 
-def test_what_was_not_done_or_served_raises_where_that_is_asked_for() -> None:
+def test_raise_for_status_raises_on_failed_read_or_write() -> None:
     refused = outcome_from(SharedChange.Response(status=int(Status.REFUSED), reason='full'))
     with pytest.raises(NoAnswerError, match='full'):
         refused.raise_for_status()
@@ -88,7 +88,7 @@ def event(sequence: int, key: str) -> EventMessage:
     return EventMessage(sequence=sequence, key=key, items=[item])
 
 
-def test_a_watch_passes_on_what_it_wants_and_says_where_something_is_missing() -> None:
+def test_watch_filters_by_prefix_and_reports_gaps() -> None:
     chosen = SharedEventFilter('a/')
     told = SharedEvent('a/k', (SharedItem('a/k', SharedKind.REGISTER, (b'v',)),))
     missed = SharedEvent('', missed=True)

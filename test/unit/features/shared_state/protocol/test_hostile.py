@@ -81,7 +81,7 @@ def one() -> Replica:
         (delta(writers=(ID,), spans=tuple((0, 2 * n, 2 * n) for n in range(1, 5000))), 'ROWS'),
     ],
 )
-def test_what_is_wrong_is_counted_and_changes_nothing(message: Message, problem: str) -> None:
+def test_invalid_message_is_counted_and_changes_no_state(message: Message, problem: str) -> None:
     it = one()
     it.receive('r9', message, 0)
     assert it.dropped == {problem: 1}
@@ -109,7 +109,7 @@ def test_fields_out_of_bounds_never_reach_a_replica(write: tuple[object, ...]) -
         CODEC.decode(CODEC._encoder.encode((96, ((ID,), (write,), ()))))
 
 
-def test_random_messages_do_no_harm_beyond_what_a_write_may_do() -> None:
+def test_random_messages_keep_replica_within_limits() -> None:
     """Thousands of random messages raise no exception and exceed no limit."""
     for seed in range(300):
         random = Random(seed)
@@ -161,7 +161,7 @@ def random_message(random: Random, names: list[str]) -> Message:
     )
 
 
-def test_a_replica_that_is_full_takes_no_more_than_twice_its_bound() -> None:
+def test_full_replica_accepts_at_most_twice_its_size_limit() -> None:
     it = replica('r1', listen_ticks=1, bytes_max=20_000, value_bytes_max=1_000)
     for number in range(1, 100):
         write = (f'k{number}', 1, b'', 0, number, 5, bytes(1_000))
@@ -176,7 +176,7 @@ def test_a_replica_that_is_full_takes_no_more_than_twice_its_bound() -> None:
     it.put('mine', b'', 0)
 
 
-def test_no_more_pulls_are_answered_in_a_tick_than_there_is_time_for() -> None:
+def test_pull_responses_are_rate_limited_per_tick() -> None:
     it = one()
     it.put('k', b'v', 0)
     it.take_effects()
@@ -196,7 +196,7 @@ def replace_number(pull: Pull, number: int) -> Pull:
 # -- clocks ----------------------------------------------------------------------------------------
 
 
-def test_a_clock_is_later_than_all_that_it_gave_or_took_over() -> None:
+def test_hybrid_clock_is_monotonic_and_follows_observed_times() -> None:
     clock = HybridClock(1_000)
     times = [clock.now(ms) for ms in (5, 5, 4, 6)]
     assert times == sorted(set(times)) and milliseconds(times[-1]) == 6
@@ -204,7 +204,7 @@ def test_a_clock_is_later_than_all_that_it_gave_or_took_over() -> None:
     assert clock.now(6) == (50 << COUNTER_BITS) + 4
 
 
-def test_a_clock_that_is_insane_carries_nobody_with_it_and_does_not_win_for_ever() -> None:
+def test_far_future_timestamp_is_not_adopted_and_can_be_overwritten() -> None:
     """A far-future write beats concurrent writes, but a replica that saw it can overwrite it."""
     sane, other, insane = (replica(name, listen_ticks=1) for name in ('r1', 'r2', 'r3'))
     year = 365 * 24 * 3600 * 1000
@@ -228,7 +228,7 @@ def test_a_clock_that_is_insane_carries_nobody_with_it_and_does_not_win_for_ever
     assert milliseconds(other.state.slot('new', SharedKind.REGISTER)[0][5]) == 1_020
 
 
-def test_a_write_that_has_seen_a_later_one_is_later_within_bounds() -> None:
+def test_causally_later_write_gets_later_timestamp_within_skew_bound() -> None:
     ahead, behind = (replica(name, listen_ticks=1) for name in ('r1', 'r2'))
     ahead.put('a', b'', 30_000)
     (said,) = deltas(ahead)
@@ -242,7 +242,7 @@ def test_a_write_that_has_seen_a_later_one_is_later_within_bounds() -> None:
 # -- contexts and names ----------------------------------------------------------------------------
 
 
-def test_a_context_is_the_set_of_dots_that_were_added() -> None:
+def test_causal_context_matches_set_of_added_dots() -> None:
     """A context matches a set of integers for contains, covers, missing and round trips."""
     for seed in range(500):
         random = Random(seed)
@@ -265,7 +265,7 @@ def test_a_context_is_the_set_of_dots_that_were_added() -> None:
         assert missing == sets[0] - sets[1]
 
 
-def test_a_settled_writer_counts_as_seen_unless_it_has_a_row() -> None:
+def test_context_covers_settled_writer_unless_it_has_a_row() -> None:
     context = Context(3, {ID: 2})
     assert context.contains(ID, 2) and not context.contains(ID, 3)
     assert context.contains(OTHER, 10**9) and context.covers(OTHER, 1, 10**9)
@@ -277,18 +277,18 @@ def test_a_settled_writer_counts_as_seen_unless_it_has_a_row() -> None:
     assert context.contains(ID, 3)
 
 
-def test_names_say_robot_level_and_boot_and_nothing_else_is_one() -> None:
+def test_replica_name_encodes_robot_level_and_boot_and_is_validated() -> None:
     name = replica_id('robot_1', 3, 17, 255)
     assert name == 'robot_1/3/17/ff'
     assert (robot_of(name), level_of(name), boot_of(name)) == ('robot_1', 3, 17)
     for wrong in ('', 'r', 'r/1/2', 'r/01/2/3', 'r/1/2/3/4', 'r/-1/2/3', 'r/1/2/G', '/1/2/3'):
         assert not is_replica_id(wrong)
     for robot in ('', 'a/b', 'x' * 101):
-        with pytest.raises(ValueError, match='no name'):
+        with pytest.raises(ValueError, match='not a valid replica name'):
             replica_id(robot, 0, 0, 0)
 
 
-def test_an_element_that_is_told_in_ranges_is_found_wherever_it_lies() -> None:
+def test_large_bucket_is_synced_completely_in_ranges() -> None:
     """Buckets whose hashes do not fit in one message are compared in parts, covering all."""
     net = Net(5, 2, listen_ticks=1, message_bytes_max=1_200, value_bytes_max=100)
     net.run(1)

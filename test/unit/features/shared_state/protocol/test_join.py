@@ -52,7 +52,7 @@ def test_joins_are_commutative_associative_and_idempotent(seed: int, steps: int)
 
 @settings(max_examples=500)
 @given(st.integers(min_value=0, max_value=2**63), st.integers(min_value=1, max_value=40))
-def test_equal_states_have_equal_bytes_and_hashes_and_others_do_not(seed: int, steps: int) -> None:
+def test_bytes_and_hashes_are_equal_exactly_for_equal_states(seed: int, steps: int) -> None:
     random = Random(seed)
     replicas, told = history(random, steps)
     shuffled = random.sample(told, len(told))
@@ -72,7 +72,7 @@ def test_equal_states_have_equal_bytes_and_hashes_and_others_do_not(seed: int, s
     st.integers(min_value=1, max_value=40),
     st.integers(min_value=300, max_value=1000),
 )
-def test_what_is_missing_is_just_that_in_pieces_in_any_order(
+def test_delta_holds_exactly_the_missing_writes_in_any_piece_order(
     seed: int, steps: int, bytes_max: int
 ) -> None:
     """The optimal delta contains everything that the peer has not seen, and nothing else."""
@@ -148,10 +148,10 @@ def compare_with_twin(seed: int) -> int:
 
 
 @seeds(500)
-def test_replicas_read_what_the_log_of_operations_says(seed: int) -> None:
+def test_replica_reads_match_reference_model(seed: int) -> None:
     """Sets, registers, multi-values, counters and removals match the reference model."""
     compare_with_twin(seed)
 
 
-def test_replicas_are_compared_on_the_way_too() -> None:
+def test_reference_comparison_covers_intermediate_states() -> None:
     assert sum(map(compare_with_twin, range(50))) > 200

@@ -20,7 +20,7 @@ def count(one: Replica) -> int:
 
 
 @seeds(200)
-def test_a_request_counts_once_after_splits_losses_and_reboots(seed: int) -> None:
+def test_counter_request_applies_once_despite_partitions_loss_and_restarts(seed: int) -> None:
     random = Random(seed)
     net = Net(seed, random.randint(2, 5), listen_ticks=1)
     net.run(2)
@@ -54,7 +54,7 @@ def test_a_request_counts_once_after_splits_losses_and_reboots(seed: int) -> Non
     assert not any(one.dropped for one in net.replicas.values())
 
 
-def test_only_the_newest_requests_are_kept_and_users_see_none() -> None:
+def test_request_records_are_bounded_and_hidden_from_users() -> None:
     net = Net(1, 2, listen_ticks=1, requests_max=10)
     net.run(2)
     for number in range(100):

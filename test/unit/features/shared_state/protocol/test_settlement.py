@@ -25,7 +25,7 @@ AT_ONCE = 100
 PERMANENT = ('r1', 'r2', 'r3')
 
 
-def test_thousands_of_robots_come_write_and_leave_and_the_context_stays_as_it_was() -> None:
+def test_context_stays_bounded_with_thousands_of_departed_robots() -> None:
     net = Net(1, 3, listen_ticks=200, digest_ticks=10)
     net.run(1)
     for robot in PERMANENT:
@@ -75,9 +75,7 @@ def back_after(net: Net, robot: str, records: int) -> None:
 
 
 @pytest.mark.parametrize('records', [1, 5])
-def test_a_robot_that_was_settled_comes_back_under_a_new_name_and_nothing_is_lost(
-    records: int,
-) -> None:
+def test_settled_robot_returns_under_new_name_without_data_loss(records: int) -> None:
     """A returning robot rewrites its unsent writes, without duplicates or revived removals."""
     net = Net(2, 4, listen_ticks=1)
     net.run(1)
@@ -109,7 +107,7 @@ def test_a_robot_that_was_settled_comes_back_under_a_new_name_and_nothing_is_los
     assert robot_of(one.name) == 'r4' and one.name in state.context.rows
 
 
-def test_a_robot_that_was_away_for_too_long_says_what_it_gives_up() -> None:
+def test_long_absent_robot_reports_discarded_writes() -> None:
     """Only writes that no peer received are reported lost, and removed keys stay removed."""
     net = Net(3, 4, listen_ticks=1)
     net.run(1)
@@ -210,11 +208,11 @@ def storm(seed: int) -> None:
 
 
 @seeds(150)
-def test_settling_loses_doubles_and_resurrects_nothing_whoever_is_settled_when(seed: int) -> None:
+def test_settlement_never_loses_duplicates_or_resurrects_writes(seed: int) -> None:
     storm(seed)
 
 
-def test_a_record_names_a_bounded_number_of_replicas_and_says_from_when_on() -> None:
+def test_settlement_record_lists_bounded_number_of_replicas() -> None:
     level, before, context = 0, None, Context()
     me = replica_id('me', 0, 1, 1)
     for step in range(30):
@@ -243,12 +241,12 @@ def test_a_record_names_a_bounded_number_of_replicas_and_says_from_when_on() -> 
         ({'retired_from': 4}, 'SETTLEMENT_RULES'),
     ],
 )
-def test_a_record_is_checked(changes: dict[str, object], problem: str) -> None:
+def test_invalid_settlement_record_is_detected(changes: dict[str, object], problem: str) -> None:
     fields = {'level': 3, 'kept': (replica_id('a', 0, 1, 1),), 'retired': (), 'retired_from': 1}
     assert Settlement(**{**fields, **changes}).problem() == problem
 
 
-def test_a_name_that_was_given_up_is_not_taken_again_when_its_successor_is_settled() -> None:
+def test_abandoned_replica_name_is_not_reused_after_successor_is_settled() -> None:
     """
     An abandoned name is not reused: the disk may be an old copy that lacks some of its writes.
     """

@@ -57,17 +57,17 @@ def storm(seed: int) -> None:
 
 
 @seeds(200)
-def test_all_end_with_the_join_of_all_that_was_written(seed: int) -> None:
+def test_replicas_converge_to_join_of_all_writes(seed: int) -> None:
     storm(seed)
 
 
-def test_nothing_is_sent_where_nothing_was_ever_shared() -> None:
+def test_unused_shared_state_sends_no_messages() -> None:
     net = Net(1, 5)
     net.run(2_000)
     assert net.messages == 0
 
 
-def test_a_quiet_swarm_compares_seldom_and_a_change_is_on_all_robots_at_once() -> None:
+def test_idle_sync_is_infrequent_and_changes_propagate_immediately() -> None:
     net = Net(2, 5, listen_ticks=1)
     net.run(1)
     net.do('r1', lambda one: one.put('k', b'1', net.now_ms))
@@ -83,7 +83,7 @@ def test_a_quiet_swarm_compares_seldom_and_a_change_is_on_all_robots_at_once() -
     assert len(net.states) == 1
 
 
-def test_what_was_written_in_two_parts_is_everywhere_soon_after_they_meet() -> None:
+def test_partitions_converge_quickly_after_healing() -> None:
     """Both sides' additions and removals merge within 2 s (20 ms ticks) at 10 % loss."""
     net = Net(3, 6, listen_ticks=1)
     net.run(1)
@@ -112,7 +112,7 @@ def test_what_was_written_in_two_parts_is_everywhere_soon_after_they_meet() -> N
     assert sorted(counted) == ['r2', 'r6']
 
 
-def test_a_large_state_travels_in_bounded_messages_that_are_each_of_use() -> None:
+def test_large_state_syncs_in_bounded_messages_with_few_retransmissions() -> None:
     """A new robot receives 2 MB in pieces at 33 % loss, with few retransmissions."""
     net = Net(4, 2, listen_ticks=1, message_bytes_max=20_000, value_bytes_max=10_000)
     net.run(1)
@@ -127,7 +127,7 @@ def test_a_large_state_travels_in_bounded_messages_that_are_each_of_use() -> Non
     assert net.bytes - before < 4_500_000
 
 
-def test_a_reboot_makes_no_dot_twice() -> None:
+def test_dots_are_not_reused_after_restart() -> None:
     """A robot that is killed at any point never reuses a dot that it has published."""
     for seed in range(200):
         net = Net(seed, 2, listen_ticks=1)
@@ -155,7 +155,7 @@ def test_a_reboot_makes_no_dot_twice() -> None:
         net.run_until_equal(500)
 
 
-def test_a_store_that_was_lost_or_put_back_goes_on_under_another_name() -> None:
+def test_lost_or_restored_store_gets_new_replica_name() -> None:
     """A lost or restored store gets a new name, so no dot is reused and no write clobbered."""
     net = Net(7, 3, listen_ticks=1)
     net.run(1)
@@ -182,7 +182,7 @@ def test_a_store_that_was_lost_or_put_back_goes_on_under_another_name() -> None:
     assert net.replicas['r3'].state.keys() == ['a', 'b', 'c', 'd']
 
 
-def test_what_a_lost_disk_left_behind_is_counted_once() -> None:
+def test_counter_write_counts_once_after_disk_loss() -> None:
     """A write counts once even if the delta that superseded it was lost with the disk."""
     one, other = replica('r1', listen_ticks=1), replica('r2', listen_ticks=1)
     told = []
@@ -196,7 +196,7 @@ def test_what_a_lost_disk_left_behind_is_counted_once() -> None:
     assert read(other.state) == read(one.state)
 
 
-def test_a_robot_that_hears_of_its_later_dots_takes_another_name_at_once() -> None:
+def test_replica_renames_itself_on_seeing_own_future_dots() -> None:
     one: Replica = replica('r1', listen_ticks=1)
     one.put('a', b'1', 0)
     name = one.name

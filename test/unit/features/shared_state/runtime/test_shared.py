@@ -109,7 +109,7 @@ def swarm() -> SharedSwarm:
     return swarm
 
 
-def test_what_one_robot_writes_all_read_in_every_type(swarm: SharedSwarm) -> None:
+def test_writes_of_every_type_are_readable_on_all_robots(swarm: SharedSwarm) -> None:
     """Writes are acknowledged locally and reach all robots within one frame delay."""
     keys = [
         swarm.put('r1', 'map/dock', b'east'),
@@ -144,7 +144,7 @@ def test_what_one_robot_writes_all_read_in_every_type(swarm: SharedSwarm) -> Non
     assert missing == SharedResponse(missing.key, Status.DECIDED, '', found=False)
 
 
-def test_a_robot_cut_off_goes_on_and_nothing_is_lost_when_it_is_back(swarm: SharedSwarm) -> None:
+def test_partitioned_robot_accepts_writes_and_merges_without_loss(swarm: SharedSwarm) -> None:
     swarm.put('r1', 'k', b'1')
     swarm.run(0.2)
     swarm.world.network.split([{'r1', 'r2'}, {'r3'}])
@@ -159,9 +159,7 @@ def test_a_robot_cut_off_goes_on_and_nothing_is_lost_when_it_is_back(swarm: Shar
 
 
 @pytest.mark.parametrize('point', list(DurabilityPoint))
-def test_what_was_acknowledged_survives_a_kill_at_any_point_of_a_write(
-    point: DurabilityPoint,
-) -> None:
+def test_acknowledged_write_survives_crash_at_any_point(point: DurabilityPoint) -> None:
     """Acknowledged writes survive a crash, others are atomic, and no dot is reused."""
     swarm = SharedSwarm(3, seed=5)
     swarm.run(2.0)
@@ -188,7 +186,7 @@ def test_what_was_acknowledged_survives_a_kill_at_any_point_of_a_write(
 
 
 @pytest.mark.parametrize('way', ['damaged', 'emptied'])
-def test_a_robot_whose_store_is_gone_comes_back_under_another_name(way: str) -> None:
+def test_robot_with_lost_store_rejoins_under_new_replica_name(way: str) -> None:
     """A robot that lost its store recovers its replicated writes; its old name is settled."""
     swarm = SharedSwarm(3, seed=6)
     swarm.run(2.0)
@@ -223,7 +221,7 @@ def self_level(swarm: SharedSwarm, robot: str) -> int:
     return swarm.world.runtime(robot).feature(SharedFeature).replica.level
 
 
-def test_a_robot_that_is_silent_for_long_is_settled_and_comes_back_with_all_it_wrote() -> None:
+def test_long_offline_robot_is_settled_and_returns_with_all_its_writes() -> None:
     swarm = SharedSwarm(3, seed=7, shared_retire_ns=20 * SECOND)
     swarm.run(2.0)
     for robot in swarm.robots:
@@ -244,7 +242,7 @@ def test_a_robot_that_is_silent_for_long_is_settled_and_comes_back_with_all_it_w
     swarm.until_equal()
 
 
-def test_nobody_is_settled_without_a_quorum(swarm: SharedSwarm) -> None:
+def test_settlement_requires_quorum(swarm: SharedSwarm) -> None:
     swarm.reconfigure('r1', shared_retire_ns=5 * SECOND)
     swarm.world.crash('r1')
     swarm.world.start('r1')
@@ -258,7 +256,7 @@ def test_nobody_is_settled_without_a_quorum(swarm: SharedSwarm) -> None:
     assert swarm.done(swarm.put('r1', 'still', b'1'))
 
 
-def test_a_full_disk_refuses_writes_and_goes_on_when_there_is_room(swarm: SharedSwarm) -> None:
+def test_full_disk_refuses_writes_until_space_is_freed(swarm: SharedSwarm) -> None:
     assert swarm.done(swarm.put('r1', 'k', b'1'))
     swarm.run(0.1)
     swarm.world.disk('r1').full = True
@@ -276,7 +274,7 @@ def test_a_full_disk_refuses_writes_and_goes_on_when_there_is_room(swarm: Shared
     assert swarm.values('r3') == {'k': b'2', 'other': b'1'}
 
 
-def test_a_request_that_is_repeated_is_done_once_also_after_a_reboot(swarm: SharedSwarm) -> None:
+def test_duplicate_request_is_applied_once_across_restart(swarm: SharedSwarm) -> None:
     def ask(request_id: str) -> SharedResponse | None:
         swarm.count += 1
         operation = SharedOperation(Action.INCREMENT, 'count', amount=1)
@@ -305,7 +303,7 @@ def test_a_request_that_is_repeated_is_done_once_also_after_a_reboot(swarm: Shar
     assert 'the request id has' in ask('x' * 257).reason
 
 
-def test_wrong_requests_are_refused_at_once_with_the_reason(swarm: SharedSwarm) -> None:
+def test_invalid_requests_are_refused_immediately_with_reason(swarm: SharedSwarm) -> None:
     for operation, reason in (
         (SharedOperation(Action.PUT, 'k', bytes(40_000)), 'the value has 40000 bytes'),
         (SharedOperation(Action.PUT, '', b''), 'the key has 0 characters'),
@@ -321,7 +319,7 @@ def test_wrong_requests_are_refused_at_once_with_the_reason(swarm: SharedSwarm) 
     assert swarm.states() == {b'\0' * 8 + b'\xff\xff'}
 
 
-def test_a_full_state_refuses_new_keys_and_lets_old_ones_change_and_go() -> None:
+def test_full_state_refuses_new_keys_but_allows_updates_and_removals() -> None:
     swarm = SharedSwarm(2, seed=8, shared_bytes_max=20_000)
     swarm.run(2.0)
     answers = [swarm.answer(swarm.put('r1', f'k/{n}', bytes(1_000))) for n in range(20)]
@@ -332,9 +330,7 @@ def test_a_full_state_refuses_new_keys_and_lets_old_ones_change_and_go() -> None
     assert swarm.done(swarm.put('r1', 'k/19', bytes(1_000)))
 
 
-def test_a_watch_is_told_the_newest_of_each_key_and_one_that_is_slow_never_misses_it(
-    swarm: SharedSwarm,
-) -> None:
+def test_slow_watch_still_receives_latest_value_of_each_key(swarm: SharedSwarm) -> None:
     def told(key: int) -> list[SharedKeyChange]:
         found = [o for _, _, o in swarm.told if isinstance(o, SharedNotification) and o.key == key]
         return [event for one in found for event in one.events]
@@ -365,7 +361,7 @@ def test_a_watch_is_told_the_newest_of_each_key_and_one_that_is_slow_never_misse
     assert len(told(7)) == 1_000 + len(late)
 
 
-def test_faults_of_the_radio_end_in_equal_bytes_after_the_heal() -> None:
+def test_states_are_byte_identical_after_network_faults_heal() -> None:
     for seed in range(5):
         swarm = SharedSwarm(5, seed, Faults(loss=0.3, duplication=0.1))
         swarm.run(3.0)
@@ -390,7 +386,7 @@ def test_faults_of_the_radio_end_in_equal_bytes_after_the_heal() -> None:
         assert all(answer.status is Status.DECIDED for answer in done)
 
 
-def test_a_swarm_that_shares_nothing_says_nothing_about_it(swarm: SharedSwarm) -> None:
+def test_unused_shared_state_stays_inactive(swarm: SharedSwarm) -> None:
     swarm.run(30.0)
     report = swarm.outputs('r1', StatusReport)[-1].status
     assert not [name for name in report.evidence_dropped if name.startswith('SHARED')]
@@ -399,7 +395,7 @@ def test_a_swarm_that_shares_nothing_says_nothing_about_it(swarm: SharedSwarm) -
         assert not swarm.world.runtime(robot).feature(SharedFeature).replica.used
 
 
-def test_an_older_copy_of_a_disk_takes_nothing_from_others() -> None:
+def test_restored_old_disk_does_not_overwrite_peer_writes() -> None:
     """Writes made after restoring an old disk copy use dots that no peer has seen."""
     swarm = SharedSwarm(3)
     swarm.run(1.0)
@@ -417,7 +413,7 @@ def test_an_older_copy_of_a_disk_takes_nothing_from_others() -> None:
     assert swarm.values('r2') == {'a': b'1', 'b': b'2', 'c': b'3', 'd': b'4', 'e': b'5'}
 
 
-def test_a_robot_that_only_rebooted_goes_on_under_its_name() -> None:
+def test_restart_keeps_replica_name() -> None:
     """A reboot keeps the replica name; otherwise each boot would add a row to every counter."""
     swarm = SharedSwarm(3)
     swarm.run(1.0)
@@ -432,7 +428,7 @@ def test_a_robot_that_only_rebooted_goes_on_under_its_name() -> None:
     assert len(runtime.feature(SharedFeature).replica.state.writes_under('count')) == 1
 
 
-def test_an_increment_that_is_repeated_to_another_robot_counts_once() -> None:
+def test_increment_retried_on_another_robot_counts_once() -> None:
     """Once all robots support it, a repeated increment counts once, even across a partition."""
     swarm = SharedSwarm(3)
     swarm.run(8.0)

@@ -8,16 +8,9 @@ from typing import Any
 
 import pytest
 
-from swarm_consensus.cli._support import all_robots
-from swarm_consensus.client import (
-    FleetMotion,
-    Motion,
-    ReleasedStops,
-    RobotMotion,
-    Status,
-    SwarmClient,
-)
-from swarm_consensus.features.stop import cli as stop
+from swarm_consensus.client import FleetMotion, Motion, ReleasedStops, RobotMotion, Status
+from swarm_consensus.core.client import asyncio_base_client
+from swarm_consensus.features.stop.cli import all_robots, stop
 
 
 class MadeUp:
@@ -51,19 +44,16 @@ class MadeUp:
 
 
 @pytest.mark.parametrize('late', [0, 3])
-def test_a_release_leaves_a_stop_that_is_called_meanwhile(
+def test_release_does_not_clear_concurrently_raised_stop(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], late: int
 ) -> None:
     """A stop raised during a release stays active, even if the first status queries time out."""
     made_up = MadeUp(late)
-    monkeypatch.setattr(SwarmClient, 'connect', lambda robot: made_up)
+    monkeypatch.setattr(asyncio_base_client, 'AsyncioBaseClient', lambda robot: made_up)
     monkeypatch.setattr(
         all_robots,
         'ask_all_robots',
-        lambda question, _, named, **more: (
-            None,
-            {each: question(SimpleNamespace(fleet=made_up)) for each in named},
-        ),
+        lambda question, _, named, **more: (None, {each: question(made_up) for each in named}),
     )
     parser = argparse.ArgumentParser()
     stop.add_arguments(parser)
@@ -72,7 +62,7 @@ def test_a_release_leaves_a_stop_that_is_called_meanwhile(
     assert made_up.stops == {'r2:5#1'}
 
 
-def test_a_hold_is_printed_although_only_the_held_robot_knows_of_it() -> None:
+def test_report_shows_hold_known_only_to_held_robot() -> None:
     answers = [
         FleetMotion(False, robots=(RobotMotion('r2', Motion.RELEASED, reason),))
         for reason in ('no stop holds', 'held by velocity_gate: bypass', 'no stop holds')

@@ -39,7 +39,7 @@ def motions(
 
 @pytest.mark.parametrize('clock', STAMPS)
 @pytest.mark.parametrize('axis', ['x', 'y', 'yaw'])
-def test_the_pose_shows_motion_on_any_clock(clock: str, axis: str) -> None:
+def test_pose_motion_is_detected_with_any_clock_source(clock: str, axis: str) -> None:
     found = motions(lambda s: pose(**{axis: 0.03 * min(s, 5.0)}), STAMPS[clock])
     assert set(found[:100]) == {Motion.STOPPING} and found[-1] is Motion.AT_REST
 
@@ -49,13 +49,13 @@ def test_a_slow_simulation_does_not_hide_motion() -> None:
 
 
 @pytest.mark.parametrize(('speed', 'motion'), [(0.0, Motion.AT_REST), (0.015, Motion.STOPPING)])
-def test_noise_neither_fakes_nor_hides_motion(speed: float, motion: Motion) -> None:
+def test_odometry_noise_neither_fakes_nor_hides_motion(speed: float, motion: Motion) -> None:
     noise = Random(1).gauss
     found = motions(lambda s: pose(noise(speed * s, 0.002), noise(0, 0.002), noise(0, 0.004)))
     assert set(found[40:]) == {motion}
 
 
-def test_rocking_and_a_pose_that_is_rarely_updated_are_motion() -> None:
+def test_rocking_and_rarely_updated_pose_count_as_motion() -> None:
     assert Motion.AT_REST not in motions(lambda s: pose(0.05 * math.sin(2 * math.pi * s)))
     assert Motion.AT_REST not in motions(lambda s: pose(int(s)))[20:]
 
@@ -64,19 +64,19 @@ def test_both_signs_of_a_quaternion_are_one_orientation() -> None:
     assert motions(lambda s: pose(yaw=math.pi * (-1) ** round(s * 20)))[-1] is Motion.AT_REST
 
 
-def test_frozen_or_invalid_odometry_is_no_evidence() -> None:
+def test_frozen_or_invalid_odometry_never_reports_rest() -> None:
     for found in (motions(lambda s: pose(), lambda ms: 7), motions(lambda s: pose(math.nan))):
         assert Motion.AT_REST not in found and found[-1] is Motion.UNKNOWN
 
 
-def test_one_sample_is_no_evidence() -> None:
+def test_single_odometry_sample_does_not_prove_rest() -> None:
     gate = VelocityGate(0, 0.01, 0.02)
     gate.measure(0.0, 0.0, 0)
     assert gate.motion(400) is Motion.STOPPING
 
 
 @pytest.mark.parametrize(('twist', 'motion'), [(0.0, Motion.UNKNOWN), (0.5, Motion.AT_REST)])
-def test_odometry_must_have_changed_if_the_robot_was_driven(twist: float, motion: Motion) -> None:
+def test_rest_requires_changed_odometry_after_driving(twist: float, motion: Motion) -> None:
     gate = VelocityGate(0, 0.01, 0.02)
     for now_ms in range(0, 4000, 50):
         held = now_ms >= 2000

@@ -5,7 +5,7 @@ from __future__ import annotations
 from swarm_consensus.features.stop.protocol.button import FIRST_MESSAGE_S, PRESSED, StopButton
 
 
-def test_a_press_is_a_single_event_unless_it_is_latched() -> None:
+def test_button_press_is_single_event_unless_latched() -> None:
     button = StopButton(0.0)
     assert not button.awaited
     button.receive(True)
@@ -13,7 +13,7 @@ def test_a_press_is_a_single_event_unless_it_is_latched() -> None:
     assert not button.demand(False) and button.demand(True) == PRESSED
 
 
-def test_a_button_with_a_timeout_must_keep_publishing_false() -> None:
+def test_stop_button_timeout_demands_stop_when_topic_is_silent() -> None:
     button = StopButton(0.5)
     button.pass_time(FIRST_MESSAGE_S)
     assert button.awaited and not button.demand(False)

@@ -11,7 +11,7 @@ def release(state: StopReleases, *stops: Stop) -> None:
     state.apply(1, 0, ReleaseStops('id', 0, 0, stops))
 
 
-def test_the_latest_releases_are_remembered_whether_by_log_or_snapshot(monkeypatch) -> None:
+def test_latest_stop_releases_are_kept_in_log_and_snapshot(monkeypatch) -> None:
     monkeypatch.setattr(stop_releases, 'ENDED_MAX', 3)
     state = StopReleases()
     release(state, Stop('c', 1, 1), Stop('a', 1, 1), Stop('b', 1, 1))

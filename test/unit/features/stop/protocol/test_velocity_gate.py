@@ -10,7 +10,7 @@ from swarm_consensus.features.stop.protocol.messages import Motion
 FREE, HELD = GateOrder(False, 1, 1), GateOrder(True, 1, 2)
 
 
-def test_it_opens_on_an_order_and_shuts_on_a_stop_or_on_silence() -> None:
+def test_gate_opens_on_order_and_closes_on_stop_or_timeout() -> None:
     gate = VelocityGate(1000, 0.01, 0.01)
     assert not gate.is_open(0)
     gate.obey(FREE, 0)
@@ -23,13 +23,13 @@ def test_it_opens_on_an_order_and_shuts_on_a_stop_or_on_silence() -> None:
     assert alone.is_open(10**9)
 
 
-def test_it_does_not_open_by_what_was_said_while_no_gate_was_there() -> None:
+def test_gate_ignores_orders_sent_before_it_started() -> None:
     gate = VelocityGate(1000, 0.01, 0.01)
     gate.obey(GateOrder(False, 0, 1), 0)
     assert not gate.is_open(0)
 
 
-def test_a_robot_is_at_rest_when_it_has_been_slow_for_a_while_under_this_order() -> None:
+def test_rest_requires_sustained_low_speed_under_current_order() -> None:
     gate = VelocityGate(1000, 0.01, 0.01)
     assert gate.motion(0) is Motion.UNKNOWN
     for now_ms in range(0, 500, 50):

@@ -53,7 +53,7 @@ class GatedSwarm:
         return self.swarm.outputs(robot, StopResponse)[-1].robots[0].reason
 
 
-def test_a_hold_is_relayed_and_ends_with_its_cause() -> None:
+def test_gate_hold_is_relayed_and_cleared_with_its_cause() -> None:
     gated = GatedSwarm()
     gated.swarm.world.network.miss([('r1', 'r3'), ('r3', 'r1')])
     gated.fault = 'bypass' * 100
@@ -64,23 +64,23 @@ def test_a_hold_is_relayed_and_ends_with_its_cause() -> None:
     assert gated.gate.is_open(gated.now_ms)
 
 
-def test_with_an_older_format_a_held_robot_still_answers() -> None:
+def test_held_robot_answers_status_query_with_older_format() -> None:
     gated = GatedSwarm(format_max=12)
     gated.fault = 'bypass'
     assert gated.reason_at('r2').startswith('no stop holds')
     assert gated.reason_at('r1') == 'held by velocity_gate: bypass'
 
 
-def test_the_hold_for_an_invalid_velocity_ends_although_the_controller_falls_silent() -> None:
+def test_invalid_velocity_hold_clears_when_controller_stops_publishing() -> None:
     gated = GatedSwarm()
     gated.gate.command(math.nan, 0.0, gated.now_ms)
     gated.run(0.5)
-    assert 'no number' in gated.state.reason
+    assert 'not finite' in gated.state.reason
     gated.run(1.0)
     assert gated.gate.is_open(gated.now_ms)
 
 
-def test_a_deaf_or_dead_gate_holds_the_worker_until_it_is_back() -> None:
+def test_unresponsive_gate_holds_worker_until_it_recovers() -> None:
     gated = GatedSwarm()
     gated.run(2.0, deaf=True)
     assert 'silent for 1 s' in gated.state.reason
@@ -92,13 +92,13 @@ def test_a_deaf_or_dead_gate_holds_the_worker_until_it_is_back() -> None:
     assert gated.gate.is_open(gated.now_ms)
 
 
-def test_a_robot_without_a_majority_says_that_it_is_held() -> None:
+def test_robot_without_majority_reports_hold() -> None:
     gated = GatedSwarm()
     gated.swarm.world.network.split([['r1'], ['r2', 'r3']])
     assert gated.reason_at('r1').startswith('held because no majority')
 
 
-def test_a_robot_is_held_until_its_button_is_heard() -> None:
+def test_robot_is_held_until_first_stop_button_message() -> None:
     gated = GatedSwarm()
     for awaited in (True, False):
         gated.swarm.world.put('r1', ButtonUpdate(awaited))

@@ -79,7 +79,7 @@ def test_a_stop_reaches_all_robots_and_ends_when_it_is_released() -> None:
     assert fleet.held() == [False] * 3
 
 
-def test_it_goes_through_others_where_a_link_is_missing() -> None:
+def test_stop_is_relayed_around_missing_link() -> None:
     fleet = Fleet()
     fleet.swarm.world.network.miss([('r1', 'r3'), ('r3', 'r1')])
     key = fleet.ask('r1')
@@ -87,7 +87,7 @@ def test_it_goes_through_others_where_a_link_is_missing() -> None:
     assert fleet.answer(key)['r3'] is Motion.AT_REST
 
 
-def test_a_robot_that_is_cut_off_is_not_heard_and_holds_by_itself() -> None:
+def test_isolated_robot_holds_itself_and_is_reported_unreachable() -> None:
     fleet = Fleet()
     fleet.swarm.world.network.split([['r1', 'r2'], ['r3']])
     fleet.run(1.5)
@@ -103,7 +103,7 @@ def test_a_robot_that_is_cut_off_is_not_heard_and_holds_by_itself() -> None:
     assert fleet.stops('r3') == fleet.stops('r1') != ()
 
 
-def test_it_holds_through_a_reboot_of_all_robots() -> None:
+def test_stop_survives_restart_of_all_robots() -> None:
     fleet = Fleet()
     fleet.ask('r1')
     fleet.run(1.0)
@@ -117,7 +117,7 @@ def test_it_holds_through_a_reboot_of_all_robots() -> None:
     assert fleet.stops('r3') == stops
 
 
-def test_a_release_ends_the_stops_that_it_names_and_a_later_one_holds() -> None:
+def test_release_clears_only_the_listed_stops() -> None:
     fleet = Fleet()
     fleet.ask('r1')
     fleet.run(0.5)
@@ -130,7 +130,7 @@ def test_a_release_ends_the_stops_that_it_names_and_a_later_one_holds() -> None:
     assert [stop.robot for stop in fleet.stops('r2')] == ['r1', 'r3']
 
 
-def test_without_a_majority_only_a_person_at_the_robot_releases_it() -> None:
+def test_only_local_override_releases_stop_without_majority() -> None:
     fleet = Fleet()
     fleet.ask('r1')
     fleet.run(1.0)
@@ -148,7 +148,7 @@ def test_without_a_majority_only_a_person_at_the_robot_releases_it() -> None:
 
 
 @pytest.mark.parametrize('valid_s', [1, 30])
-def test_an_answer_is_too_old_before_the_robot_may_move(valid_s: int, monkeypatch) -> None:
+def test_at_rest_report_expires_before_robot_may_move(valid_s: int, monkeypatch) -> None:
     """An at-rest report expires before the robot may move; a 30 s validity would be unsafe."""
     monkeypatch.setattr('swarm_consensus.features.stop.runtime.feature.VALID_NS', valid_s * SECOND)
     fleet = Fleet()
@@ -165,14 +165,14 @@ def test_an_answer_is_too_old_before_the_robot_may_move(valid_s: int, monkeypatc
     assert wrong == (valid_s > 1)
 
 
-def test_robots_without_a_gate_stop_but_are_not_said_to_be_at_rest() -> None:
+def test_robot_without_gate_stops_but_reports_unknown_motion() -> None:
     fleet = Fleet()
     key = fleet.ask('r1')
     fleet.run(2.5, gates=lambda robot: robot != 'r2')
     assert fleet.answer(key)['r2'] is Motion.UNKNOWN
 
 
-def test_in_a_swarm_of_several_releases_it_holds_where_it_was_called() -> None:
+def test_stop_in_mixed_version_swarm_holds_originating_robot() -> None:
     fleet = Fleet(own={'r3': {'format_max': 6}})
     assert fleet.held() == [False] * 3
     key = fleet.ask('r1')
@@ -183,7 +183,7 @@ def test_in_a_swarm_of_several_releases_it_holds_where_it_was_called() -> None:
 
 
 @pytest.mark.parametrize('up_s', [0.0, 10.0])
-def test_a_question_holds_no_robot_that_has_no_gate(up_s: float) -> None:
+def test_status_query_does_not_hold_robot_without_gate(up_s: float) -> None:
     """A status query does not hold a gateless robot, which would stop clients like nav_worker."""
     swarm = Swarm(3)
     swarm.elect()
@@ -198,7 +198,7 @@ def test_a_question_holds_no_robot_that_has_no_gate(up_s: float) -> None:
 
 
 @pytest.mark.parametrize('before', [False, True])
-def test_a_gate_that_starts_later_opens_only_once_a_majority_was_heard(before: bool) -> None:
+def test_late_starting_gate_opens_only_after_majority_contact(before: bool) -> None:
     swarm = Swarm(3)
     swarm.elect()
     swarm.run(10.0)
@@ -226,7 +226,7 @@ def test_a_gate_that_starts_later_opens_only_once_a_majority_was_heard(before: b
     assert gate.is_open(6000)
 
 
-def test_a_guest_is_never_said_to_be_at_rest_and_its_gate_opens() -> None:
+def test_guest_gate_opens_and_guest_is_never_reported_at_rest() -> None:
     swarm = Swarm(3, open_membership=True)
     swarm.elect()
     swarm.world.add(replace(swarm.world.config('r1'), robot='scout'))
@@ -247,7 +247,7 @@ def test_a_guest_is_never_said_to_be_at_rest_and_its_gate_opens() -> None:
     assert swarm.outputs('scout', StopNotification)[-1].order.held
 
 
-def test_a_new_stop_reaches_the_gate_before_the_disk() -> None:
+def test_new_stop_reaches_gate_before_it_is_persisted() -> None:
     fleet = Fleet()
     runtime = fleet.swarm.world.runtime('r1')
     # Make a tick due, since stops are written to disk on a tick.

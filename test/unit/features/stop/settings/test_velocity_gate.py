@@ -15,7 +15,7 @@ def gates(text: str) -> dict[str, dict[str, object]]:
     return {s.full_name: dict(s.parameters) for s in specs if s.executable == 'velocity_gate'}
 
 
-def test_robots_have_a_gate_if_the_file_says_so() -> None:
+def test_gate_is_launched_only_where_configured() -> None:
     assert gates('robots: 2\n') == {}
     some = gates(
         'velocity_gate: {enabled: true, silence: 2 s}\n'
@@ -25,12 +25,12 @@ def test_robots_have_a_gate_if_the_file_says_so() -> None:
     assert some == {'/a/velocity_gate': {'silence': 0.0}, '/b/velocity_gate': {'silence': 2.0}}
 
 
-def test_a_gate_that_would_not_run_is_refused() -> None:
+def test_gate_settings_without_enabled_are_rejected() -> None:
     with pytest.raises(SwarmFileError, match='velocity_gate has no effect without `enabled: true`'):
         gates('robots: 2\nvelocity_gate: {silence: 2 s}\n')
 
 
-def test_a_gate_takes_the_velocities_of_the_simulated_world() -> None:
+def test_gate_uses_twist_messages_in_simulation() -> None:
     text = 'swarm: team\nrobots: 1\nvelocity_gate: {enabled: true, message: twist_stamped}\n'
     specs = simulated(parse_swarm(text, '/somewhere/swarm.yaml'))
     [gate] = [dict(s.parameters) for s in specs if s.executable == 'velocity_gate']

@@ -18,7 +18,7 @@ def parsed(*words: str) -> argparse.Namespace:
     return parser.parse_args(list(words))
 
 
-def test_what_is_not_given_has_a_default() -> None:
+def test_tasks_arguments_have_defaults() -> None:
     arguments = parsed('add', 't', '1', '-2.5', '--robot', 'r')
     assert (arguments.task, arguments.x, arguments.y, arguments.z) == ('t', 1.0, -2.5, 0.0)
     assert (arguments.worth, arguments.robots, arguments.attempts) == (1.0, 1, 3)
@@ -42,7 +42,9 @@ def test_wrong_usage_is_exit_code_2(
 
 
 @pytest.mark.parametrize('place', [(), ('1',), ('1', '2', '--at', 'object_1')])
-def test_a_task_has_one_place(place: tuple[str, ...], capsys: pytest.CaptureFixture[str]) -> None:
+def test_add_requires_exactly_one_position(
+    place: tuple[str, ...], capsys: pytest.CaptureFixture[str]
+) -> None:
     """A missing or ambiguous position is reported before connecting to a robot."""
     assert tasks.run(parsed('add', 't', *place, '--robot', 'r')) == 2
     assert '--at' in capsys.readouterr().err
@@ -69,7 +71,7 @@ class PagedClient:
         return TaskList(Status.DECIDED, '', 9, tuple(states), len(found) > self.page)
 
 
-def test_a_list_goes_through_all_pages(capsys: pytest.CaptureFixture[str]) -> None:
+def test_tasks_list_fetches_all_pages(capsys: pytest.CaptureFixture[str]) -> None:
     client = PagedClient([f't{number:04}' for number in range(2500)] + ['other'], 1000)
     assert asyncio.run(tasks._list(parsed('list', '--robot', 'r'), client)) == 0
     assert capsys.readouterr().out.split()[1::3] == client.names
@@ -80,7 +82,7 @@ def test_a_list_goes_through_all_pages(capsys: pytest.CaptureFixture[str]) -> No
     assert "no task 'none'" in capsys.readouterr().err
 
 
-def test_every_task_has_its_line() -> None:
+def test_task_row_shows_status_holder_and_reason() -> None:
     held = TaskState('t', TaskStatus.STARTED, 3, 9, 8, ('r1', 'r2'), ('r2',), 0, '')
     assert tasks.row(held) == 'STARTED   t  r2'
     ended = TaskState('t', TaskStatus.FAILED, 3, 9, 0, ('r1',), (), 3, 'the door is locked')

@@ -106,7 +106,7 @@ def soon(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(task_worker, name, 0.01)
 
 
-def test_a_task_is_done_once_however_often_the_robot_says_go() -> None:
+def test_task_runs_once_despite_repeated_go_orders() -> None:
     seen: list[AssignedTask] = []
 
     async def work(task: AssignedTask) -> None:
@@ -128,7 +128,7 @@ def test_a_task_is_done_once_however_often_the_robot_says_go() -> None:
     assert robot.told[0] is True and robot.told[-1] is False and robot.told.count(False) == 1
 
 
-def test_a_task_begins_with_its_data_as_soon_as_the_robot_gives_it() -> None:
+def test_task_handler_gets_task_data_despite_unanswered_requests() -> None:
     seen: list[bytes] = []
 
     async def work(task: AssignedTask) -> None:
@@ -144,7 +144,7 @@ def test_a_task_begins_with_its_data_as_soon_as_the_robot_gives_it() -> None:
     assert seen == [b'order 7', b'']
 
 
-def test_a_stop_that_comes_after_the_work_was_done_changes_nothing() -> None:
+def test_stop_after_completion_still_reports_done() -> None:
     """A task that finishes before the stop is reported done, so no other robot repeats it."""
 
     async def act(robot: Robot) -> None:
@@ -159,7 +159,7 @@ def test_a_stop_that_comes_after_the_work_was_done_changes_nothing() -> None:
     assert play(lambda task: handlers[0](task), act)[1] == [('t7', 7, DONE, '')]
 
 
-def test_an_error_is_a_failure_with_its_reason() -> None:
+def test_handler_exception_is_reported_as_failure_with_reason() -> None:
     async def work(task: AssignedTask) -> None:
         raise ValueError('no way through')
 
@@ -172,9 +172,9 @@ def test_an_error_is_a_failure_with_its_reason() -> None:
 
 @pytest.mark.parametrize(
     ('order', 'valid', 'reason'),
-    [(STOP, 60.0, 'it was cancelled'), (0, 0.1, 'the robot no longer says to go on')],
+    [(STOP, 60.0, 'it was cancelled'), (0, 0.1, 'the robot no longer renews the task')],
 )
-def test_the_handler_is_cancelled_on_stop_and_in_silence(
+def test_handler_is_cancelled_on_stop_or_order_timeout(
     order: int, valid: float, reason: str
 ) -> None:
     """A handler that returns after being cancelled reports the task as stopped, not done."""
@@ -201,7 +201,7 @@ def test_the_handler_is_cancelled_on_stop_and_in_silence(
     assert ends == ['t7']
 
 
-def test_a_report_that_was_not_taken_in_time_is_repeated_until_it_is() -> None:
+def test_report_is_retried_until_acknowledged() -> None:
     """Reports are retried because a robot with a paused (simulation) clock keeps the task."""
 
     async def work(task: AssignedTask) -> None:
@@ -217,7 +217,7 @@ def test_a_report_that_was_not_taken_in_time_is_repeated_until_it_is() -> None:
     assert [(award, kind) for _, award, kind, _ in reports] == [(1, STOPPED)] * 4
 
 
-def test_in_silence_the_handler_has_as_long_to_stop_as_the_robot_needs() -> None:
+def test_order_timeout_leaves_handler_time_to_stop() -> None:
     ends: list[float] = []
 
     async def work(task: AssignedTask) -> None:
@@ -234,11 +234,11 @@ def test_in_silence_the_handler_has_as_long_to_stop_as_the_robot_needs() -> None
         robot.order(GO, 7, 30.0)
         await robot.reported(1)
 
-    assert play(work, act)[1] == [('t7', 7, STOPPED, 'the robot no longer says to go on')]
+    assert play(work, act)[1] == [('t7', 7, STOPPED, 'the robot no longer renews the task')]
     assert ends[0] < 20
 
 
-def test_the_handler_can_say_itself_how_a_task_has_ended() -> None:
+def test_handler_can_report_task_outcome_explicitly() -> None:
     begun = asyncio.Event()
 
     async def work(task: AssignedTask) -> TaskEnd:
@@ -263,7 +263,7 @@ def test_the_handler_can_say_itself_how_a_task_has_ended() -> None:
     assert reports == [('t7', 7, STOPPED, 'the wheels are off'), ('t9', 9, DONE, 'too late')]
 
 
-def test_a_task_that_is_stopped_at_once_is_never_begun() -> None:
+def test_immediately_stopped_task_never_starts() -> None:
     async def work(task: AssignedTask) -> None:
         raise AssertionError('it was to stop')
 
@@ -275,7 +275,7 @@ def test_a_task_that_is_stopped_at_once_is_never_begun() -> None:
     assert play(work, act)[1] == [('t7', 7, STOPPED, 'cancelled')]
 
 
-def test_what_a_program_before_has_begun_is_reported_as_stopped() -> None:
+def test_task_from_previous_process_is_reported_as_stopped() -> None:
     async def work(task: AssignedTask) -> None:
         raise AssertionError('it was never told to begin')
 
@@ -286,7 +286,7 @@ def test_what_a_program_before_has_begun_is_reported_as_stopped() -> None:
     assert play(work, act)[1] == [('t7', 7, STOPPED, 'cancelled')]
 
 
-def test_a_robot_that_asks_again_hears_the_same_again() -> None:
+def test_repeated_stop_order_gets_same_report() -> None:
     """A report is repeated if consensus_node crashed with it and sends STOP after restarting."""
 
     async def work(task: AssignedTask) -> None:
@@ -301,7 +301,7 @@ def test_a_robot_that_asks_again_hears_the_same_again() -> None:
     assert play(work, act)[1] == [('t7', 7, DONE, '')] * 2
 
 
-def test_the_next_task_waits_for_the_clean_up_of_the_one_before() -> None:
+def test_next_task_waits_for_cleanup_of_previous_task() -> None:
     now: list[str] = []
 
     async def work(task: AssignedTask) -> None:
@@ -323,7 +323,7 @@ def test_the_next_task_waits_for_the_clean_up_of_the_one_before() -> None:
     assert now == ['+t7', '-t7', '+t9', '-t9']
 
 
-def test_the_end_of_the_worker_hands_back_what_is_under_way() -> None:
+def test_worker_shutdown_hands_back_running_task() -> None:
     begun = asyncio.Event()
 
     async def work(task: AssignedTask) -> None:
@@ -340,7 +340,7 @@ def test_the_end_of_the_worker_hands_back_what_is_under_way() -> None:
     assert robot.told[-1] is False
 
 
-def test_a_robot_that_cannot_be_ends_it_with_the_reason() -> None:
+def test_state_callback_error_ends_worker_and_goes_off_duty() -> None:
     """If the state callback raises, the worker goes off duty and propagates the error."""
     robot: Any = Robot()
 
@@ -358,7 +358,7 @@ def test_a_robot_that_cannot_be_ends_it_with_the_reason() -> None:
     assert robot.told == [False]
 
 
-def test_a_stop_that_comes_as_the_handler_begins_stops_it() -> None:
+def test_stop_racing_with_handler_start_cancels_handler() -> None:
     """A stop that another executor thread receives just as the handler starts is honored."""
     robot: Any = Robot()
     begun: list[int] = []
@@ -388,7 +388,7 @@ def test_a_stop_that_comes_as_the_handler_begins_stops_it() -> None:
 
 
 @pytest.mark.parametrize('ending', [False, True])
-def test_python_can_close_a_worker_whose_loop_has_ended(ending: bool) -> None:
+def test_worker_coroutine_can_be_closed_after_event_loop_ends(ending: bool) -> None:
     """A pending worker can be closed: it awaits nothing on close, which Python would reject."""
     robot: Any = Robot()
     robot.deaf_to_the_end = True
@@ -420,7 +420,7 @@ def test_python_can_close_a_worker_whose_loop_has_ended(ending: bool) -> None:
     asyncio.run(main())
 
 
-def test_a_program_hears_where_its_task_has_gone() -> None:
+def test_moved_callback_fires_when_task_position_changes() -> None:
     """The `moved` callback gets the task with its data, and only when its position changes."""
     moved: list[AssignedTask] = []
     there = asyncio.Event()

@@ -48,7 +48,7 @@ def record(**changes) -> TaskRecord:
     return TaskRecord(task, 5, TaskStatus.STARTED, 3, 11, 0, 0, 3, **(base | changes))
 
 
-def test_a_task_from_a_request() -> None:
+def test_add_request_converts_to_task() -> None:
     assert task_convert.add_from_request(request()) == AddTask(TASK, 3)
 
 
@@ -64,12 +64,12 @@ def test_a_task_from_a_request() -> None:
         ({'task': ''}, 'name of 0 characters'),
     ],
 )
-def test_a_task_that_cannot_be(changes, text: str) -> None:
+def test_invalid_task_request_is_rejected(changes, text: str) -> None:
     with pytest.raises(ValueError, match=text):
         task_convert.add_from_request(request(**changes))
 
 
-def test_a_robot_says_that_it_takes_tasks_or_that_it_does_not() -> None:
+def test_worker_state_message_converts_to_worker_or_none() -> None:
     message = WorkerState(on_duty=True, x=1.0, y=2.0, speed=3.0, capabilities=['fly'])
     expected = Worker('r', 1.0, 2.0, 0.0, 3.0, capabilities=('fly',))
     assert task_convert.worker_from_message('r', message) == expected
@@ -78,14 +78,14 @@ def test_a_robot_says_that_it_takes_tasks_or_that_it_does_not() -> None:
         task_convert.worker_from_message('r', WorkerState(on_duty=True, speed=0.0))
 
 
-def test_a_report() -> None:
+def test_report_request_converts_to_task_ended() -> None:
     wanted = ReportTask.Request(task='t', award=9, kind=ReportTask.Request.FAILED, reason='why')
     assert task_convert.report_from_request(wanted) == TaskEnded('t', 9, ReportKind.FAILED, 'why')
     with pytest.raises(ValueError, match='kind is 1, give DONE, FAILED or STOPPED'):
         task_convert.report_from_request(ReportTask.Request(task='t', award=9, kind=1))
 
 
-def test_how_a_task_stands() -> None:
+def test_task_state_converts_to_message() -> None:
     message = task_convert.state_to_message(record(reason='so'))
     assert (message.task, message.status, message.revision, message.index) == ('t', 3, 5, 11)
     assert (message.award, message.failures, message.reason) == (9, 1, 'so')
@@ -93,7 +93,7 @@ def test_how_a_task_stands() -> None:
     assert (message.x, message.y, message.z) == (1.5, -2.0, 3.0)
 
 
-def test_orders() -> None:
+def test_go_and_stop_orders_convert_to_messages() -> None:
     go = task_convert.go_to_message(TaskRenewal(record(), 2, 1_000), 2.5)
     assert (go.order, go.award, go.valid) == (TaskOrder.GO, 9, 2.5)
     # A user's node does not know the task clock, so times are relative to now.

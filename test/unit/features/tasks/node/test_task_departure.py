@@ -10,7 +10,7 @@ from swarm_consensus.features.tasks.settings import TaskSettings
 
 
 @pytest.mark.parametrize(('clock_stops_s', 'left_s'), [(0.0, 0.75), (1.0, 1.75), (99.0, 4.25)])
-def test_the_wait_ends_early_when_the_clock_stops(
+def test_shutdown_wait_ends_early_when_clock_stops(
     monkeypatch: pytest.MonkeyPatch, clock_stops_s: float, left_s: float
 ) -> None:
     now_s = 0.0

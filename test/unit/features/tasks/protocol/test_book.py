@@ -79,7 +79,7 @@ def log() -> Log:
     return Log()
 
 
-def test_the_life_of_a_task(log: Log) -> None:
+def test_task_lifecycle_from_open_to_done(log: Log) -> None:
     log.add('t')
     log.duty('a')
     assert log.stands('t') == ('OPEN', (), '')
@@ -93,7 +93,7 @@ def test_the_life_of_a_task(log: Log) -> None:
     assert 't' not in log.book.live
 
 
-def test_of_two_claims_at_one_revision_the_first_counts(log: Log) -> None:
+def test_first_claim_at_a_revision_wins(log: Log) -> None:
     log.add('t')
     log.duty('a', 'b')
     log.do(Award('t', 1, (('a', 1),)))
@@ -102,7 +102,7 @@ def test_of_two_claims_at_one_revision_the_first_counts(log: Log) -> None:
     assert log.stands('t')[1] == ('a',)
 
 
-def test_who_is_not_on_duty_gets_nothing(log: Log) -> None:
+def test_off_duty_robot_cannot_claim_task(log: Log) -> None:
     log.add('t')
     log.award('t', 'a', expected=TaskResultStatus.NOT_ON_DUTY)
     log.duty('a', incarnation=2)
@@ -110,13 +110,13 @@ def test_who_is_not_on_duty_gets_nothing(log: Log) -> None:
 
 
 @pytest.mark.parametrize('robots', [('a',), ('a', 'a'), ('a', 'b', 'c')])
-def test_a_task_for_two_goes_to_two(log: Log, robots) -> None:
+def test_two_robot_task_is_awarded_to_two_robots(log: Log, robots) -> None:
     log.add('t', robots=2)
     log.duty('a', 'b', 'c')
     log.award('t', *robots, expected=TaskResultStatus.INVALID)
 
 
-def test_a_duty_ends_between_its_ttl_and_two_moves_of_time_more(log: Log) -> None:
+def test_duty_expires_within_ttl_plus_two_time_advances(log: Log) -> None:
     log.add('t')
     log.duty('a')
     log.award('t', 'a')
@@ -128,7 +128,7 @@ def test_a_duty_ends_between_its_ttl_and_two_moves_of_time_more(log: Log) -> Non
     log.report('t', 'a', ReportKind.DONE, award=3, expected=TaskResultStatus.CONFLICT)
 
 
-def test_a_duty_that_is_renewed_does_not_end(log: Log) -> None:
+def test_renewed_duty_does_not_expire(log: Log) -> None:
     log.add('t')
     log.duty('a')
     log.award('t', 'a')
@@ -138,7 +138,7 @@ def test_a_duty_that_is_renewed_does_not_end(log: Log) -> None:
     assert log.stands('t')[:2] == ('AWARDED', ('a',))
 
 
-def test_a_later_boot_gives_back_what_an_earlier_one_had(log: Log) -> None:
+def test_restart_releases_tasks_of_previous_boot(log: Log) -> None:
     log.add('t')
     log.duty('a')
     log.award('t', 'a')
@@ -150,7 +150,7 @@ def test_a_later_boot_gives_back_what_an_earlier_one_had(log: Log) -> None:
     assert log.book.on_duty('a', 2)
 
 
-def test_who_goes_off_duty_gives_back_what_it_had(log: Log) -> None:
+def test_going_off_duty_releases_tasks(log: Log) -> None:
     log.add('t')
     log.duty('a')
     log.award('t', 'a')
@@ -159,7 +159,7 @@ def test_who_goes_off_duty_gives_back_what_it_had(log: Log) -> None:
     assert not log.book.on_duty('a', 1)
 
 
-def test_a_failed_task_is_open_again_until_it_has_failed_too_often(log: Log) -> None:
+def test_failed_task_reopens_until_attempts_are_exhausted(log: Log) -> None:
     log.add('t', attempts_max=2)
     log.duty('a', 'b')
     log.award('t', 'a')
@@ -182,7 +182,7 @@ def test_a_cancelled_task_ends_when_its_robot_has_stopped(log: Log) -> None:
     log.do(CancelTask('u'), TaskResultStatus.NOT_FOUND)
 
 
-def test_a_cancelled_task_that_was_done_meanwhile_is_done(log: Log) -> None:
+def test_task_completed_during_cancellation_is_done(log: Log) -> None:
     log.add('t')
     log.duty('a')
     log.award('t', 'a')
@@ -197,7 +197,7 @@ def test_an_open_task_is_cancelled_at_once(log: Log) -> None:
     assert log.stands('t') == ('CANCELLED', (), 'cancelled')
 
 
-def test_a_team_that_loses_one_stops_before_the_task_is_open_again(log: Log) -> None:
+def test_team_stops_before_task_reopens_after_losing_a_member(log: Log) -> None:
     log.add('t', robots=3)
     log.duty('a', 'b', 'c', 'd')
     log.award('t', 'a', 'b', 'c')
@@ -212,7 +212,7 @@ def test_a_team_that_loses_one_stops_before_the_task_is_open_again(log: Log) -> 
     log.award('t', 'a', 'b', 'd')
 
 
-def test_a_team_is_done_when_all_are(log: Log) -> None:
+def test_team_task_is_done_when_all_members_are_done(log: Log) -> None:
     log.add('t', robots=2)
     log.duty('a', 'b')
     log.award('t', 'a', 'b')
@@ -222,7 +222,7 @@ def test_a_team_is_done_when_all_are(log: Log) -> None:
     assert log.stands('t')[0] == 'DONE'
 
 
-def test_a_group_goes_in_its_order(log: Log) -> None:
+def test_grouped_tasks_are_awarded_in_order(log: Log) -> None:
     log.add('second', group='g', order=2)
     log.add('first', group='g', order=1)
     log.add('other', group='h', order=0)
@@ -234,7 +234,7 @@ def test_a_group_goes_in_its_order(log: Log) -> None:
     log.award('second', 'b')
 
 
-def test_a_task_that_nobody_begins_in_time_expires(log: Log) -> None:
+def test_task_not_started_in_time_expires(log: Log) -> None:
     log.pass_ms(2_000)
     log.add('closes', closes_ms=1_000)
     log.add('ends', deadline_ms=1_000)
@@ -251,7 +251,7 @@ def test_a_task_that_nobody_begins_in_time_expires(log: Log) -> None:
     assert log.stands('runs') == ('EXPIRED', (), 'stuck; it is too late to begin it again')
 
 
-def test_a_name_is_taken_until_it_is_forgotten(log: Log, monkeypatch) -> None:
+def test_task_name_is_reserved_until_record_is_evicted(log: Log, monkeypatch) -> None:
     monkeypatch.setattr(book_module, 'ENDED_MAX', 2)
     for name in 'abc':
         log.add(name)
@@ -260,13 +260,13 @@ def test_a_name_is_taken_until_it_is_forgotten(log: Log, monkeypatch) -> None:
     log.add('a')
 
 
-def test_a_full_book_takes_no_more(log: Log, monkeypatch) -> None:
+def test_full_task_book_refuses_new_tasks(log: Log, monkeypatch) -> None:
     monkeypatch.setattr(book_module, 'TASKS_MAX', 1)
     log.add('a')
     log.do(AddTask(Task('b', 0, 0)), TaskResultStatus.FULL)
 
 
-def test_a_record_that_two_awards_share_cannot_be_in_an_image(log: Log) -> None:
+def test_inconsistent_task_book_image_is_refused(log: Log) -> None:
     log.add('t')
     log.duty('a')
     log.award('t', 'a')
@@ -315,7 +315,7 @@ def random_operation(random: Random, log: Log):
     return Report(name, award, random.choice(holders), ReportKind(random.randint(1, 4)))
 
 
-def test_random_operations_never_give_a_task_twice_and_images_are_whole() -> None:
+def test_random_operations_never_double_award_and_snapshots_round_trip() -> None:
     seen: set[str] = set()
     for seed in range(60):
         random = Random(seed)

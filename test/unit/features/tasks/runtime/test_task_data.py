@@ -41,7 +41,7 @@ def data_of(swarm: Swarm, name: str) -> set[bytes | None]:
     return found
 
 
-def test_a_task_has_its_data_at_every_robot_until_it_has_ended() -> None:
+def test_task_data_is_on_every_robot_until_task_ends() -> None:
     """Task data is deleted however the task ends, and a duplicate task does not replace it."""
     swarm = Swarm(3, value_bytes_max=100)
     swarm.elect()
@@ -57,7 +57,7 @@ def test_a_task_has_its_data_at_every_robot_until_it_has_ended() -> None:
     assert data_of(swarm, 'expired') == {None}
 
 
-def test_a_task_with_data_is_refused_until_all_robots_know_of_it() -> None:
+def test_task_with_data_is_refused_until_all_robots_support_it() -> None:
     """A task with data is refused until all robots support it; one without data is accepted."""
     swarm = Swarm(3, own={'r3': {'format_max': 7}})
     swarm.elect()

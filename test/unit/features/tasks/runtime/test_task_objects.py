@@ -64,7 +64,7 @@ def object_of(swarm: Swarm, name: str) -> str:
     return '' if item is None else item.value.decode()
 
 
-def test_a_task_follows_its_object_to_whoever_is_there() -> None:
+def test_task_follows_its_object_and_goes_to_nearest_robot() -> None:
     """An open task goes to the robot nearest its object; a holder gets position updates."""
     swarm = begin()
     for place, robot in enumerate(swarm.robots):
@@ -96,7 +96,7 @@ def test_a_task_follows_its_object_to_whoever_is_there() -> None:
     assert record(swarm, 'next').holders == ('r3',)
 
 
-def test_an_object_that_is_not_there_is_named_and_an_old_id_means_the_same_one() -> None:
+def test_task_refuses_unknown_object_and_resolves_old_object_id() -> None:
     swarm = begin()
     assert add(swarm, 't', 'object_1').reason == (
         "there is no 'object_1': the map of objects is empty"
@@ -118,7 +118,7 @@ def test_an_object_that_is_not_there_is_named_and_an_old_id_means_the_same_one()
     assert add(swarm, 't', 'object_7', 'mine').status is Status.DECIDED
 
 
-def test_a_task_ends_with_its_object_unless_a_robot_has_it() -> None:
+def test_task_is_cancelled_with_its_object_unless_awarded() -> None:
     """A task is cancelled with its object, unless it has a holder, which may have removed it."""
     swarm = begin(value_bytes_max=10)
     see(swarm, object_1=(0.0,), object_2=(1.0,))

@@ -81,7 +81,7 @@ def stands(swarm: Swarm, robot: str, name: str) -> tuple[str, tuple[str, ...], s
     return record.status.name, record.holders, record.reason
 
 
-def test_each_task_goes_to_the_robot_beside_it_and_is_done() -> None:
+def test_each_task_is_awarded_to_nearest_robot_and_completed() -> None:
     swarm = Swarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
@@ -98,7 +98,7 @@ def test_each_task_goes_to_the_robot_beside_it_and_is_done() -> None:
         assert stands(swarm, leader, f't{number}') == ('DONE', (), 'all well')
 
 
-def test_seven_tasks_in_a_burst_are_all_done_and_each_once() -> None:
+def test_burst_of_tasks_is_completed_exactly_once_each() -> None:
     swarm = Swarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
@@ -116,7 +116,7 @@ def test_seven_tasks_in_a_burst_are_all_done_and_each_once() -> None:
     assert {stands(swarm, leader, f't{n}')[0] for n in range(7)} == {'DONE'}
 
 
-def test_a_task_that_comes_again_under_its_request_id_is_added_once() -> None:
+def test_duplicate_add_request_adds_task_once() -> None:
     swarm = Swarm(3, tasks=PATIENT)
     leader = swarm.elect()
     first = ask(swarm, leader, AddTask(Task('t', 0, 0)), 'mine')
@@ -129,7 +129,7 @@ def test_a_task_that_comes_again_under_its_request_id_is_added_once() -> None:
 
 
 @pytest.mark.parametrize('how', ['killed', 'cut off'])
-def test_the_task_of_a_robot_that_is_gone_goes_to_another_after_it_stopped(how: str) -> None:
+def test_task_of_lost_robot_is_reassigned_after_it_has_stopped(how: str) -> None:
     swarm = Swarm(5, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
@@ -157,7 +157,7 @@ def test_the_task_of_a_robot_that_is_gone_goes_to_another_after_it_stopped(how: 
         assert stop.reason == 'its duty could not be renewed in time'
 
 
-def test_a_robot_that_goes_off_duty_stops_first_and_gives_its_task_back() -> None:
+def test_off_duty_robot_stops_before_returning_its_task() -> None:
     swarm = Swarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
@@ -179,7 +179,7 @@ def handed_back(swarm: Swarm, robot: str) -> list[bool]:
     return [told.done for told in swarm.outputs(robot, DrainResponse)]
 
 
-def test_a_robot_that_shuts_down_hands_its_task_back_once_its_node_has_stopped() -> None:
+def test_shutdown_hands_task_back_after_worker_has_stopped() -> None:
     swarm = Swarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
@@ -202,7 +202,7 @@ def test_a_robot_that_shuts_down_hands_its_task_back_once_its_node_has_stopped()
     assert who_goes(swarm, 't') == ['r1', 'r2']
 
 
-def test_what_is_done_in_the_last_moment_is_not_done_again() -> None:
+def test_task_completed_during_shutdown_is_not_repeated() -> None:
     for seed in range(8):
         swarm = Swarm(3, seed, tasks=PATIENT)
         leader = swarm.elect()
@@ -234,7 +234,7 @@ def test_a_robot_without_tasks_shuts_down_at_once() -> None:
 
 
 @pytest.mark.parametrize('why', ['no quorum', 'no report', 'full disk'])
-def test_a_robot_that_shuts_down_does_not_wait_for_ever(why: str) -> None:
+def test_shutdown_handback_times_out(why: str) -> None:
     swarm = Swarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
@@ -261,7 +261,7 @@ def test_a_robot_that_shuts_down_does_not_wait_for_ever(why: str) -> None:
         assert who_goes(swarm, 't') == ['r1', 'r2']
 
 
-def test_a_report_that_cannot_come_is_not_waited_for() -> None:
+def test_shutdown_does_not_wait_if_worker_is_unreachable() -> None:
     swarm = Swarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
@@ -295,7 +295,7 @@ def test_a_cancelled_task_is_stopped_and_then_ends() -> None:
     assert stands(swarm, leader, 't') == ('CANCELLED', (), 'not needed')
 
 
-def test_a_failed_task_goes_round_until_it_has_failed_for_good() -> None:
+def test_failed_task_is_retried_until_attempts_are_exhausted() -> None:
     swarm = Swarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
@@ -309,7 +309,7 @@ def test_a_failed_task_goes_round_until_it_has_failed_for_good() -> None:
     assert stands(swarm, leader, 't') == ('FAILED', (), 'the door is locked')
 
 
-def test_a_team_goes_together() -> None:
+def test_team_task_starts_on_all_members() -> None:
     swarm = Swarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
@@ -323,7 +323,7 @@ def test_a_team_goes_together() -> None:
     assert stands(swarm, leader, 't')[0] == 'DONE'
 
 
-def test_a_task_that_opens_later_is_left_open_until_it_is_time_to_set_off() -> None:
+def test_future_task_is_not_awarded_until_departure_time() -> None:
     swarm = Swarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
@@ -350,7 +350,7 @@ def test_a_task_that_opens_later_is_left_open_until_it_is_time_to_set_off() -> N
             assert opens_s >= 20 - (at_ns - asked_ns) / SECOND - 0.6
 
 
-def test_only_robots_that_can_do_a_task_get_it_and_a_group_goes_in_its_order() -> None:
+def test_awards_respect_capabilities_and_group_order() -> None:
     swarm = Swarm(3, tasks=PATIENT)
     leader = swarm.elect()
     swarm.world.put('r1', WorkerUpdate(Worker('r1', 0.0, 0.0)))
@@ -367,7 +367,7 @@ def test_only_robots_that_can_do_a_task_get_it_and_a_group_goes_in_its_order() -
     assert [goes(swarm, robot) for robot in swarm.robots] == [[], ['lifted'], ['carried']]
 
 
-def test_what_a_robot_cannot_do_is_told_at_once_and_once() -> None:
+def test_missing_capability_is_reported_immediately_and_once() -> None:
     swarm = Swarm(3, tasks=PATIENT)
     swarm.elect()
     add(swarm, 'r1', 'before', capabilities=('weld',))
@@ -385,9 +385,7 @@ def test_what_a_robot_cannot_do_is_told_at_once_and_once() -> None:
 
 
 @pytest.mark.parametrize('method', Method)
-def test_every_method_gives_a_deadline_to_who_can_meet_it_and_ends_what_nobody_can(
-    method: Method,
-) -> None:
+def test_every_method_respects_deadlines_and_expires_infeasible_tasks(method: Method) -> None:
     swarm = Swarm(3, tasks=replace(PATIENT, method=method))
     leader = swarm.elect()
     on_duty(swarm)
@@ -406,7 +404,7 @@ def test_every_method_gives_a_deadline_to_who_can_meet_it_and_ends_what_nobody_c
 
 
 @pytest.mark.parametrize('answers', [True, False], ids=['answers', 'silent'])
-def test_a_whole_swarm_that_is_rebooted_takes_its_tasks_up_again(answers: bool) -> None:
+def test_tasks_resume_after_full_swarm_restart(answers: bool) -> None:
     swarm = Swarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
@@ -433,7 +431,7 @@ def test_a_whole_swarm_that_is_rebooted_takes_its_tasks_up_again(answers: bool) 
     assert sorted(goes) == [('r1', 't0'), ('r2', 't1'), ('r3', 't2')]
 
 
-def test_what_a_robot_did_while_it_was_cut_off_is_not_done_again_if_nobody_else_has_it() -> None:
+def test_task_finished_during_partition_is_not_repeated_unless_reassigned() -> None:
     swarm = Swarm(3, tasks=PATIENT)
     swarm.elect()
     on_duty(swarm, 'r1')
@@ -464,7 +462,7 @@ def test_a_robot_whose_disk_is_full_stops_in_time() -> None:
     assert len(who_goes(swarm, 't')) == 2
 
 
-def test_a_robot_whose_user_is_silent_loses_its_task_and_gets_no_other() -> None:
+def test_robot_with_silent_worker_loses_task_and_gets_no_new_one() -> None:
     swarm = Swarm(3, tasks=TaskSettings())
     leader = swarm.elect()
     for step in range(40):
@@ -476,7 +474,7 @@ def test_a_robot_whose_user_is_silent_loses_its_task_and_gets_no_other() -> None
     assert len(swarm.outputs('r1', TaskStop)) == 1
 
 
-def test_a_program_that_comes_back_is_told_again_to_stop() -> None:
+def test_stop_order_is_resent_to_restarted_worker() -> None:
     """STOP is resent to a restarted program; otherwise the robot would hold the task forever."""
     swarm = Swarm(3, tasks=PATIENT)
     swarm.elect()
@@ -494,7 +492,7 @@ def test_a_program_that_comes_back_is_told_again_to_stop() -> None:
     assert len(goes(swarm, 'r1')) == 2
 
 
-def test_who_has_a_task_hears_so_often_enough_to_trust_in_it() -> None:
+def test_go_order_is_renewed_before_it_expires() -> None:
     swarm = Swarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
@@ -513,7 +511,7 @@ def test_who_has_a_task_hears_so_often_enough_to_trust_in_it() -> None:
     assert ends[-1] <= again_ns
 
 
-def test_a_short_duty_is_told_anew_before_it_ends() -> None:
+def test_go_order_is_renewed_in_time_with_short_duty_ttl() -> None:
     short = TaskSettings(
         duty_ns=SECOND // 2, renew_ns=SECOND // 10, stop_ns=SECOND // 10, silence_ns=3600 * SECOND
     )
@@ -530,7 +528,7 @@ def test_a_short_duty_is_told_anew_before_it_ends() -> None:
         assert next_at < at + valid_ns
 
 
-def test_who_settles_longer_waits_longer_for_a_better_bid() -> None:
+def test_longer_settle_time_delays_award() -> None:
     began = []
     for settle_ns in (0, SECOND):
         swarm = Swarm(3, tasks=TaskSettings(settle_ns=settle_ns, silence_ns=3600 * SECOND))
@@ -545,7 +543,7 @@ def test_who_settles_longer_waits_longer_for_a_better_bid() -> None:
     assert began[0] < SECOND // 2 and SECOND <= began[1] < 3 * SECOND // 2
 
 
-def test_thousands_of_tasks_are_listed_by_pages_whatever_becomes_of_them() -> None:
+def test_paging_lists_thousands_of_tasks_despite_cancellations() -> None:
     swarm = Swarm(3, tasks=PATIENT)
     leader = swarm.elect()
     names = [f't{number:04}' for number in range(2100)]
@@ -583,7 +581,7 @@ def test_thousands_of_tasks_are_listed_by_pages_whatever_becomes_of_them() -> No
     assert page(name='unknown').records == ()
 
 
-def test_a_scoring_whose_gains_rise_is_told_once_with_the_numbers(monkeypatch) -> None:
+def test_non_diminishing_scoring_is_reported_once_with_gains(monkeypatch) -> None:
     mine = SimpleNamespace(score=lambda robot, path: float(len(path) ** 2))
     monkeypatch.setitem(sys.modules, 'mine', mine)
     swarm = Swarm(1, tasks=TaskSettings(scoring='mine:score', silence_ns=3600 * SECOND))
@@ -602,7 +600,7 @@ def test_a_scoring_whose_gains_rise_is_told_once_with_the_numbers(monkeypatch) -
     assert swarm.outputs(leader, StatusReport)[-1].status.bids_bent >= 3
 
 
-def test_robots_that_bid_by_different_settings_name_each_other_and_the_setting() -> None:
+def test_mismatched_bid_settings_are_reported_with_robot_and_setting() -> None:
     other = TaskSettings(
         silence_ns=3600 * SECOND,
         discount=0.9,
@@ -636,7 +634,7 @@ def test_robots_that_bid_by_different_settings_name_each_other_and_the_setting()
     assert who_goes(swarm, 't') == ['r1']
 
 
-def test_a_robot_that_comes_back_with_the_settings_of_the_others_is_told_of_no_more() -> None:
+def test_settings_mismatch_clears_when_robot_returns_with_equal_settings() -> None:
     swarm = Swarm(3, tasks=PATIENT, own={'r3': {'tasks': TaskSettings(method=Method.GREEDY)}})
     swarm.elect()
     on_duty(swarm)
@@ -654,7 +652,7 @@ def test_a_robot_that_comes_back_with_the_settings_of_the_others_is_told_of_no_m
     assert texts[-1] == "'r3' now bids for tasks with the same settings as this robot"
 
 
-def test_without_tasks_and_robots_on_duty_nobody_stays_awake() -> None:
+def test_idle_task_feature_adds_few_wakeups() -> None:
     swarm = Swarm(3, tasks=PATIENT)
     swarm.elect()
     swarm.run(5.0)
@@ -671,7 +669,7 @@ def test_without_tasks_and_robots_on_duty_nobody_stays_awake() -> None:
     assert swarm.world.steps - before < 1.5 * idle
 
 
-def test_robots_on_duty_without_a_task_sleep_between_their_looks() -> None:
+def test_idle_on_duty_robots_wake_rarely() -> None:
     swarm = Swarm(3, tasks=PATIENT)
     swarm.elect()
     on_duty(swarm)
@@ -695,13 +693,13 @@ def test_robots_on_duty_without_a_task_sleep_between_their_looks() -> None:
         ({'relay_ns': -1}, 'must not be negative'),
         ({'leave_ns': -1}, 'must not be negative'),
         ({'drift_percent': 60}, 'drift_percent is 60'),
-        ({'duty_ns': 4000 * SECOND}, 'an hour is the most'),
+        ({'duty_ns': 4000 * SECOND}, 'the maximum is one hour'),
     ],
 )
-def test_settings_that_cannot_be(settings, text: str) -> None:
+def test_invalid_task_settings_are_rejected(settings, text: str) -> None:
     with pytest.raises(ValueError, match=text):
         TaskSettings(**settings)
 
 
-def test_every_status_is_one_of_the_book() -> None:
+def test_task_status_values_are_stable() -> None:
     assert [status.value for status in TaskStatus] == list(range(1, 9))

@@ -22,7 +22,7 @@ def workers(text: str) -> dict[str, dict[str, Any]]:
     }
 
 
-def test_each_robot_has_its_worker() -> None:
+def test_nav_worker_is_launched_per_configured_robot() -> None:
     assert workers('robots: 2\nworker: nav2\n') == {
         '/robot_1/nav_worker': {'robot': 'robot_1'},
         '/robot_2/nav_worker': {'robot': 'robot_2'},
@@ -35,7 +35,7 @@ def test_each_robot_has_its_worker() -> None:
     assert some == {'/a/nav_worker': {'robot': 'a', 'speed': 0.4, 'rate': 2.0}}
 
 
-def test_simulated_robots_with_a_worker_know_where_they_are() -> None:
+def test_simulated_worker_gets_map_frame_and_navigator_settings() -> None:
     swarm = parse_swarm('swarm: team\nrobots: 1\nworker: nav2\n', '/somewhere/swarm.yaml')
     parameters = simulated(swarm)[0].parameters
     assert (parameters['map_frame'], parameters['navigator']) == ('map', 'cmd_vel')
@@ -64,13 +64,13 @@ def test_simulated_robots_with_a_worker_know_where_they_are() -> None:
         ('worker: {type: nav2, robot: a}', 'it follows from `robots`'),
     ],
 )
-def test_what_cannot_be_is_said_with_its_line(text: str, problem: str) -> None:
+def test_invalid_worker_setting_is_reported_with_line_number(text: str, problem: str) -> None:
     with pytest.raises(SwarmFileError) as error:
         workers(f'robots: 2\n{text}\n')
     assert ':3: ' in str(error.value) and problem in str(error.value)
 
 
-def test_works_take_the_fields_of_the_task() -> None:
+def test_work_fields_are_filled_from_task() -> None:
     (work,) = works_from([PICK])
     assert (work.capability, work.title) == ('pick', "the action 'arm/pick'")
     arguments = {'task': 't', 'x': 1.5, 'order': 3}
@@ -80,13 +80,13 @@ def test_works_take_the_fields_of_the_task() -> None:
 @pytest.mark.parametrize(
     ('entries', 'problem'),
     [
-        ([PICK, PICK], "there is a work for 'pick' already"),
+        ([PICK, PICK], "duplicate entry for 'pick'"),
         (['a=service:b:c/action/D'], "the type of service 'b' must be written c/srv/D"),
         (['a=topic:b:c/msg/D {x: [}'], 'the fields cannot be read'),
         (['a=topic:b:c/msg/D {x: $tsk}'], "a task has no '$tsk'; did you mean"),
     ],
 )
-def test_works_that_are_none_are_refused(entries: list[str], problem: str) -> None:
+def test_invalid_works_are_rejected(entries: list[str], problem: str) -> None:
     with pytest.raises(ValueError) as error:
         works_from(entries)
     assert problem in str(error.value)

@@ -45,13 +45,13 @@ def test_placeholder_odometry_does_not_hide_motion(topic: str, x: float, smooth:
     assert frames.find().smooth[0] == smooth
 
 
-def test_static_transforms_give_a_place_but_no_observation() -> None:
+def test_static_transforms_give_position_without_timestamp() -> None:
     frames = Frames()
     frames.send('/tf_static', 'map', 'base_link', 5.0)
     assert (frames.find().x_m, frames.find().stamp_ns) == (5.0, None)
 
 
-def test_unset_fields_are_named_and_a_stamp_from_the_future_ages() -> None:
+def test_unset_transform_fields_are_reported_and_future_stamp_ages() -> None:
     frames = Frames()
     frames.send('/tf', 'map', 'base_link', 5.0, w=0.0)
     assert 'quaternion' in frames.find()

@@ -10,9 +10,7 @@ from swarm_consensus.features.tasks.worker.work_clients import WorkClients
 from swarm_consensus.features.tasks.worker.works import ARGUMENTS, works_from
 
 
-def test_a_task_that_does_not_fit_into_the_message_of_a_work_is_rejected(
-    ros_environment: dict[str, str],
-) -> None:
+def test_task_not_fitting_work_message_is_rejected(ros_environment: dict[str, str]) -> None:
     """An out-of-range task is rejected; a crashed worker would get the same task again."""
     context = make_context()
     node = ManagedNode('worker', context=context, enable_rosout=False)

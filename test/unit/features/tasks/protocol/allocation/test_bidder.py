@@ -40,7 +40,7 @@ TERMS = TermsBook(BidderConfig('you', 1), DISCOUNTED).hash
 ROW = [Task('a', 10, 0), Task('b', 20, 0), Task('c', 30, 0), Task('d', 40, 0)]
 
 
-def test_it_takes_what_it_gains_most_of_and_says_so() -> None:
+def test_bidder_claims_best_tasks_and_broadcasts_bids() -> None:
     me = bidder(ROW)
     assert me.bundle.names == ['a', 'b', 'c'] and me.path == ('a', 'b', 'c')
     (send,) = me.take_sends()
@@ -50,7 +50,7 @@ def test_it_takes_what_it_gains_most_of_and_says_so() -> None:
     assert me.take_sends() == []
 
 
-def test_what_it_loses_goes_with_all_that_it_took_afterwards() -> None:
+def test_outbid_task_releases_later_bundle_entries() -> None:
     me = bidder(ROW)
     me.take_sends()
     hear(me, 'you', 1, ('b', 1.0))
@@ -58,7 +58,7 @@ def test_what_it_loses_goes_with_all_that_it_took_afterwards() -> None:
     assert me.winners('b') == ('you',) and me.winners('a') == ('me',)
 
 
-def test_what_comes_free_is_taken_where_it_would_have_been_taken_first() -> None:
+def test_freed_task_is_reinserted_at_its_greedy_position() -> None:
     me = bidder(ROW)
     before = me.bundle.rows()
     hear(me, 'you', 1, ('a', 1.0))
@@ -67,7 +67,7 @@ def test_what_comes_free_is_taken_where_it_would_have_been_taken_first() -> None
     assert me.bundle.rows() == before
 
 
-def test_an_equal_bid_of_a_lesser_name_wins() -> None:
+def test_tie_is_won_by_smaller_robot_name() -> None:
     me = bidder([ROW[0]])
     (bid,) = me.bundle.bids
     hear(me, 'zoe', 1, ('a', bid))
@@ -76,7 +76,7 @@ def test_an_equal_bid_of_a_lesser_name_wins() -> None:
     assert me.bundle.names == [] and me.winners('a') == ('ann',)
 
 
-def test_a_task_for_two_is_won_by_the_two_best() -> None:
+def test_two_robot_task_goes_to_two_highest_bidders() -> None:
     me = bidder([Task('a', 10, 0, robots=2)])
     hear(me, 'b', 1, ('a', 1.0))
     assert me.winners('a') == ('b', 'me')
@@ -84,7 +84,7 @@ def test_a_task_for_two_is_won_by_the_two_best() -> None:
     assert me.winners('a') == ('c', 'b') and me.bundle.names == []
 
 
-def test_a_task_that_finds_too_few_robots_rests() -> None:
+def test_team_task_with_too_few_bidders_is_temporarily_dropped() -> None:
     me = bidder([Task('a', 10, 0, robots=2), Task('b', 20, 0)], bundle_max=1, patience_ticks=50)
     assert me.bundle.names == ['a']
     me.pass_time(50)
@@ -97,7 +97,7 @@ def test_a_task_that_finds_too_few_robots_rests() -> None:
     assert me.bundle.names == ['a']
 
 
-def test_what_others_say_is_passed_on_once() -> None:
+def test_peer_bids_are_relayed_once() -> None:
     me = bidder()
     me.take_sends()
     hear(me, 'you', 1, ('a', 1.0))
@@ -107,7 +107,7 @@ def test_what_others_say_is_passed_on_once() -> None:
     assert me.take_sends() == []
 
 
-def test_what_enough_others_have_passed_on_is_not() -> None:
+def test_relay_is_suppressed_when_enough_peers_have_relayed() -> None:
     me = bidder(relay_ticks=1, relay_heard=2)
     me.take_sends()
     passed_on = 0
@@ -122,7 +122,7 @@ def test_what_enough_others_have_passed_on_is_not() -> None:
     assert 5 < passed_on < 35
 
 
-def test_old_statements_change_nothing() -> None:
+def test_stale_bid_statements_are_ignored() -> None:
     me = bidder(ROW)
     hear(me, 'you', 2)
     rows = me.bundle.rows()
@@ -130,7 +130,7 @@ def test_old_statements_change_nothing() -> None:
     assert me.bundle.rows() == rows and me.winners('a') == ('me',)
 
 
-def test_two_that_know_different_things_tell_each_other_all() -> None:
+def test_bidders_with_different_state_exchange_all_bids() -> None:
     me, you = bidder(), bidder()
     for version, each in enumerate((me, you), start=1):
         hear(each, f'far{version}', 7)
@@ -150,7 +150,7 @@ def test_two_that_know_different_things_tell_each_other_all() -> None:
     assert me.take_sends() == []
 
 
-def test_two_with_other_settings_tell_each_other_which_and_then_are_quiet() -> None:
+def test_bidders_exchange_mismatched_settings_once() -> None:
     me, you = bidder(), bidder(method=Method.GREEDY, bundle_max=2)
     me.take_sends(), you.take_sends()
     theirs = TermsBook(BidderConfig('you', 1, method=Method.GREEDY, bundle_max=2), DISCOUNTED)
@@ -169,7 +169,7 @@ def test_two_with_other_settings_tell_each_other_which_and_then_are_quiet() -> N
     assert me.take_sends() == [] and me.differences == {}
 
 
-def test_it_speaks_up_against_what_is_said_to_be_its_own() -> None:
+def test_bidder_overrides_stale_statement_in_its_own_name() -> None:
     """A bidder overrides a stale statement in its own name, e.g. after losing its disk."""
     me = bidder(ROW)
     me.take_sends()
@@ -179,7 +179,7 @@ def test_it_speaks_up_against_what_is_said_to_be_its_own() -> None:
     assert statement.version == 41 and statement.bids == me.bundle.rows()
 
 
-def test_a_task_that_it_carries_out_leaves_the_others_as_they_are() -> None:
+def test_starting_a_task_keeps_remaining_bids() -> None:
     me = bidder(ROW)
     later = me.bundle.rows()[1:]
     me.set_worker(Worker('me', 10, 0, free_in_s=5))
@@ -188,7 +188,7 @@ def test_a_task_that_it_carries_out_leaves_the_others_as_they_are() -> None:
     assert me.bundle.rows()[:2] == later and me.bundle.names == ['b', 'c', 'd']
 
 
-def test_a_task_that_is_cancelled_takes_with_it_what_was_taken_afterwards() -> None:
+def test_cancelled_task_releases_later_bundle_entries() -> None:
     me = bidder(ROW)
     before = me.bundle.rows()
     me.drop_tasks(['b'])
@@ -198,7 +198,7 @@ def test_a_task_that_is_cancelled_takes_with_it_what_was_taken_afterwards() -> N
     assert me.bundle.bids[1] >= dict(before)['c']
 
 
-def test_a_robot_that_takes_no_tasks() -> None:
+def test_robot_without_worker_tracks_winners_but_does_not_bid() -> None:
     me = bidder(ROW)
     me.set_worker(None)
     me.step(0.0)
@@ -207,13 +207,13 @@ def test_a_robot_that_takes_no_tasks() -> None:
     assert me.winners('a') == ('you',)
 
 
-def test_a_description_of_another_robot() -> None:
+def test_bidder_rejects_description_of_another_robot() -> None:
     with pytest.raises(AllocationError, match="'me' was given the description of 'you'"):
         bidder().set_worker(Worker('you', 0, 0))
 
 
 @pytest.mark.parametrize('method', [Method.GREEDY, Method.OPTIMAL])
-def test_the_alternatives_come_from_what_robots_say_of_themselves(method: Method) -> None:
+def test_alternative_methods_allocate_from_robot_descriptions(method: Method) -> None:
     robots = {}
     for name, x in (('ann', 0), ('bob', 100)):
         robots[name] = Bidder(BidderConfig(name, 1, method=method), DISCOUNTED, Random(1))

@@ -46,14 +46,14 @@ def assert_greedy(net: Net, tasks, workers, seed: int, without: str = '') -> Non
 
 
 @pytest.mark.parametrize('loss', [0.0, 0.2, 0.4])
-def test_the_result_is_the_same_whatever_the_network_does(loss: float) -> None:
+def test_allocation_is_independent_of_network_faults(loss: float) -> None:
     for seed in range(25):
         net, tasks, workers, _ = swarm(seed, loss=loss, doubled=0.3, delay_max=6)
         net.run(LONG_ENOUGH)
         assert_greedy(net, tasks, workers, seed)
 
 
-def test_without_comparisons_a_lossy_network_ends_in_conflicts() -> None:
+def test_lossy_network_leaves_conflicts_without_hash_comparison() -> None:
     """Hash comparisons are needed to repair losses, which shows that the loss test can fail."""
     wrong = 0
     for seed in range(15):
@@ -64,7 +64,7 @@ def test_without_comparisons_a_lossy_network_ends_in_conflicts() -> None:
     assert wrong > 5
 
 
-def test_after_the_last_bid_robots_only_compare() -> None:
+def test_only_hash_comparisons_are_sent_after_convergence() -> None:
     net, *_ = swarm(3, compare_ticks=20)
     net.run(200)
     before = net.messages
@@ -73,7 +73,7 @@ def test_after_the_last_bid_robots_only_compare() -> None:
     assert 0 < net.messages - before <= 7 * 200 / 20 * 1.5
 
 
-def test_a_graph_that_changes_all_the_time() -> None:
+def test_allocation_converges_with_changing_topology() -> None:
     for seed in range(15):
         net, tasks, workers, random = swarm(seed, loss=0.1)
         names = [worker.robot for worker in workers]
@@ -89,7 +89,7 @@ def test_a_graph_that_changes_all_the_time() -> None:
         assert_greedy(net, tasks, workers, seed)
 
 
-def test_a_swarm_in_two_parts_comes_to_one_result_when_they_meet() -> None:
+def test_allocation_converges_after_partition_heals() -> None:
     for seed in range(15):
         net, tasks, workers, _ = swarm(seed)
         names = [worker.robot for worker in workers]
@@ -104,7 +104,7 @@ def test_a_swarm_in_two_parts_comes_to_one_result_when_they_meet() -> None:
         assert_greedy(net, tasks, workers, seed)
 
 
-def test_tasks_that_come_and_go_while_robots_bid() -> None:
+def test_allocation_converges_while_tasks_are_added_and_removed() -> None:
     for seed in range(15):
         net, tasks, workers, random = swarm(seed, loss=0.2, delay_max=3)
         more = [replace(t, task=f'late{t.task}', x_m=t.y_m) for t in random_tasks(random, 12)]
@@ -119,7 +119,7 @@ def test_tasks_that_come_and_go_while_robots_bid() -> None:
         assert_greedy(net, left, workers, seed)
 
 
-def test_what_a_dead_robot_held_is_taken_by_others() -> None:
+def test_tasks_of_crashed_robot_are_reallocated() -> None:
     for seed in range(15):
         net, tasks, workers, random = swarm(seed, robots=6)
         net.run(random.randint(5, 60))
@@ -136,7 +136,7 @@ def test_what_a_dead_robot_held_is_taken_by_others() -> None:
         assert_greedy(net, tasks, [each for each in workers if each.robot != dead], seed)
 
 
-def test_a_robot_that_boots_anew_begins_anew() -> None:
+def test_restarted_robot_has_new_incarnation_and_no_bids() -> None:
     net, tasks, workers, _ = swarm(4)
     net.run(80)
     worker = next(each for each in workers if net.bidders[each.robot].bundle.names)

@@ -16,7 +16,7 @@ COLUMNS = ('position_m', 'work', 'worth', 'opens_s', 'closes_s', 'deadline_s')
 
 
 @pytest.mark.parametrize('seed', range(5))
-def test_a_changed_field_equals_a_new_one(seed):
+def test_incremental_task_field_update_equals_rebuild(seed):
     random, field, tasks = Random(seed), OpenTasks(()), {}
     for _ in range(60):
         changes = {
@@ -32,7 +32,7 @@ def test_a_changed_field_equals_a_new_one(seed):
         assert origins.tolist() == [-1 if x in changes else before.places[x] for x in field.names]
 
 
-def test_a_robot_without_a_worker_catches_up_only_when_it_gets_one(monkeypatch):
+def test_bidder_defers_field_update_until_it_has_a_worker(monkeypatch):
     calls, changed = [], OpenTasks.changed
     monkeypatch.setattr(OpenTasks, 'changed', lambda *args: calls.append(1) or changed(*args))
     scoring = RuleScoring(ScoringSetting('time_discounted', 0.9, 0.0))

@@ -59,7 +59,7 @@ def with_windows(random: Random, task: Task) -> Task:
 
 
 @pytest.mark.parametrize('rule', ['time_discounted', 'path_length'])
-def test_gains_are_differences_of_the_scores_of_whole_paths(rule: str) -> None:
+def test_marginal_gains_equal_path_score_differences(rule: str) -> None:
     scoring = RuleScoring(ScoringSetting(rule, DISCOUNT, COST))
     possible = impossible = 0
     for seed in range(60):
@@ -85,14 +85,14 @@ def test_gains_are_differences_of_the_scores_of_whole_paths(rule: str) -> None:
     assert possible > 100 and impossible > 100
 
 
-def test_bids_of_days_ago_are_not_nothing() -> None:
+def test_bids_stay_positive_after_days_of_uptime() -> None:
     """Bids stay positive after days; discounting from the start of the clock would give 0."""
     scoring = RuleScoring(ScoringSetting(discount=0.9))
     way = PlannedRoute(OpenTasks([Task('t', 3, 4)]), Worker('r', 0, 0), 1e7, ())
     assert scoring.gains(way)[0, 0] > 0
 
 
-def test_a_users_scoring_says_what_paths_are_worth() -> None:
+def test_custom_scoring_determines_gains() -> None:
     def score(robot, path):
         assert robot['robot'] == 'r' and robot['now_s'] == 10.0
         assert all(each['end_s'] == each['begin_s'] + each['work'] for each in path)
@@ -112,19 +112,19 @@ def test_a_users_scoring_says_what_paths_are_worth() -> None:
     ('result', 'text'),
     [('much', 'returned a str'), (True, 'returned a bool'), (math.nan, 'returned nan')],
 )
-def test_a_users_scoring_that_gives_no_number(result, text: str) -> None:
+def test_non_numeric_custom_score_raises_scoring_error(result, text: str) -> None:
     scoring = UserPathScoring('mine:score', lambda robot, path: result)
     with pytest.raises(ScoringError, match=f"the scoring 'mine:score' {text}"):
         scoring.gains(PlannedRoute(OpenTasks([Task('a', 1, 0)]), Worker('r', 0, 0), 0.0, ()))
 
 
-def test_a_users_scoring_that_raises() -> None:
+def test_custom_scoring_exception_raises_scoring_error() -> None:
     scoring = UserPathScoring('mine:score', lambda robot, path: 1 / 0)
     with pytest.raises(ScoringError, match="the scoring 'mine:score' raised ZeroDivisionError"):
         scoring.gains(PlannedRoute(OpenTasks([Task('a', 1, 0)]), Worker('r', 0, 0), 0.0, ()))
 
 
-def test_a_scoring_whose_gains_rise_is_bent_back_and_counted() -> None:
+def test_increasing_gains_are_capped_and_counted() -> None:
     """If each task makes the next one worth more, bids are capped so that they never rise."""
     scoring = UserPathScoring('mine:score', lambda robot, path: float(len(path) ** 2))
     field = [Task(name, number, 0) for number, name in enumerate('abcd')]
@@ -140,7 +140,7 @@ def test_a_scoring_whose_gains_rise_is_bent_back_and_counted() -> None:
 
 
 @pytest.mark.parametrize('method', [Method.GREEDY, Method.OPTIMAL])
-def test_an_example_is_kept_of_each_kind_of_task_whose_bid_was_bent_back(method: Method) -> None:
+def test_one_capped_bid_example_is_kept_per_task_kind(method: Method) -> None:
     scoring = UserPathScoring('mine:score', lambda robot, path: float(len(path) ** 2))
     skilled = Worker('r', 0, 0, capabilities=('lift',))
     bidder = Bidder(BidderConfig('r', 1, method=method), scoring, Random(1), skilled)
@@ -151,7 +151,7 @@ def test_an_example_is_kept_of_each_kind_of_task_whose_bid_was_bent_back(method:
     assert sorted(bidder.bends) == kinds and bidder.bent == 2 * len(kinds)
 
 
-def test_a_scoring_whose_gains_diminish_is_not_counted() -> None:
+def test_diminishing_gains_are_not_counted_as_capped() -> None:
     scoring = UserPathScoring('mine:score', lambda robot, path: math.sqrt(len(path)))
     bidder = Bidder(BidderConfig('r', 1, bundle_max=4), scoring, Random(1), Worker('r', 0, 0))
     bidder.add_tasks([Task(name, number, 0) for number, name in enumerate('abcd')])

@@ -81,7 +81,7 @@ def know(random: Random, robot: str, histories: dict) -> dict[str, BidStatement]
     return known
 
 
-def test_the_board_does_what_the_table_says_in_every_row() -> None:
+def test_board_matches_every_row_of_cbba_decision_table() -> None:
     seen: Counter = Counter()
     exact: Counter = Counter()
     for seed in range(4_000):
@@ -118,7 +118,7 @@ def test_the_board_does_what_the_table_says_in_every_row() -> None:
         assert count >= 5 and exact[case] >= 0.5 * count, f'{case}: {exact[case]} of {count}'
 
 
-def test_what_a_board_believes_does_not_hang_on_the_order_of_news() -> None:
+def test_board_state_is_independent_of_message_order() -> None:
     for seed in range(300):
         random = Random(seed)
         said = [each for robot in ROBOTS for each in history(random, robot)]

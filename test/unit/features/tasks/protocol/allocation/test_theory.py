@@ -51,7 +51,7 @@ def instance(seed: int):
 
 
 @seeds(300)
-def test_rounds_end_in_time_without_conflict_and_as_greedily_as_can_be(seed: int) -> None:
+def test_cbba_converges_to_greedy_allocation_within_round_bound(seed: int) -> None:
     tasks, workers, graph, scoring, bundle_max = instance(seed)
     net = Rounds(tasks, workers, graph, scoring, bundle_max, seed)
     rounds = net.run(rounds_max=1_000)
@@ -65,7 +65,7 @@ def test_rounds_end_in_time_without_conflict_and_as_greedily_as_can_be(seed: int
     assert rounds <= (given_max + 1) * diameter(graph)
 
 
-def test_scorings_that_break_the_diminishing_gains_are_among_them() -> None:
+def test_random_instances_include_non_diminishing_scorings() -> None:
     def bent(seed: int) -> bool:
         net = Rounds(*instance(seed), seed)
         net.run(rounds_max=1_000)
@@ -106,7 +106,7 @@ def best_by_brute_force(field, workers, bundle_max: int) -> float:
     return max(best.values())
 
 
-def test_at_least_half_of_the_optimum_by_brute_force() -> None:
+def test_cbba_scores_at_least_half_of_brute_force_optimum() -> None:
     shares = []
     for seed in range(40):
         random = Random(seed)
@@ -144,7 +144,7 @@ def best_by_milp(scores: np.ndarray) -> float:
     return float(-solved.fun)
 
 
-def test_at_least_half_of_the_optimum_by_integer_programming_and_the_optimum_is_one() -> None:
+def test_cbba_scores_at_least_half_of_integer_programming_optimum() -> None:
     shares = []
     for seed in range(150):
         random = Random(seed)

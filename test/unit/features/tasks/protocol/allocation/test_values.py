@@ -24,7 +24,7 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task, Work
         ({'work': -1.0}, 'work is -1, give 0..1e\\+09'),
         ({'worth': 0.0}, 'worth is 0, it must be greater than 0'),
         ({'worth': math.inf}, 'worth is inf'),
-        ({'capabilities': ('fly', 'fly')}, 'stands twice'),
+        ({'capabilities': ('fly', 'fly')}, 'duplicate capability'),
         ({'capabilities': tuple(map(str, range(33)))}, '33 capabilities'),
         ({'robots': 0}, 'robots is 0, give 1..64'),
         ({'opens_ms': 5, 'closes_ms': 4}, 'closes_ms \\(4\\) is before opens_ms \\(5\\)'),
@@ -34,7 +34,7 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task, Work
         ({'order': -1, 'group': 'g'}, 'order is -1'),
     ],
 )
-def test_a_task_that_cannot_be(settings, text: str) -> None:
+def test_invalid_task_is_rejected(settings, text: str) -> None:
     with pytest.raises(AllocationError, match=text):
         Task(**({'task': 't', 'x_m': 0.0, 'y_m': 0.0} | settings))
 
@@ -50,12 +50,12 @@ def test_a_task_that_cannot_be(settings, text: str) -> None:
         ({'capabilities': ('',)}, 'a capability of'),
     ],
 )
-def test_a_robot_that_cannot_be(settings, text: str) -> None:
+def test_invalid_worker_is_rejected(settings, text: str) -> None:
     with pytest.raises(AllocationError, match=text):
         Worker(**({'robot': 'r', 'x_m': 0.0, 'y_m': 0.0} | settings))
 
 
-def test_who_suits_a_task() -> None:
+def test_worker_suits_task_only_with_capabilities_and_payload() -> None:
     task = Task('t', 0, 0, payload_kg=2, capabilities=('fly', 'lift'))
     able = Worker('r', 0, 0, payload_kg=2, capabilities=('dig', 'lift', 'fly'))
     assert able.suits(task)
@@ -66,12 +66,12 @@ def test_who_suits_a_task() -> None:
 @pytest.mark.parametrize(
     'bids', [(('a', 0.0),), (('a', 1.0), ('b', 2.0)), (('a', 1.0), ('a', 1.0)), (('a', -1.0),)]
 )
-def test_a_statement_that_cannot_be(bids) -> None:
+def test_invalid_bid_statement_is_rejected(bids) -> None:
     with pytest.raises(ValueError, match='bid'):
         BidStatement('r', 1, 1, bids)
 
 
-def test_a_statement_describes_its_own_robot() -> None:
+def test_statement_describing_another_robot_is_rejected() -> None:
     with pytest.raises(ValueError, match='describes another'):
         BidStatement('r', 1, 1, (), Worker('s', 0, 0))
 
@@ -85,7 +85,7 @@ def test_a_statement_describes_its_own_robot() -> None:
         ({'cost_per_m': -1.0}, 'cost_per_m is -1'),
     ],
 )
-def test_a_scoring_that_cannot_be(settings, text: str) -> None:
+def test_invalid_scoring_is_rejected(settings, text: str) -> None:
     with pytest.raises(AllocationError, match=text):
         ScoringSetting(**settings)
 
@@ -94,11 +94,11 @@ def test_a_scoring_that_cannot_be(settings, text: str) -> None:
     ('settings', 'text'),
     [({'bundle_max': 0}, 'bundle_max is 0, give 1..64'), ({'relay_ticks': -1}, 'relay_ticks')],
 )
-def test_a_bidder_that_cannot_be(settings, text: str) -> None:
+def test_invalid_bidder_settings_are_rejected(settings, text: str) -> None:
     with pytest.raises(AllocationError, match=text):
         BidderConfig('r', 1, **settings)
 
 
-def test_a_field_with_a_name_twice() -> None:
+def test_duplicate_task_names_are_rejected() -> None:
     with pytest.raises(AllocationError, match='same name'):
         OpenTasks([Task('t', 0, 0), Task('t', 1, 0)])

@@ -10,17 +10,17 @@ from swarm_consensus.features.tasks.protocol.execution.duty import SECOND, Duty,
 from swarm_consensus.features.tasks.protocol.execution.motion import MotionHistory
 
 
-def test_an_empty_battery_has_to_be_charged_first() -> None:
+def test_low_battery_refuses_tasks_until_charged() -> None:
     duty = Duty(DutySettings(reserve=0.2, charged=0.5, range_m=1000.0))
     assert duty.refusal(0) == '' and duty.range_m(7.0) == 7.0
     for level, works in ((0.3, True), (0.1, False), (0.4, False), (0.6, True), (0.3, True)):
         duty.battery(0, level, math.nan, math.nan)
         assert (duty.refusal(0) == '') is works, level
     assert math.isclose(duty.range_m(7.0), 100.0)
-    assert 'nothing was heard of its battery' in duty.refusal(61 * SECOND)
+    assert 'no message from its battery' in duty.refusal(61 * SECOND)
 
 
-def test_batteries_in_per_cent_or_in_ampere_hours_are_understood() -> None:
+def test_battery_level_is_read_in_percent_or_ampere_hours() -> None:
     duty = Duty(DutySettings())
     for percentage in (80.0, 40.0, 5.0, 0.9):
         duty.battery(0, percentage, math.nan, math.nan)
@@ -38,7 +38,7 @@ def test_batteries_in_per_cent_or_in_ampere_hours_are_understood() -> None:
     assert without.refusal(0) == ''
 
 
-def test_a_robot_that_fails_again_and_again_leaves_more_to_others() -> None:
+def test_repeated_failures_pause_duty_with_backoff() -> None:
     duty = Duty(DutySettings(pause_ns=5 * SECOND))
     now_ns = 0
     for pause_s in (5, 10, 20, 40, 60, 60):
@@ -51,7 +51,7 @@ def test_a_robot_that_fails_again_and_again_leaves_more_to_others() -> None:
     assert duty.refusal(now_ns + 5 * SECOND) == ''
 
 
-def test_a_robot_rests_only_where_it_was_seen_to() -> None:
+def test_rest_requires_observed_standstill() -> None:
     motion = MotionHistory(0)
     now_ns = 0
 
@@ -78,7 +78,7 @@ def test_a_robot_rests_only_where_it_was_seen_to() -> None:
 
 
 @pytest.mark.parametrize('odd', [[1.004] * 100, [95.0], [255.0] * 5, [math.inf] * 5, [0.0], [-1.0]])
-def test_odd_readings_have_no_lasting_effect(odd: list[float]) -> None:
+def test_invalid_battery_readings_have_no_lasting_effect(odd: list[float]) -> None:
     duty = Duty(DutySettings())
     for percentage in [*odd, 0.4] * 5:
         duty.battery(0, percentage, 0.0, 0.0)
@@ -96,7 +96,7 @@ def test_odd_readings_have_no_lasting_effect(odd: list[float]) -> None:
         ('fraction', (80.0, 0.0, 0.0), 'invalid'),
     ],
 )
-def test_only_filled_battery_fields_count_and_a_given_unit_holds(
+def test_unset_battery_fields_are_ignored_and_configured_unit_is_used(
     unit: str, fields: tuple[float, float, float], refusal: str
 ) -> None:
     duty = Duty(DutySettings(unit=unit))

@@ -49,7 +49,7 @@ class Play:
         return self.execution.result
 
 
-def test_it_drives_and_then_does_each_work_once() -> None:
+def test_execution_drives_then_runs_each_work_once() -> None:
     play = Play(WORKS)
     assert play.go(THERE, 1.0) == [StartCall(DRIVE)]
     for call in (0, 1):
@@ -63,7 +63,7 @@ def test_it_drives_and_then_does_each_work_once() -> None:
     assert play.result == ExecutionResult(ExecutionOutcome.DONE)
 
 
-def test_it_drives_after_a_task_that_moves_until_its_work_has_begun() -> None:
+def test_execution_follows_moving_task_until_work_starts() -> None:
     play = Play(WORKS)
     assert play.go(ON_ITS_WAY) == [StartCall(DRIVE)]
     play.execution.follow()
@@ -94,9 +94,7 @@ def test_it_drives_after_a_task_that_moves_until_its_work_has_begun() -> None:
         (CallEnd.LOST, ExecutionOutcome.HANDED_BACK),
     ],
 )
-def test_no_work_is_begun_where_the_navigator_did_not_get_there(
-    end: CallEnd, outcome: ExecutionOutcome
-) -> None:
+def test_work_does_not_start_if_navigation_fails(end: CallEnd, outcome: ExecutionOutcome) -> None:
     play = Play(WORKS)
     play.go(ON_ITS_WAY)
     play.end(DRIVE, end, 'a wall')
@@ -110,7 +108,7 @@ def test_no_work_is_begun_where_the_navigator_did_not_get_there(
 @pytest.mark.parametrize(
     'end', [CallEnd.REJECTED, CallEnd.ABORTED, CallEnd.CANCELLED, CallEnd.LOST]
 )
-def test_a_work_that_does_not_succeed_is_a_failure(end: CallEnd) -> None:
+def test_unsuccessful_work_fails_task(end: CallEnd) -> None:
     play = Play(WORKS)
     play.go(THERE)
     play.end(DRIVE, CallEnd.SUCCEEDED)
@@ -120,7 +118,7 @@ def test_a_work_that_does_not_succeed_is_a_failure(end: CallEnd) -> None:
     assert play.result == ExecutionResult(ExecutionOutcome.FAILED, f'scan {end.value}')
 
 
-def test_a_navigator_that_lies_is_found_out() -> None:
+def test_navigator_success_far_from_goal_fails_task() -> None:
     play = Play(WORKS)
     play.go(ON_ITS_WAY)
     play.end(DRIVE, CallEnd.SUCCEEDED)
@@ -130,7 +128,7 @@ def test_a_navigator_that_lies_is_found_out() -> None:
     )
 
 
-def test_a_robot_that_does_not_know_where_it_is_reports_nothing() -> None:
+def test_execution_withholds_result_while_position_is_unknown() -> None:
     play = Play(ExecutionPlan())
     play.go(THERE)
     play.end(DRIVE, CallEnd.SUCCEEDED)
@@ -140,7 +138,7 @@ def test_a_robot_that_does_not_know_where_it_is_reports_nothing() -> None:
     assert play.result == ExecutionResult(ExecutionOutcome.DONE)
 
 
-def test_a_robot_that_is_stuck_gives_up() -> None:
+def test_stuck_robot_fails_task_after_timeout() -> None:
     play = Play(ExecutionPlan(stuck_ns=3 * SECOND))
     play.go(ON_ITS_WAY, 20.0)
     stands = ExecutionInput(way_m=5.0, resting=True, moved_ns=play.now_ns)
@@ -152,7 +150,7 @@ def test_a_robot_that_is_stuck_gives_up() -> None:
     )
 
 
-def test_a_robot_that_is_told_to_stop_has_stopped_when_it_is_at_rest() -> None:
+def test_stopped_task_is_handed_back_once_robot_is_at_rest() -> None:
     play = Play(WORKS)
     play.go(ON_ITS_WAY)
     play.execution.stop(play.now_ns)
@@ -166,9 +164,7 @@ def test_a_robot_that_is_told_to_stop_has_stopped_when_it_is_at_rest() -> None:
 
 
 @pytest.mark.parametrize(('served', 'seconds'), [(False, 0.1), (True, 2.2)])
-def test_a_robot_that_stands_has_stopped_though_its_navigator_is_silent(
-    served: bool, seconds: float
-) -> None:
+def test_stop_completes_at_rest_without_navigator_response(served: bool, seconds: float) -> None:
     play = Play(WORKS)
     play.go(ON_ITS_WAY)
     play.execution.stop(play.now_ns)
@@ -178,7 +174,7 @@ def test_a_robot_that_stands_has_stopped_though_its_navigator_is_silent(
     assert play.result == ExecutionResult(ExecutionOutcome.HANDED_BACK, 'told to stop')
 
 
-def test_what_was_done_when_it_was_told_to_stop_is_done() -> None:
+def test_work_completed_during_stop_is_reported_done() -> None:
     play = Play(ExecutionPlan(works=('pick',)))
     play.go(THERE)
     play.end(DRIVE, CallEnd.SUCCEEDED)
@@ -190,7 +186,7 @@ def test_what_was_done_when_it_was_told_to_stop_is_done() -> None:
     assert play.result == ExecutionResult(ExecutionOutcome.DONE)
 
 
-def test_work_waits_for_its_window_and_takes_its_time() -> None:
+def test_work_respects_time_window_and_duration() -> None:
     play = Play(ExecutionPlan(opens_ns=5 * SECOND, closes_ns=6 * SECOND, stay_ns=3 * SECOND))
     play.go(THERE)
     play.end(DRIVE, CallEnd.SUCCEEDED)
@@ -218,7 +214,7 @@ def at_call(call: int) -> Play:
 
 @pytest.mark.parametrize('call', [DRIVE, 1])
 @pytest.mark.parametrize('end', [CallEnd.ABORTED, CallEnd.CANCELLED, CallEnd.LOST])
-def test_a_robot_keeps_its_task_while_it_is_seen_moving(call: int, end: CallEnd) -> None:
+def test_robot_keeps_task_while_still_moving(call: int, end: CallEnd) -> None:
     play = at_call(call)
     play.end(call, end)
     play.go(ON_ITS_WAY, 60.0)
@@ -230,7 +226,7 @@ def test_a_robot_keeps_its_task_while_it_is_seen_moving(call: int, end: CallEnd)
 
 
 @pytest.mark.parametrize('taken_over', [False, True])
-def test_a_robot_that_is_not_seen_or_has_another_goal_gives_its_task_up(taken_over: bool) -> None:
+def test_task_is_given_up_if_robot_is_unobserved_or_has_another_goal(taken_over: bool) -> None:
     play = at_call(DRIVE)
     play.end(DRIVE, CallEnd.CANCELLED)
     for _ in range(3):
@@ -242,7 +238,7 @@ def test_a_robot_that_is_not_seen_or_has_another_goal_gives_its_task_up(taken_ov
 @pytest.mark.parametrize(
     ('call', 'outcome'), [(1, ExecutionOutcome.HANDED_BACK), (2, ExecutionOutcome.FAILED)]
 )
-def test_a_missing_server_counts_only_after_work_was_done(
+def test_missing_server_fails_task_only_after_work_was_done(
     call: int, outcome: ExecutionOutcome
 ) -> None:
     play = at_call(call)
